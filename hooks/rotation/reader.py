@@ -5,12 +5,14 @@ Owns the port. :mod:`hooks.cluster.reader` answers it on a real API server.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from functools import cache
-from typing import Protocol
+from typing import ParamSpec, Protocol, TypeVar
 
 from hooks.rotation.model import Budget, Claim, Node, Pod, Pool, Volume
+
+Asked = ParamSpec("Asked")
+Answer = TypeVar("Answer")
 
 
 class Unanswered(Exception):
@@ -75,23 +77,36 @@ class Once:
     def __init__(self, reader: Reader) -> None:
         self._reader = reader
         self.volume = reader.volume
-        self.pool = cache(reader.pool)
-        self.claim = cache(reader.claim)
-        self.node = cache(reader.node)
-        self.pods_on = cache(reader.pods_on)
-        self.placeholder = cache(reader.placeholder)
-        self.budgets = cache(reader.budgets)
-        self.pools = cache(reader.pools)
-        self.all_nodes = cache(reader.all_nodes)
-        self.pods_in = cache(reader.pods_in)
-        self.pending_pods = cache(reader.pending_pods)
-        self.daemon_sets = cache(reader.daemon_sets)
-        self.volume_limits = cache(reader.volume_limits)
-        self.has_graceful_drain = cache(reader.has_graceful_drain)
+        self.pool = _once(reader.pool)
+        self.claim = _once(reader.claim)
+        self.node = _once(reader.node)
+        self.pods_on = _once(reader.pods_on)
+        self.placeholder = _once(reader.placeholder)
+        self.budgets = _once(reader.budgets)
+        self.pools = _once(reader.pools)
+        self.all_nodes = _once(reader.all_nodes)
+        self.pods_in = _once(reader.pods_in)
+        self.pending_pods = _once(reader.pending_pods)
+        self.daemon_sets = _once(reader.daemon_sets)
+        self.volume_limits = _once(reader.volume_limits)
+        self.has_graceful_drain = _once(reader.has_graceful_drain)
 
     def briefly(self) -> Reader:
         """See :meth:`Reader.briefly`."""
         return Once(self._reader.briefly())
+
+
+def _once(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:
+    """Like ``functools.cache``, whose making would be a sixth of a small pass."""
+    known: dict[object, Answer] = {}
+
+    def remembered(*args: Asked.args, **named: Asked.kwargs) -> Answer:
+        key = (args, *named.items())
+        if key not in known:
+            known[key] = read(*args, **named)
+        return known[key]
+
+    return remembered
 
 
 def pods_with_volumes(reader: Reader, node: str) -> tuple[Pod, ...]:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from tests.search.around import Move
 from tests.search.judge import Broken
 from tests.search.moves import moves
-from tests.search.rest import Rest, core, endings
+from tests.search.rest import Rest, core, core_key, endings
 from tests.search.state import State
 from tests.search.things import Thing
 
@@ -82,7 +82,7 @@ class Search:
     def _expand(self, state: State, cost: int, queues: list[deque[State]]) -> None:
         self._rests(state)
         key = hash(state)
-        for move in moves(state, self.beginning.rules):
+        for move in moves(state, self.beginning.rules, free=cost == self.disturbances):
             total = cost + move.cost
             if total > self.disturbances or self.broken is not None:
                 continue
@@ -90,9 +90,9 @@ class Search:
             if new is None:
                 return
             self.edges += 1
-            known = self.seen.get(hash(new))
+            known = self.seen.get(reached := hash(new))
             if known is None or known.cost > total:
-                self.seen[hash(new)] = Step(total, key, move.name)
+                self.seen[reached] = Step(total, key, move.name)
                 queues[total].append(new)
 
     def _taken(self, state: State, move: Move) -> State | None:
@@ -103,11 +103,11 @@ class Search:
             return None
 
     def _rests(self, state: State) -> None:
-        alone = core(state)
-        key = hash(alone)
+        key = core_key(state)
         if key in self.cores:
             return
         self.cores.add(key)
+        alone = core(state)
         worlds = endings(alone) if key % self.every == 0 else {"as it is": alone}
         for name, world in worlds.items():
             self._rest_of(state, world, name, helped=True)

@@ -6,9 +6,11 @@ state itself stays as it is.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
+from functools import cache
+from typing import Any, Final, TypeAlias
 
 import jsonpatch
 from typing_extensions import override
@@ -60,13 +62,42 @@ class Effect:
     deletes: bool = False
 
 
+Part: TypeAlias = tuple[str, str | None]
+"""A member of the state, or the object of that name in it."""
+
+
+def part_of(state: State, part: Part) -> Any:
+    """What the state has there."""
+    member, name = part
+    return getattr(state, member) if name is None else find(getattr(state, member), name)
+
+
+@cache
+def _with_patch(old: Thing, patch: str) -> Thing:
+    try:
+        return thing(old.kind, jsonpatch.apply_patch(old.obj, json.loads(patch)))
+    except jsonpatch.JsonPatchException as error:
+        raise Conflict(str(error)) from error
+
+
 class Hands:
     """Implements :class:`hooks.cluster.verbs.Api`."""
 
     def __init__(self, state: State) -> None:
-        self.state = state
+        self._state = state
         self.effect: Effect | None = None
-        self.reads = 0
+        self.looked_at: set[Part] = set()
+
+    def whole(self, member: str) -> Any:
+        """A member of the state."""
+        self.looked_at.add((member, None))
+        return part_of(self._state, (member, None))
+
+    def one(self, group: str, name: str) -> Thing | None:
+        """An object of the state."""
+        self.looked_at.add((group, name))
+        found: Thing | None = part_of(self._state, (group, name))
+        return found
 
     def within(self, _deadline: float) -> Hands:
         return self
@@ -76,26 +107,26 @@ class Hands:
 
     def residents(self, node: str) -> tuple[Thing, ...]:
         """The Pods on a Node."""
-        if find(self.state.nodes, node) is None:
+        if self.one("nodes", node) is None:
             return ()
-        own = tuple(p for p in self.state.pods if p.obj["spec"].get("nodeName") == node)
-        landed = (LANDED,) if node in self.state.lived_on else ()
+        own = tuple(p for p in self.whole("pods") if p.obj["spec"].get("nodeName") == node)
+        landed = (LANDED,) if node in self.whole("lived_on") else ()
         return RESIDENTS.get(node, ()) + landed + own
 
     def get_nodepool(self, name: str) -> Json | None:
-        pool = self.state.pool
+        pool = self.whole("pool")
         return pool.obj if pool is not None and pool.name == name else None
 
     def get_nodeclaim(self, name: str) -> Json | None:
-        found = find(self.state.claims, name)
+        found = self.one("claims", name)
         return found.obj if found is not None else None
 
     def get_node(self, name: str) -> Json | None:
-        found = find(self.state.nodes, name)
+        found = self.one("nodes", name)
         return found.obj if found is not None else None
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
-        found = find(self.state.pods, name)
+        found = self.one("pods", name)
         return found.obj if found is not None and namespace == names.NAMESPACE else None
 
     def list_pods_on(self, node: str) -> list[Json]:
@@ -112,35 +143,31 @@ class Hands:
     def _patched(self, found: Thing | None, ops: Sequence[Json]) -> Thing:
         if found is None:
             raise NotFound("it is gone")
-        try:
-            obj: Json = jsonpatch.apply_patch(found.obj, list(ops))
-        except jsonpatch.JsonPatchException as error:
-            raise Conflict(str(error)) from error
-        return thing(found.kind, obj)
+        return _with_patch(found, json.dumps(ops))
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
-        made = self._patched(find(self.state.claims, name), ops)
+        made = self._patched(self.one("claims", name), ops)
         self.effect = Effect(claim=made)
         return made.obj
 
     def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
-        made = self._patched(find(self.state.nodes, name), ops)
+        made = self._patched(self.one("nodes", name), ops)
         self.effect = Effect(node=made)
         return made.obj
 
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
-        found = find(self.state.claims, name)
+        found = self.one("claims", name)
         if found is None:
             raise NotFound(name)
         meta = found.obj["metadata"]
         if (meta["uid"], meta["resourceVersion"]) != (uid, resource_version):
             raise Conflict("the preconditions don't hold")
-        now = CLOCK[self.state.phase]
+        now = CLOCK[self.whole("phase")]
         self.effect = Effect(claim=going(found, now), deletes=True)
 
     def create_event(self, namespace: str, body: Json) -> bool:
         name = body["metadata"]["name"]
-        if any(name == known for known, *_ in self.state.events):
+        if any(name == known for known, *_ in self.whole("events")):
             return False
         assert namespace == names.EVENT_NAMESPACE
         self.effect = Effect(event=(name, str(body["reason"])))
@@ -159,40 +186,34 @@ class Reads(LiveReader):
 
     @override
     def pool(self, name: str) -> Pool | None:
-        self.api.reads += 1
-        pool = self.api.state.pool
+        pool = self.api.whole("pool")
         value: Pool | None = pool.value if pool is not None and pool.name == name else None
         return value
 
     @override
     def pools(self) -> tuple[Pool, ...]:
-        self.api.reads += 1
-        pool = self.api.state.pool
+        pool = self.api.whole("pool")
         return () if pool is None else (pool.value,)
 
     @override
     def claim(self, name: str) -> Claim | None:
-        self.api.reads += 1
-        found = find(self.api.state.claims, name)
+        found = self.api.one("claims", name)
         value: Claim | None = found.value if found is not None else None
         return value
 
     @override
     def node(self, name: str) -> Node | None:
-        self.api.reads += 1
-        found = find(self.api.state.nodes, name)
+        found = self.api.one("nodes", name)
         value: Node | None = found.value if found is not None else None
         return value
 
     @override
     def pods_on(self, node: str) -> tuple[Pod, ...]:
-        self.api.reads += 1
         return tuple(pod.value for pod in self.api.residents(node))
 
     @override
     def placeholder(self, name: str) -> Pod | None:
-        self.api.reads += 1
-        found = find(self.api.state.pods, name)
+        found = self.api.one("pods", name)
         value: Pod | None = found.value if found is not None else None
         return value
 

@@ -8,30 +8,41 @@ and the search is exhaustive up to a number of them. Leaves what goes on around 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import partial
+from functools import cache, partial
 from itertools import combinations
 
 from tests.search import passes
 from tests.search.around import Move, Rules, cluster, helpful, operators
 from tests.search.state import ANSWERED, WRITING, Flight, Groups, State, shown
+from tests.search.things import Thing
 
 
-def moves(state: State, rules: Rules) -> Iterator[Move]:
-    """All that can happen now."""
-    yield from _passes(state)
-    yield from _mishaps(state)
+def moves(state: State, rules: Rules, *, free: bool = False) -> Iterator[Move]:
+    """All that can happen now; with ``free`` some that cost something are left out unseen."""
+    yield from _passes(state, free=free)
+    if not free:
+        yield from _mishaps(state)
     yield from helpful(state)
-    yield from cluster(state)
-    yield from operators(state, rules)
+    if not free or _may_be_undone(state.pool, state.nodes, state.policy, rules):
+        yield from cluster(state)
+        yield from operators(state, rules)
 
 
-def _passes(state: State) -> Iterator[Move]:
+@cache
+def _may_be_undone(
+    pool: Thing | None, nodes: tuple[Thing, ...], policy: Thing | None, rules: Rules
+) -> bool:
+    state = State(pool, (), nodes, (), policy, 0, Groups(None, (), (), ()))
+    return any(move.cost == 0 for move in (*cluster(state), *operators(state, rules)))
+
+
+def _passes(state: State, *, free: bool) -> Iterator[Move]:
     flight = state.flight
     if state.old is not None:
         yield Move(f"the old pass writes: {_next_write(state.old)}", 0,
                    partial(passes.write_old, state, state.old))  # fmt: skip
     if flight is None:
-        yield from _begin(state)
+        yield from _begin(state, free=free)
     elif flight.stage is WRITING:
         yield Move(f"the pass writes: {_next_write(flight)}", 0,
                    partial(passes.write_on, state, flight))  # fmt: skip
@@ -45,11 +56,11 @@ def _next_write(flight: Flight) -> str:
     return type(flight.jobs[0].write).__name__
 
 
-def _begin(state: State) -> Iterator[Move]:
+def _begin(state: State, *, free: bool) -> Iterator[Move]:
     """A pass on any mixture of the groups as they are and as they were."""
     now, was = shown(state), state.before
     differing = [name for name in Groups._fields if getattr(now, name) != getattr(was, name)]
-    for size in range(len(differing) + 1):
+    for size in range(1 if free else len(differing) + 1):
         for stale in combinations(differing, size):
             request = now._replace(**{name: getattr(was, name) for name in stale})
             if request.pool is not None:

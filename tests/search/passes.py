@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from hooks.cluster.apply import Applier
@@ -21,12 +22,13 @@ from hooks.rotation.lanes import turns
 from hooks.rotation.model import Observation
 from hooks.rotation.reasons import Reason
 from hooks.rotation.state import merged
+from hooks.rotation.stopping import stop
 from hooks.rotation.table import decide
-from hooks.rotation.view import View
-from hooks.rotation.writes import Announce, Write
+from hooks.rotation.writes import Write
 from tests.search import judge
 from tests.search.around import removed
-from tests.search.hands import CLOCK, Effect, reads
+from tests.search.hands import CLOCK, Effect, Reads
+from tests.search.memo import Memo
 from tests.search.state import (
     ANSWERED,
     ATTACHING,
@@ -47,8 +49,8 @@ TIMES: Final = tuple(datetime.fromisoformat(text) for text in CLOCK)
 
 _JOBS: dict[str, Job] = {}
 _PLANS: dict[str, Plan] = {}
-_BEGUN: dict[object, tuple[tuple[Job, ...], Plan]] = {}
-_DONE: dict[object, tuple[Reason | None, Effect | None]] = {}
+_BEGUN = Memo[tuple[tuple[Job, ...], Plan]]()
+_DONE = Memo[tuple[Reason | None, Effect | None]]()
 _MADE: dict[object, Made] = {}
 
 
@@ -56,13 +58,6 @@ def forget() -> None:
     """Forget what steps did: the software has been changed (by a mutant)."""
     for memory in (_JOBS, _PLANS, _BEGUN, _DONE, _MADE):
         memory.clear()
-
-
-def _world(state: State) -> tuple[object, ...]:
-    return (
-        state.pool, state.claims, state.nodes, state.pods, state.policy, state.phase,
-        state.lived_on,
-    )  # fmt: skip
 
 
 # --- the hook ---
@@ -83,33 +78,33 @@ def observation(state: State, request: Groups) -> Observation:
 
 def begin(state: State, request: Groups) -> State:
     """A request arrives, and the hook decides."""
-    key = (request, _world(state))
-    found = _BEGUN.get(key)
-    if found is None:
-        found = _BEGUN[key] = _decided(state, request, (), turns(observation(state, request)))
+    found = _BEGUN.recalled(
+        (request, state.policy, state.phase),
+        state,
+        lambda reader: _decided(request, (), turns(observation(state, request)), reader),
+    )
     return _turn(state, Flight(WRITING, *found, current=request.pool is state.pool))
 
 
 def _decided(
-    state: State, request: Groups, earlier: tuple[Decision, ...], lanes: Sequence[Observation]
+    request: Groups, earlier: tuple[Decision, ...], lanes: Sequence[Observation], reader: Reads
 ) -> tuple[tuple[Job, ...], Plan]:
-    decision = decide(lanes[0], reads(state))
+    decision = decide(lanes[0], reader)
     return tuple(map(_job, decision.writes)), _plan(request, lanes, decision, earlier)
 
 
 def _next_lane(state: State, flight: Flight) -> Flight:
     """One lane's writes are over, and the next decides."""
     plan = flight.plan
-    key = (plan, flight.stopped is None, _world(state))
-    found = _BEGUN.get(key)
-    if found is None:
-        earlier = (*plan.earlier, flight.stopped or plan.decision)
-        found = _BEGUN[key] = _decided(state, plan.request, earlier, plan.later)
+    earlier = (*plan.earlier, flight.stopped or plan.decision)
+    found = _BEGUN.recalled(
+        (plan, flight.stopped is None), state, partial(_decided, plan.request, earlier, plan.later)
+    )
     return flight._replace(jobs=found[0], plan=found[1], stopped=None)
 
 
 def _turn(state: State, flight: Flight) -> State:
-    return state._replace(flight=flight) if flight.jobs else _written(state, flight)
+    return state.flying(flight) if flight.jobs else _written(state, flight)
 
 
 def _job(write: Write) -> Job:
@@ -161,21 +156,18 @@ def _write(state: State, flight: Flight) -> tuple[State, Flight]:
     No write changes the NodePool, so that its version is still what it was to the pass.
     """
     job = flight.jobs[0]
-    events = state.events if isinstance(job.write, Announce) else None
-    key = (job, _world(state), events)
-    found = _DONE.get(key)
-    if found is None:
-        reader = reads(state)
-        recorder = EventRecorder(reader.api, EventCache())
-        refusal = Applier(reader.api, reader, recorder).apply((job.write,))
-        found = _DONE[key] = (refusal, reader.api.effect)
-    refusal, effect = found
+    refusal, effect = _DONE.recalled(job, state, partial(_sent, job))
     if effect is not None:
         state = _landed(state, flight, job, effect)
     if refusal is not None:
-        stopped = View(flight.plan.obs, reads(state)).stop(refusal)
+        stopped = stop(flight.plan.obs, refusal)
         return state, flight._replace(jobs=(), stopped=stopped)
     return state, flight._replace(jobs=flight.jobs[1:])
+
+
+def _sent(job: Job, reader: Reads) -> tuple[Reason | None, Effect | None]:
+    recorder = EventRecorder(reader.api, EventCache())
+    return Applier(reader.api, reader, recorder).apply((job.write,)), reader.api.effect
 
 
 def write_on(state: State, flight: Flight) -> State:
@@ -205,7 +197,7 @@ def _written(state: State, flight: Flight) -> State:
         stage=ANSWERED, update=made.update, listed=made.listed, fresh=made.fresh, stopped=None,
         held=held,
     )  # fmt: skip
-    return state._replace(flight=_next(done))
+    return state.flying(_next(done))
 
 
 class Made(NamedTuple):
@@ -265,11 +257,11 @@ def _next(flight: Flight) -> Flight | None:
 def update(state: State, flight: Flight) -> State:
     """The parent is updated, or its update conflicts and all of the answer is dropped."""
     if not flight.current or state.pool is None:
-        return state._replace(flight=None)
+        return state.flying(None)
     new = noted(state.pool, flight.update)
     state = judge.updated(state, flight, new)
     rest = _next(flight._replace(update=(), stage=ATTACHING))
-    return after(state._replace(flight=rest), pool=new)
+    return after(state.flying(rest), pool=new)
 
 
 def attach(state: State, flight: Flight) -> State:
@@ -282,7 +274,7 @@ def attach(state: State, flight: Flight) -> State:
     for fresh in [each for each in flight.fresh if find(pods, each.name) is None]:
         judge.created(state, flight, fresh)
         pods = put(pods, _with_uid(state, fresh))
-    return after(state._replace(flight=None), pods=pods)
+    return after(state.flying(None), pods=pods)
 
 
 def _with_uid(state: State, pod: Thing) -> Thing:

@@ -5,6 +5,7 @@ What is already known to come to rest is remembered, so that each world is gone 
 
 from __future__ import annotations
 
+from operator import attrgetter
 from typing import Final
 
 from hooks import names
@@ -25,6 +26,14 @@ LONGEST: Final = 90
 def core(state: State) -> State:
     """The world alone: every cache is up to date, and nothing is in flight."""
     return state._replace(flight=None, old=None, before=shown(state))
+
+
+_OF_THE_CORE: Final = attrgetter(*sorted(set(State._fields) - {"flight", "old", "before"}))
+
+
+def core_key(state: State) -> int:
+    """What states with the same :func:`core` have in common."""
+    return hash(_OF_THE_CORE(state))
 
 
 def whole_pass(state: State) -> State:
@@ -89,7 +98,7 @@ def _at_rest(state: State) -> None:
     if state.pool is not None and not state.pool.deleting:
         reader = reads(state)
         decide(passes.observation(state, shown(state)), reader)
-        expect(holds=reader.api.reads == 0, promise="L2: a steady state asks")
+        expect(holds=not reader.api.looked_at, promise="L2: a steady state asks")
 
 
 def endings(state: State) -> dict[str, State]:

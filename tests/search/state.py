@@ -20,10 +20,7 @@ WRITING, ANSWERED, ATTACHING = "writing", "answered", "attaching"
 class Job(Interned):
     """One write that a pass has still to send."""
 
-    __slots__ = ("write",)
-
-    def __init__(self, key: str, write: Write) -> None:
-        super().__init__(key)
+    def __init__(self, _key: str, write: Write) -> None:
         self.write = write
 
 
@@ -35,11 +32,9 @@ class Plan(Interned):
     ``earlier``, ``later``: what the lanes before this one answer, and those whose turn is to come.
     """
 
-    __slots__ = ("decision", "earlier", "later", "obs", "observed", "request", "update")
-
     def __init__(
         self,
-        key: str,
+        _key: str,
         decision: Decision,
         obs: Observation,
         observed: tuple[tuple[str, str], ...],
@@ -49,7 +44,6 @@ class Plan(Interned):
         earlier: tuple[Decision, ...],
         later: tuple[Observation, ...],
     ) -> None:
-        super().__init__(key)
         self.decision = decision
         self.obs = obs
         self.earlier = earlier
@@ -115,6 +109,13 @@ class State(NamedTuple):
     tries: tuple[tuple[str, int], ...] = ()
     """How many attempts have begun, by claim."""
 
+    def flying(self, flight: Flight | None) -> State:
+        """The same with another pass in flight: what most steps are, and cheaper than ``_replace``."""
+        return tuple.__new__(State, (*self[:_FLIGHT], flight, *self[_FLIGHT + 1 :]))
+
+
+_FLIGHT = State._fields.index("flight")
+
 
 def shown(state: State) -> Groups:
     """What an up-to-date request shows."""
@@ -145,6 +146,7 @@ def after(state: State, **changes: Any) -> State:
     return new._replace(before=before, flight=flight, old=old)
 
 
+@cache
 def put(things: tuple[Thing, ...], *new: Thing) -> tuple[Thing, ...]:
     """The group with these in it, instead of those of the same names."""
     taken = {one.name for one in new}
@@ -159,4 +161,9 @@ def drop(things: tuple[Thing, ...], *gone: str) -> tuple[Thing, ...]:
 
 def find(things: tuple[Thing, ...], name: str | None) -> Thing | None:
     """The one of that name."""
-    return next((one for one in things if one.name == name), None)
+    return _by_name(things).get(name)
+
+
+@cache
+def _by_name(things: tuple[Thing, ...]) -> dict[str | None, Thing]:
+    return {one.name: one for one in things}

@@ -11,9 +11,7 @@ import hashlib
 import json
 from collections.abc import Callable, Mapping
 from functools import cache
-from typing import Any, Final
-
-from typing_extensions import override
+from typing import Any, Final, Self
 
 from hooks import names
 from hooks.protocol.core import parse_node, parse_pod
@@ -31,30 +29,24 @@ READ: Final[Mapping[str, Callable[[Any], Any]]] = {
 }
 
 
-class Interned:
-    """Something whose key says all of it; see :func:`interned`."""
+class Interned(int):
+    """Something whose key says all of it. It is that key's digest, so that hashing it runs no Python."""
 
-    __slots__ = ("_hash", "key")
+    key: str
 
-    def __init__(self, key: str) -> None:
-        self.key = key
+    def __new__(cls, key: str, *_: object, **__: object) -> Self:
         digest = hashlib.blake2b(key.encode(), digest_size=7).digest()
-        self._hash = int.from_bytes(digest, "big")
-
-    @override
-    def __hash__(self) -> int:
-        return self._hash
+        made = super().__new__(cls, int.from_bytes(digest, "big"))
+        made.key = key
+        return made
 
 
 class Thing(Interned):
     """One object: as JSON, and as the value that the rotation's readings make of it."""
 
-    __slots__ = ("deleting", "kind", "labelled", "name", "notes", "obj", "uid", "value")
-
-    def __init__(self, kind: str, text: str) -> None:
-        super().__init__(kind + text)
+    def __init__(self, key: str, kind: str) -> None:
         self.kind = kind
-        self.obj: Json = json.loads(text)
+        self.obj: Json = json.loads(key.removeprefix(kind))
         self.obj["metadata"]["resourceVersion"] = f"{hash(self):x}"
         self.name: str = self.obj["metadata"]["name"]
         self.notes: Mapping[str, str] = self.obj["metadata"].get("annotations", {})
@@ -85,7 +77,7 @@ def thing(kind: str, obj: Json) -> Thing:
     text = json.dumps(obj, sort_keys=True)
     found = _THINGS.get(kind + text)
     if found is None:
-        found = _THINGS[kind + text] = Thing(kind, text)
+        found = _THINGS[kind + text] = Thing(kind + text, kind)
     return found
 
 
