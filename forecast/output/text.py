@@ -10,11 +10,18 @@ from typing import TYPE_CHECKING, Final
 from forecast.model.plan import Plan, PoolPlan
 from forecast.output import words
 from forecast.report import Report
+from hooks.rotation.reasons import Reason
 
 if TYPE_CHECKING:
     from forecast.model.standing import Standing
 
 WIDTH: Final = 80
+_MISLEADING: Final = {
+    Reason.ROTATION_STARTED: "a rotation starts with the server's next pass; if this stays, see "
+    "whether noderotation and Metacontroller run",
+    Reason.SURGE_UNSCHEDULABLE: "no node has room yet, so Karpenter brings one: normal for a few minutes",
+}
+"""Reasons whose names alone say something else."""
 _MOST_NAMED: Final = 10
 _SHORTEST_NAME: Final = 8
 
@@ -119,6 +126,8 @@ def _details(each: Standing, *, whole: bool) -> Iterator[str]:
         windows = "; ".join(words.windows_of(each.policy))
         yield f"policy {each.policy.name}: {windows} ({'open' if each.window_open else 'closed'})"
     yield from map(words.underway, each.rotations)
+    if each.reason in _MISLEADING:
+        yield _MISLEADING[each.reason]
     if each.detail:
         yield each.detail
     yield from (f"blocked: {blocker}" for blocker in each.blockers[:_MOST_NAMED])

@@ -89,6 +89,8 @@ def test_the_worked_example() -> None:
         "  P 4d, t_rot 1h17m, A 5d22h43m, C 10, G 2\n"
         "  a node comes due at age 5d22h43m, is sure of 2 windows, and expires at 14d; "
         "10 rotations can start in each window\n"
+        "(P longest time between window openings, t_rot longest rotation, A due age, "
+        "C starts a window, G sure windows)\n"
         "nothing to object to\n"
     )
     result = run("-f", *files, "--output", "json")

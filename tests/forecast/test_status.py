@@ -56,6 +56,12 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))
 
 
+def test_a_start_that_no_pass_has_made_yet_is_told_as_such() -> None:
+    told = run("status", policy("00:00-03:00"), pool(), node("a", "20h")).stdout
+    assert "Idle   RotationStarted" in told
+    assert "a rotation starts with the server's next pass" in told
+
+
 def test_a_pool_is_one_line_of_80_columns() -> None:
     name = "long-" * 12 + "end"
     lines = run(
