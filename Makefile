@@ -16,6 +16,8 @@ OF_DRAIN := $(sort $(filter-out $(WALKS),$(shell find tests/drain -name 'test_*.
 # What runs must be the wheel: neither the current folder nor the caller's path may come first.
 export PYTHONSAFEPATH := 1
 unexport PYTHONPATH PYTHONHOME
+# Or each of many processes compiles the tests anew.
+unexport PYTHONDONTWRITEBYTECODE
 
 .DELETE_ON_ERROR:
 .PHONY: help demo test test-rest check fix coverage search soak e2e e2e-long rules bench web picture lock clean

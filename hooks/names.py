@@ -69,7 +69,6 @@ LANE_KEYS: Final[Mapping[str, tuple[int, str]]] = MappingProxyType(
 
 
 DRAINING: Final = "draining"
-FORCEFUL_FALLBACK: Final = "forceful-fallback"
 
 # --- On the NodeClaim that is rotated. Written and cleared through the client. ---
 STATE: Final = PREFIX + "state"

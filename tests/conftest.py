@@ -6,6 +6,7 @@ test_layers.py insists on.
 
 from __future__ import annotations
 
+import gc
 import socket
 import sys
 from collections.abc import Iterator
@@ -17,6 +18,9 @@ from hypothesis import settings
 # Scenarios assert outside of test modules.
 pytest.register_assert_rewrite("tests.scenarios")
 sys.path.append(str(Path(__file__).parents[1]))
+
+# Tests hold many objects that are no garbage, and by default much time goes into finding that out.
+gc.set_threshold(50_000, 20, 100)
 
 # What an example takes is the machine's affair, and says nothing of what is tested.
 settings.register_profile("any machine", deadline=None)

@@ -23,7 +23,7 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import claim_from, pool_from
 from hooks.protocol.karpenter_shapes import ClaimShape, PoolShape
 from hooks.protocol.metadata import Name
-from hooks.protocol.policy import PolicyShape, parse_policy
+from hooks.protocol.policy import PolicyShape, policy_from
 from hooks.protocol.validation import from_bytes
 from hooks.rotation.model import BrokenPolicy, Claim, Node, Pod, Policy, Pool
 
@@ -106,9 +106,7 @@ def parse_sync(body: bytes) -> SyncRequest:
         raise ShapeError("object.metadata.uid", "is missing")
     return SyncRequest(
         pool=pool,
-        policies=grouped(
-            f"related.{names.ROTATIONPOLICY_GROUP}", parse_policy, related["policies"]
-        ),
+        policies=grouped(f"related.{names.ROTATIONPOLICY_GROUP}", policy_from, related["policies"]),
         claims=grouped(f"related.{names.NODECLAIM_GROUP}", claim_from, related["claims"]),
         nodes=grouped(f"related.{names.NODE_GROUP}", node_from, related["nodes"]),
         placeholders=grouped(

@@ -16,6 +16,7 @@ from typing import Annotated, Any, Final, NotRequired
 from pydantic import Field, ValidationError
 from typing_extensions import TypedDict
 
+from hooks.lru import LRUCache
 from hooks.protocol.fields import fields_of, unknown
 from hooks.protocol.metadata import Name, instant
 from hooks.protocol.policy_formats import AUTO
@@ -36,6 +37,8 @@ _MIDNIGHT: Final = 24 * 60
 _TOP_LEVEL: Final = frozenset({"apiVersion", "kind", "metadata", "spec", "status"})
 _FIELDS: Final = MappingProxyType({"": _TOP_LEVEL, **fields_of(PolicySpec, "spec")})
 _INVALID: Final = ObjectCode.POLICY_INVALID
+_READ: Final = LRUCache[str, Policy | BrokenPolicy](512)
+_LONGEST_KEPT: Final = 8192
 _SELECTOR: Final = "nodePoolSelector"
 _HARMLESS: Final = MappingProxyType(
     {
@@ -92,6 +95,17 @@ def parse_policy(value: Mapping[str, Any]) -> Policy | BrokenPolicy:
         uid=policy.uid,
         generation=policy.generation,
     )
+
+
+def policy_from(shape: PolicyShape) -> Policy | BrokenPolicy:
+    """Read a policy of a request. Each request has all policies, so each is read once, by its text."""
+    text = repr(shape)
+    policy = _READ.get(text)
+    if policy is None:
+        policy = parse_policy(shape)
+        if len(text) <= _LONGEST_KEPT:
+            _READ.put(text, policy)
+    return policy
 
 
 def _around(value: Mapping[str, Any], name: object) -> Iterator[Finding]:

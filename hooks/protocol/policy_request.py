@@ -23,7 +23,7 @@ from hooks.protocol.karpenter import pool_from
 from hooks.protocol.karpenter_shapes import PoolShape
 from hooks.protocol.metadata import READY
 from hooks.protocol.nodepool_request import grouped
-from hooks.protocol.policy import PolicyShape, parse_policy
+from hooks.protocol.policy import PolicyShape, parse_policy, policy_from
 from hooks.protocol.validation import from_bytes
 from hooks.rotation.durations import parse_stamp
 from hooks.rotation.model import BrokenPolicy, Policy, Pool, Selector
@@ -81,7 +81,7 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
     shape = from_bytes(_SYNC, body)
     related = shape["related"]
     policy = parse_policy(shape["parent"])
-    policies = grouped(f"related.{names.ROTATIONPOLICY_GROUP}", parse_policy, related["policies"])
+    policies = grouped(f"related.{names.ROTATIONPOLICY_GROUP}", policy_from, related["policies"])
     pools = grouped(f"related.{names.NODEPOOL_GROUP}", pool_from, related["pools"])
     # The parent comes from another cache than the related ones, and is what the answer is about.
     others = [other for other in policies if other.name != policy.name]

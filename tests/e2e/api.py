@@ -264,7 +264,7 @@ class Watch:
 
         Shutting the TLS socket itself down would make its reader take the encrypted bytes for text.
         """
-        cut_off(self._answer)
+        cut_off(self._answer.raw)
 
 
 def _path(kind: str, name: str, namespace: str) -> str:

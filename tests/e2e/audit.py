@@ -86,7 +86,8 @@ def granted(manifests: Iterable[Object], account: str) -> frozenset[Right]:
 def asked(log: Path, account: str = HOOKS) -> list[Asked]:
     """All calls of a service account to resources so far (discovery left out)."""
     found = []
-    for line in log.read_text().splitlines():
+    # The last line may be half written.
+    for line in log.read_text().split("\n")[:-1]:
         entry = json.loads(line)
         about = entry.get("objectRef", {})
         whose = entry["user"]["username"].rpartition(":")[2]

@@ -24,6 +24,8 @@ from tests.e2e.programs import source
 from tests.e2e.stages import write_stages
 
 ISSUER = "https://kubernetes.default.svc"
+THRIFTY = {"GOGC": "400"}
+"""Memory is what a test's machine has, and processors what it lacks."""
 Begun: TypeAlias = tuple[Child, Callable[[], bool]]
 """A program that was started, and how to ask it whether it is healthy."""
 
@@ -223,7 +225,9 @@ class ControlPlane:
     def _child(
         self, name: str, flags: tuple[str, ...], environment: Mapping[str, str] | None = None
     ) -> Child:
-        child = Child(name, [str(self._programs[name]), *flags], self.logs, environment)
+        child = Child(
+            name, [str(self._programs[name]), *flags], self.logs, {**THRIFTY, **(environment or {})}
+        )
         self._running.callback(child.stop)
         return child
 

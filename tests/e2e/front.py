@@ -7,14 +7,25 @@ those who start them.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from contextlib import contextmanager
+
+from pydantic import AliasChoices, AliasPath, BaseModel, Field
 
 from tests.scenarios.interposer import Interposer, Sent
 
 EVERYBODY = ""
 """What the names of all parents begin with."""
+
+
+class _Asked(BaseModel):
+    """The parent's name, read without making objects of all the rest."""
+
+    name: str = Field(
+        validation_alias=AliasChoices(
+            AliasPath("object", "metadata", "name"), AliasPath("parent", "metadata", "name")
+        )
+    )
 
 
 class Front(Interposer):
@@ -39,8 +50,7 @@ class Front(Interposer):
             self._routes.remove(route)
 
     def _server_of(self, sent: Sent) -> str | None:
-        asked = json.loads(sent.body)
-        name: str = (asked.get("object") or asked["parent"])["metadata"]["name"]
+        name = _Asked.model_validate_json(sent.body).name
         # Of equal ones the first is the greatest.
         latest_first = reversed(tuple(self._routes))
         fitting = [one for one in latest_first if name.startswith(one[0])]

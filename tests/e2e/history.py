@@ -35,6 +35,7 @@ class Recorder:
         """Nothing is watched before ``with``."""
         self._api = api
         self._changes: list[Change] = []
+        self._sifted: dict[tuple[str, int], tuple[int, tuple[Change, ...]]] = {}
         self._news = threading.Condition()
         self._ending = threading.Event()
         self._hole: Object | None = None
@@ -74,6 +75,15 @@ class Recorder:
         with self._news:
             self._refuse_a_hole()
             return tuple(self._changes)
+
+    def of(self, name: str, since: int = 0) -> tuple[Change, ...]:
+        """The changes of the pools whose names begin so, without the first ``since`` of all."""
+        with self._news:
+            self._refuse_a_hole()
+            sifted, found = self._sifted.get((name, since), (since, ()))
+            found += tuple(one for one in self._changes[sifted:] if is_of(name, one))
+            self._sifted[name, since] = len(self._changes), found
+            return found
 
     def wait_for(
         self, what: str, holds: Callable[[Change], bool], seconds: float, since: int = 0

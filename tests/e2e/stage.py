@@ -24,7 +24,7 @@ from simulator.verdict.history import Change
 from tests.e2e.api import Api
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.front import EVERYBODY
-from tests.e2e.history import Recorder, is_of
+from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation
 from tests.e2e.processes import Child, free_ports
 from tests.scenarios.interposer import Interposer, Rule
@@ -152,7 +152,7 @@ class RealStage:
     @property
     def changes(self) -> Sequence[Change]:
         """What has happened to this scenario's pools since it began."""
-        return [one for one in self.history.changes[self._since :] if is_of(self.name, one)]
+        return self.history.of(self.name, self._since)
 
     def now(self) -> datetime:
         """The clock on the wall."""

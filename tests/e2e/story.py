@@ -13,7 +13,7 @@ from functools import partial
 
 from simulator.verdict.history import Change
 from simulator.verdict.queries import ANCHOR, POOL_LABEL, STATE, annotation, is_leaving, label
-from tests.e2e.history import Recorder, is_of
+from tests.e2e.history import Recorder
 from tests.e2e.world import World
 from tests.support.waiting import wait_until
 
@@ -88,7 +88,7 @@ class Story:
             "the end", lambda c: c.kind == "NodePool" and c.revision >= last[-1], 10
         )
         # Another world that is being removed meanwhile is no part of this one's.
-        return tuple(one for one in self.history.changes if is_of(self.world.name, one))
+        return self.history.of(self.world.name)
 
 
 def _is_gone(claim: str, change: Change) -> bool:

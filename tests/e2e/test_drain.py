@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from hooks import names
-from simulator.verdict.history import Change, write
+from simulator.verdict.history import write
 from tests.e2e.api import GROUPS, Object
 from tests.e2e.audit import HOOKS, asked, excesses, granted, idle
 from tests.e2e.conftest import Say
@@ -27,7 +27,7 @@ from tests.e2e.drain.scene import ADMITTED, DENIED, LONGEST, OPEN, PROTECTED, Sc
 from tests.e2e.drain.scenes.drains import one_graceful_rollout
 from tests.e2e.drain.scenes.untouched import untouched
 from tests.e2e.drain.server import GracefulDrain
-from tests.e2e.history import Recorder, is_of
+from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation
 from tests.e2e.played import FOLDER
 from tests.e2e.plays import Plays
@@ -75,11 +75,7 @@ class Stages:
                 log.write(f"{name} {outcome} after {time.monotonic() - begun:.0f} s\n")
             folder = os.environ.get(FOLDER) or (self._plane.logs if outcome != "passed" else None)
             if folder:
-                write(self._of(scene), Path(folder) / f"{name}.jsonl")
-
-    def _of(self, scene: Scene) -> list[Change]:
-        """All changes whose objects, or what they are about, are named after the scene."""
-        return [one for one in self._history.changes if is_of(scene.name, one)]
+                write(self._history.of(name), Path(folder) / f"{name}.jsonl")
 
 
 @pytest.fixture(scope="module")

@@ -13,7 +13,7 @@ import pytest
 
 from simulator.verdict.checks import ALWAYS, complaints
 from tests.e2e.control_plane import ControlPlane
-from tests.e2e.history import Recorder, is_of
+from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation
 from tests.e2e.interposer import Interposer
 from tests.e2e.plays import Plays
@@ -64,7 +64,7 @@ def run(
             plane.api.delete("Pod", f"noderotation-surge-{claim}", "node-rotation-system")
 
     def found() -> bool:
-        told = [one for one in history.changes[since:] if is_of(world.name, one)]
+        told = history.of(world.name, since)
         complained = complaints(told, world.name, ALWAYS)
         return any(one.startswith(f"{mutant.found_by}: ") for one in complained)
 

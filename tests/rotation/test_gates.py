@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import pytest
 
@@ -46,12 +47,12 @@ OPEN = Observation(NOW, POOL, (POLICY,), (OLD,))
 Change = Callable[[Observation], Observation]
 
 
-def _policy(**changes: object) -> Change:
-    return lambda obs: replace(obs, policies=(replace(POLICY, **changes),))  # type: ignore[arg-type]
+def _policy(**changes: Any) -> Change:
+    return lambda obs: replace(obs, policies=(replace(POLICY, **changes),))
 
 
-def _pool(**changes: object) -> Change:
-    return lambda obs: replace(obs, pool=replace(obs.pool, **changes))  # type: ignore[arg-type]
+def _pool(**changes: Any) -> Change:
+    return lambda obs: replace(obs, pool=replace(obs.pool, **changes))
 
 
 SHUT: dict[Reason, Change] = {

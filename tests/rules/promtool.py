@@ -5,7 +5,9 @@ The numbers come from the servers' own metrics: what they export is what the rul
 
 from __future__ import annotations
 
+import json
 import math
+import os
 import shutil
 import subprocess
 from collections.abc import Mapping
@@ -48,15 +50,21 @@ def rule_groups() -> list[dict[str, Any]]:
 def promtool(*arguments: str) -> None:
     """Run it; what it finds wrong fails the test."""
     assert shutil.which("promtool"), "needs promtool (on Debian: apt-get install prometheus)"
-    done = subprocess.run(["promtool", *arguments], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        ["promtool", *arguments],
+        env=os.environ | {"GOGC": "800"},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 def judge(folder: Path, story: Story, **tests: list[dict[str, Any]]) -> None:
     """Have promtool evaluate the shipped rules on the story, and compare with what is expected."""
-    (folder / "rules.yaml").write_text(yaml.safe_dump({"groups": rule_groups()}))
+    (folder / "rules.yaml").write_text(json.dumps({"groups": rule_groups()}))
     # Of all that is exported only what is asked for: a story of days is long.
-    asked = yaml.safe_dump([rule_groups(), tests])
+    asked = json.dumps([rule_groups(), tests])
     series = [one for one in story.series() if one["series"].split("{")[0] in asked]
     case = {"interval": "1m", "input_series": series, **tests}
     whole = {
@@ -66,7 +74,7 @@ def judge(folder: Path, story: Story, **tests: list[dict[str, Any]]) -> None:
         "group_eval_order": [group["name"] for group in rule_groups()],
         "tests": [case],
     }
-    (folder / "test.yaml").write_text(yaml.safe_dump(whole))
+    (folder / "test.yaml").write_text(json.dumps(whole))
     promtool("test", "rules", str(folder / "test.yaml"))
 
 

@@ -12,11 +12,12 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Self, TypeAlias
 
-import requests
+import urllib3
 from typing_extensions import override
 
 POLL = 0.02
@@ -185,19 +186,19 @@ class _Forwarder(BaseHTTPRequestHandler):
     def setup(self) -> None:
         super().setup()
         # One connection to the API server for each of the hook server's.
-        self._session = requests.Session()
-        self._session.trust_env = False
+        self._onward: dict[str, urllib3.HTTPConnectionPool] = {}
 
     @override
     def finish(self) -> None:
-        self._session.close()
+        for one in self._onward.values():
+            one.close()
         super().finish()
 
     @override
     def handle(self) -> None:
         try:
             super().handle()
-        except OSError:
+        except (OSError, urllib3.exceptions.HTTPError):
             # The caller died, or was killed by a rule; or whom it asks isn't there.
             self.close_connection = True
 
@@ -218,30 +219,28 @@ class _Forwarder(BaseHTTPRequestHandler):
             self.close_connection = True
             return
         answer = self._ask(self.server.target_of(sent), body)
-        if rule is not None and rule.after is not None and answer.ok:
+        if rule is not None and rule.after is not None and answer.status < HTTPStatus.BAD_REQUEST:
             rule.after(sent)
         if rule is not None and rule.lose_the_answer:
             self.close_connection = True
             return
         self._give(answer)
 
-    def _ask(self, target: str, body: bytes) -> requests.Response:
+    def _ask(self, target: str, body: bytes) -> urllib3.BaseHTTPResponse:
         headers = {k: v for k, v in self.headers.items() if k.lower() not in NOT_FORWARDED}
-        return self._session.request(
-            self.command,
-            target + self.path,
-            data=body,
-            headers=headers,
-            verify=str(self.server.ca) if self.server.ca else True,
-            timeout=30,
+        if target not in self._onward:
+            trust = {"ca_certs": str(self.server.ca)} if self.server.ca else {}
+            self._onward[target] = urllib3.connection_from_url(target, timeout=30, **trust)
+        return self._onward[target].urlopen(
+            self.command, self.path, body or None, headers, retries=False
         )
 
-    def _give(self, answer: requests.Response) -> None:
-        self.send_response(answer.status_code)
+    def _give(self, answer: urllib3.BaseHTTPResponse) -> None:
+        self.send_response(answer.status)
         self.send_header("Content-Type", answer.headers.get("Content-Type", "application/json"))
-        self.send_header("Content-Length", str(len(answer.content)))
+        self.send_header("Content-Length", str(len(answer.data)))
         for name in ("Retry-After", "Warning"):
             if name in answer.headers:
                 self.send_header(name, answer.headers[name])
         self.end_headers()
-        self.wfile.write(answer.content)
+        self.wfile.write(answer.data)

@@ -11,6 +11,7 @@ from http import HTTPStatus
 from typing import Final
 
 import yaml
+from pydantic_core import to_json
 
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.errors import ApiError
@@ -24,7 +25,7 @@ NOT_SERVED: Final = Answer(HTTPStatus.NOT_FOUND, b"404 page not found\n", "text/
 
 def encoded(value: Mapping[str, object]) -> bytes:
     """Write a JSON object."""
-    return json.dumps(value, ensure_ascii=False, separators=(",", ":")).encode()
+    return to_json(value)
 
 
 def answer(value: Mapping[str, object], status: int = HTTPStatus.OK) -> Answer:

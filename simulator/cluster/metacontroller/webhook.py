@@ -7,9 +7,9 @@ times out is given up here and may go on running in the hook. Leaves the shapes 
 
 from __future__ import annotations
 
-import json
 import math
 import threading
+import time
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
@@ -17,7 +17,8 @@ from http import HTTPStatus
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, Generic, Protocol, TypeVar
 
-import requests
+import urllib3
+from pydantic_core import to_json
 
 from simulator.cluster.errors import HookCallError, StoppedError, TooManyRequestsError
 from simulator.cluster.metacontroller.clientgo.streams import cut_off
@@ -81,7 +82,7 @@ class Hook(Generic[T]):
 
     def call(self, request: Obj) -> T:
         """Return the decoded answer; raise TooManyRequestsError for 429, HookCallError otherwise."""
-        body = json.dumps(request, ensure_ascii=False, separators=(",", ":")).encode()
+        body = to_json(request)
         reply = self._transport.post(body)
         if reply.status == HTTPStatus.TOO_MANY_REQUESTS:
             raise TooManyRequestsError(self._seconds(reply.retry_after))
@@ -112,8 +113,7 @@ class HttpTransport:
         """Call ``url`` within ``timeout`` seconds, with this Authorization header unless empty."""
         self._url = url
         self._timeout = timeout
-        self._usual = headers
-        self._headers = {"Authorization": authorization} if authorization else {}
+        self._headers = {**headers, **({"Authorization": authorization} if authorization else {})}
         self._local = threading.local()
         self._closed = threading.Event()
 
@@ -131,30 +131,29 @@ class HttpTransport:
 
     def _exchange(self, body: bytes) -> Reply:
         # The time-out covers the whole exchange, the reply's body included.
-        expired = threading.Event()
+        expired, end = threading.Event(), time.monotonic() + self._timeout
         try:
-            response = self._session().post(
-                self._url, data=body, headers=self._headers, timeout=self._timeout, stream=True
+            response = self._connections().urlopen(
+                "POST", self._url, body=body, preload_content=False, redirect=False
             )
-            remaining = self._timeout - response.elapsed.total_seconds()
-            watchdog = threading.Timer(remaining, _give_up, (response, expired))
+            watchdog = threading.Timer(end - time.monotonic(), _give_up, (response, expired))
             watchdog.daemon = True
             watchdog.start()
             try:
-                content = response.content
+                content = response.read()
             finally:
                 watchdog.cancel()
-        except requests.Timeout as error:
+        except urllib3.exceptions.ReadTimeoutError as error:
             raise self._timed_out() from error
-        except requests.RequestException as error:
+        except urllib3.exceptions.HTTPError as error:
             raise (
                 self._timed_out()
-                if expired.is_set()
+                if time.monotonic() >= end
                 else HookCallError(f'http error: Post "{self._url}": {error}')
             ) from error
         if expired.is_set():
             raise self._timed_out()
-        return Reply(response.status_code, content, response.headers.get("Retry-After", ""))
+        return Reply(response.status, content, response.headers.get("Retry-After", ""))
 
     def _timed_out(self) -> HookCallError:
         return HookCallError(
@@ -162,18 +161,14 @@ class HttpTransport:
             "(Client.Timeout exceeded while awaiting headers)"
         )
 
-    def _session(self) -> requests.Session:
-        session: requests.Session | None = getattr(self._local, "session", None)
-        if session is None:
-            session = requests.Session()
-            # A proxy or netrc of the developer's shell must not change what the hook sees.
-            session.trust_env = False
-            session.headers.clear()
-            session.headers.update(self._usual)
-            self._local.session = session
-        return session
+    def _connections(self) -> urllib3.PoolManager:
+        own: urllib3.PoolManager | None = getattr(self._local, "connections", None)
+        if own is None:
+            own = urllib3.PoolManager(headers=self._headers, timeout=self._timeout, retries=False)
+            self._local.connections = own
+        return own
 
 
-def _give_up(response: requests.Response, expired: threading.Event) -> None:
+def _give_up(response: urllib3.BaseHTTPResponse, expired: threading.Event) -> None:
     expired.set()
     cut_off(response)

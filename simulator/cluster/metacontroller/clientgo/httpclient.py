@@ -172,7 +172,7 @@ class WatchStream:
     def close(self) -> None:
         """End the watch, also when another thread waits in it."""
         self._closed.set()
-        cut_off(self._response)
+        cut_off(self._response.raw)
 
     def _lines(self) -> Iterator[bytes]:
         # Each event comes as a chunk of its own and is given on at once.

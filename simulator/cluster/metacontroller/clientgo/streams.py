@@ -1,6 +1,6 @@
 """Ending a response that another thread is reading.
 
-Owns the one trick that :mod:`requests` has no call for: closing a response doesn't wake a thread
+Owns the one trick that :mod:`urllib3` has no call for: closing a response doesn't wake a thread
 that waits in it, shutting its connection down does.
 """
 
@@ -12,13 +12,13 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    import requests
+    from urllib3 import BaseHTTPResponse
 
 
-def cut_off(response: requests.Response) -> None:
+def cut_off(response: BaseHTTPResponse) -> None:
     """Shut the connection of a response down, so that whoever reads it sees its end at once."""
     # The response may be read to its end, and so be closed, at the same moment.
     with suppress(OSError, ValueError):
-        twin = socket.socket(fileno=os.dup(response.raw.fileno()))
+        twin = socket.socket(fileno=os.dup(response.fileno()))
         with twin:
             twin.shutdown(socket.SHUT_RDWR)
