@@ -118,6 +118,11 @@ def _successor_is_ready(seen: GovernedRotation) -> bool:
     return seen.unready is None
 
 
+def _successor_is_up(seen: GovernedRotation) -> bool:
+    """The pass that decided has asked about the Pods, and the delete's guard asks again."""
+    return seen.not_up is None
+
+
 def _delete_may_go_on(seen: GovernedRotation) -> bool:
     return seen.refusal in {None, Reason.DECISION_MISSING}
 
@@ -169,7 +174,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
                 Step.DELETE,
                 lambda r: _is_decided(r) and not r.view.frozen and not r.aborted,
                 draining.delete,
-                _successor_is_ready,
+                _successor_is_up,
             ),
             Row(Step.WAIT_AGAIN, _is_decided, waiting.wait_again),
             Row(

@@ -220,13 +220,13 @@ class GovernedRotation(Rotation):
     @lazy
     def unready(self) -> Reason | None:
         """Why the successor is not ready, read live; None when it is."""
-        return self._not_up or (self._against.reason if self._against else None)
+        return self.not_up or (self._against.reason if self._against else None)
 
     @property
     def objection(self) -> Objection | None:
         """What keeps the node although its successor is up; read live only when nothing else does."""
         asked = self.runs and self.is_state(ClaimState.PENDING) and not self.view.frozen
-        return self._against if asked and self._not_up is None else None
+        return self._against if asked and self.not_up is None else None
 
     @property
     def awaits_handover(self) -> bool:
@@ -234,7 +234,8 @@ class GovernedRotation(Rotation):
         return self.objection is not None and self.objection.awaits_handover
 
     @lazy
-    def _not_up(self) -> Reason | None:
+    def not_up(self) -> Reason | None:
+        """The part of :attr:`unready` that doesn't ask about the Pods."""
         return surge_ready(self.reader, self.pool.name, self.claim, self.successor)
 
     @lazy
