@@ -80,9 +80,9 @@ bench-lanes: $(VENV)/.wheel ## six rotations at once against one, on a real cont
 
 soak: $(if $(SEEDS),,soak-lanes)
 soak-lanes: $(VENV)/.wheel ## part of soak: 200 nodes in a night, ten mutants, 10,000 rotations under faults
-	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py
+	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto -v
-	PYTHONPATH=. $(RUN) tests.soak.lanes
+	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
 
 web: $(VENV)/.wheel ## try the page in a browser; needs Chromium (on PATH, or CHROMIUM=file)
 	$(RUN) pytest tests/web $(ARGS)

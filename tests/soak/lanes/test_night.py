@@ -94,9 +94,7 @@ def _fleet(stage: DirectStage) -> RotationDriver:
 
 @pytest.mark.timeout(60 * NODES)
 @pytest.mark.parametrize("kind", [DirectStage, Failing], ids=["plain", "failing"])
-def test_a_fleet_is_renewed_in_one_window(
-    kind: type[DirectStage], capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_a_fleet_is_renewed_in_one_window(kind: type[DirectStage]) -> None:
     with (
         kind("night", pace=PACE) as stage,
         stage.cluster.api_server() as api_server,
@@ -114,11 +112,11 @@ def test_a_fleet_is_renewed_in_one_window(
             (OPENS + LENGTH - stage.now()).total_seconds(),
         )
     attempts, missing = driver.rotations(), most_missing(driver)
-    with capsys.disabled():
-        took = f"{(stage.now() - OPENS) / timedelta(minutes=1):.0f} minutes"
-        click.echo(
-            f"\n{NODES} nodes in {took}: {len(attempts)} surges, {most_at_once(attempts)} at once"
-        )
+    took = f"{(stage.now() - OPENS) / timedelta(minutes=1):.0f} minutes"
+    click.echo(
+        f"{NODES} nodes in {took}: {len(attempts)} surges, {most_at_once(attempts)} at once",
+        err=True,
+    )
     assert len(attempts) - NODES == (len(attempts) // 10 if kind is Failing else 0)
     assert most_at_once(attempts) == SURGE["parallelism"]
     assert len(missing) == WORKLOADS + SINGLES
