@@ -8,7 +8,7 @@ PINS := requirements/runtime.txt requirements/dev.txt
 # Folders are listed beside the files, so that a removed module is noticed too.
 SOURCES := $(shell find hooks forecast simulator -not -name '__pycache__' -not -name '*.pyc') noderotation.py pyproject.toml README.md
 # What `make coverage` runs. Not what walks through thousands of cases: tracing it is slow.
-WALKS := %/test_promises.py %/test_crash_points.py %/drain/test_priorities.py
+WALKS := %/test_transitions.py %/test_promises.py %/test_crash_points.py %/drain/test_priorities.py
 CALLS := tests/test_fixtures.py::test_a_call
 OF_ROTATION := $(sort $(filter-out $(WALKS),$(shell find tests/rotation tests/sync -name 'test_*.py')))
 OF_DRAIN := $(sort $(filter-out $(WALKS),$(shell find tests/drain -name 'test_*.py')))
@@ -23,7 +23,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: help demo test test-rest check fix coverage search soak e2e e2e-long rules bench web picture lock clean
 
 help: ## show this list
-	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 10
+	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 13
 
 demo: $(VENV)/.wheel ## rotate a whole pool on an embedded cluster, in about a minute
 	$(VENV)/bin/noderotation demo $(ARGS)
@@ -68,13 +68,17 @@ coverage: $(VENV)/.wheel ## every branch of the pass table by fixtures alone, an
 rules: $(VENV)/.wheel ## hold manifests, alerts and dashboard against kubectl and promtool
 	$(RUN) pytest tests/rules $(ARGS)
 
-bench: $(VENV)/.wheel ## measure against the bounds of benchmarks/; needs Go, builds its programs once
+bench: bench-cpu bench-plane ## measure against the bounds of benchmarks/; needs Go, builds its programs once
+
 # Each in a process of its own: what one leaves in memory changes what json.loads costs in the other.
+bench-cpu: $(VENV)/.wheel ## part of bench: processor time of a pass and of a plan
 	$(RUN) pytest benchmarks/test_pass.py -s $(ARGS)
 	$(RUN) pytest benchmarks/test_plan.py -s $(ARGS)
+
+bench-plane: $(VENV)/.wheel ## part of bench: latencies on a real control plane; needs an idle machine
 	$(RUN) pytest benchmarks/test_eviction.py benchmarks/test_rotation.py -s $(ARGS)
 
-.PHONY: bench-lanes soak-lanes
+.PHONY: bench-cpu bench-plane bench-lanes soak-lanes
 bench-lanes: $(VENV)/.wheel ## six rotations at once against one, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
 

@@ -39,7 +39,8 @@ class Scenario:
     own_server: bool = False
     """Whether it needs a hook server for its own pools alone: it kills it, or notes all its writes."""
     long: bool = False
-    """Whether the real control plane plays it in ``make e2e-long`` only."""
+    """Whether the real control plane plays it in ``make e2e-long`` only: it asks nothing of a cluster
+    that another one doesn't. The embedded one always plays it."""
 
     @property
     def name(self) -> str:

@@ -8,8 +8,13 @@ from tests.scenarios.crowded import Crowded
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.registry import Scenario, scenarios
 
+EACH = [
+    pytest.param(one, id=one.name, marks=() if one.long else pytest.mark.retold)
+    for one in scenarios()
+]
 
-@pytest.mark.parametrize("scenario", scenarios(), ids=lambda one: one.name)
+
+@pytest.mark.parametrize("scenario", EACH)
 def test_it_plays_as_told(scenario: Scenario) -> None:
     with EmbeddedStage(scenario.name) as stage:
         scenario.play(stage)

@@ -28,7 +28,7 @@ from tests.support.calls import call
 from tests.support.fixtures import NODEPOOL, made
 
 DISTURBANCES = {
-    "a deadline is near": 2, "idle": 2, "failed": 2, "running": 2, "the window closes": 2,
+    "idle": 2, "failed": 2, "running": 2, "a deadline is near": 2, "the window closes": 2,
     "two successors": 0, "two lanes, one workload": 1, "two lanes": 0,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""

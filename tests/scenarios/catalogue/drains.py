@@ -12,7 +12,7 @@ BLOCKED = 15.0
 HELD = "noderotation-e2e/held"
 
 
-@scenario()
+@scenario(long=True)
 def a_budget_blocks(stage: Stage) -> None:
     """A PodDisruptionBudget holds the drain up, and nothing else is deleted meanwhile."""
     driver = begin(stage)

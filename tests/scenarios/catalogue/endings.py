@@ -50,7 +50,7 @@ def it_expires_while_pending(stage: Stage) -> None:
     assert driver.reports() == [("RotationExpired", claim)]
 
 
-@scenario(takes=140)
+@scenario(takes=140, long=True)
 def it_expires_while_failed(stage: Stage) -> None:
     """Karpenter expires a node whose attempt has failed: nobody rotates it, and nothing is left."""
     driver = begin(stage, EXPIRES_SOON)
@@ -89,7 +89,7 @@ def near_the_deadline(stage: Stage) -> None:
     assert sorted(driver.reports()) == [("RotationCompleted", one) for one in driver.originals]
 
 
-@scenario(own_server=True, takes=80)
+@scenario(own_server=True, takes=80, long=True)
 def a_fallback_loses_its_window(stage: Stage) -> None:
     """The window closes between the anchor and the take: the fallback is withdrawn."""
     _withdrawn(stage, withheld=True, states=["draining"])

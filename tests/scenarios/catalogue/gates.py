@@ -47,19 +47,19 @@ def a_suspension_in_each_phase(stage: Stage) -> None:
     _in_each_phase(stage, SUSPENSION, holds=False)
 
 
-@scenario(takes=130)
+@scenario(takes=130, long=True)
 def a_dry_run_in_each_phase(stage: Stage) -> None:
     """A dry run starts nothing, and what is in flight goes on."""
     _in_each_phase(stage, DRY_RUN, holds=False)
 
 
-@scenario(takes=130)
+@scenario(takes=130, long=True)
 def an_exclusion_in_each_phase(stage: Stage) -> None:
     """An exclusion starts nothing, and what is in flight goes on."""
     _in_each_phase(stage, EXCLUSION, holds=False)
 
 
-@scenario(takes=150)
+@scenario(takes=150, long=True)
 def each_gate_after_a_failure(stage: Stage) -> None:
     """A failed node isn't tried again while a gate is shut, though its backoff is over."""
     driver = begin(stage, Shape(stateful=0))
@@ -93,7 +93,7 @@ def each_gate_after_a_failure(stage: Stage) -> None:
     ]
 
 
-@scenario(takes=100)
+@scenario(takes=100, long=True)
 def each_gate_in_a_fallback(stage: Stage) -> None:
     """A fallback that is anchored is withdrawn when any gate shuts before its delete."""
     driver = begin(stage, Shape(stateful=0, lifetime="10m", grace="10s"))
@@ -121,7 +121,7 @@ def each_gate_in_a_fallback(stage: Stage) -> None:
     assert driver.reports() == [("RotationCompleted", claim)]
 
 
-@scenario(own_server=True, takes=100)
+@scenario(own_server=True, takes=100, long=True)
 def the_whole_cluster_is_suspended(stage: Stage) -> None:
     """With NODEROTATION_SUSPEND nothing starts on any pool, and what is in flight goes on."""
     driver = begin(stage)

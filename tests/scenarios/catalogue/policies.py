@@ -44,7 +44,7 @@ def a_policy_goes_while_draining(stage: Stage) -> None:
     assert sorted(driver.reports()) == [("RotationCompleted", one) for one in driver.originals]
 
 
-@scenario()
+@scenario(long=True)
 def a_second_policy_ties(stage: Stage) -> None:
     """Two policies with equal claims govern nobody: the surge is taken back until one goes."""
     driver = _pending(stage)
@@ -55,7 +55,7 @@ def a_second_policy_ties(stage: Stage) -> None:
     _ends_well(driver)
 
 
-@scenario()
+@scenario(long=True)
 def a_policy_becomes_invalid(stage: Stage) -> None:
     """A policy that can't be read still wins by its selector: no weaker one takes over."""
     driver = _pending(stage)
@@ -71,7 +71,7 @@ def a_policy_becomes_invalid(stage: Stage) -> None:
     _ends_well(driver)
 
 
-@scenario(takes=90)
+@scenario(takes=90, long=True)
 def a_policy_is_edited(stage: Stage) -> None:
     """A shorter readyTimeout holds for the attempt in flight, which fails at once."""
     driver = begin(stage, ONE_NODE)
@@ -92,7 +92,7 @@ def a_policy_is_edited(stage: Stage) -> None:
     assert driver.reports() == [("RotationFailed", claim), ("RotationCompleted", claim)]
 
 
-@scenario(takes=80)
+@scenario(takes=80, long=True)
 def a_window_closes_in_flight(stage: Stage) -> None:
     """A rotation goes on past the end of its window, and the next one waits for a new window."""
     driver = begin(stage)

@@ -24,7 +24,7 @@ ALL_GO_AT_ONCE = (
 """What nobody promises when a NodePool is deleted: Karpenter takes all its nodes with it."""
 
 
-@scenario(takes=80)
+@scenario(takes=80, long=True)
 def two_pools_at_once(stage: Stage) -> None:
     """Two NodePools are rotated at the same time, each one node after the other."""
     drivers = [begin(stage, suffix=suffix) for suffix in ("-one", "-two")]

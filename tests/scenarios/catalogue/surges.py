@@ -85,7 +85,7 @@ def a_placeholder_is_preempted(stage: Stage) -> None:
     assert driver.reports() == [("RotationCompleted", claim)]
 
 
-@scenario()
+@scenario(long=True)
 def a_placeholder_fails(stage: Stage) -> None:
     """A placeholder that ends as Failed is replaced, and the rotation goes on."""
     driver = begin(stage, ONE_NODE)
