@@ -227,6 +227,30 @@ def test_no_page_tells_of_how_it_came_about() -> None:
         assert not re.findall(r"design[/]|[Ss]eeds? \d|[Ii]ssue #?\d", text), page
 
 
+@pytest.mark.parametrize(
+    ("page", "said"),
+    [
+        ("observability", "forgets an Event after an hour"),
+        ("runbook", "For anything older ask the log"),
+        ("runbook", "kubectl events --namespace default --for nodepool/POOL"),
+        ("runbook", "`FailedScheduling` Event on the placeholder Pod"),
+        ("runbook", "No finalizer is ours"),
+        ("runbook", "## A NodePool was deleted"),
+        ("runbook", "## Taking marks off by hand"),
+        ("drain", "the successor may come up on the node that is drained"),
+        ("drain", "| a spot interruption |"),
+    ],
+)
+def test_what_somebody_on_call_looks_for_is_said(page: str, said: str) -> None:
+    assert said in " ".join(PAGES[Path("docs", f"{page}.md")].split())
+
+
+def test_the_runbook_lists_events_in_the_order_of_time() -> None:
+    commands = re.findall(r"^kubectl .*get events.*", PAGES[Path("docs/runbook.md")], re.MULTILINE)
+    assert commands
+    assert [command for command in commands if "--sort-by" not in command] == []
+
+
 def anchors(text: str) -> set[str]:
     """The anchors that a page's headings get."""
     headings = re.findall(r"^#+ (.*)$", text, re.MULTILINE)
