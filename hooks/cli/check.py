@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import sys
+from typing import Final
+
 import click
 
 from hooks.cli.access import show
@@ -9,8 +12,13 @@ from hooks.cli.check_output import as_json, for_people
 from hooks.cli.check_report import report
 from hooks.cli.inputs import input_flags, moment, read_inputs
 
+LETTERS: Final = (
+    "P: the longest time from one window's opening to the next; t_rot: the most that a rotation takes; "
+    "A: the age at which a node is due; C: starts in one window; G: windows that a node is sure of."
+)
 
-@click.command(name="check")
+
+@click.command(name="check", epilog=LETTERS)
 @input_flags
 @click.option("--strict", is_flag=True, help="Exit status 1 also for warnings and notes.")
 def command(
@@ -29,5 +37,8 @@ def command(
     inputs = read_inputs((*files, *more), kubeconfig, context, recursive=recursive)
     found = report(inputs, now)
     show(output, as_json(found), for_people(found))
+    # Whoever reads the lines by a program gets no more of them.
+    if found.figures and output != "json" and sys.stdout.isatty():
+        click.echo(f"\n{click.wrap_text(LETTERS)}")
     if found.is_fatal or (strict and not found.is_clean):
         raise click.exceptions.Exit(1)

@@ -11,10 +11,6 @@ from hooks.rotation.durations import ZERO, format_people
 
 _SECOND: Final = timedelta(seconds=1)
 _SIGNS: Final = {"fatal": "FATAL  ", "warning": "warning"}
-_LETTERS: Final = (
-    "(P longest time between window openings, t_rot longest rotation, A due age, "
-    "C starts a window, G sure windows)"
-)
 
 
 def as_json(report: Report) -> dict[str, object]:
@@ -50,7 +46,6 @@ def as_json(report: Report) -> dict[str, object]:
 def for_people(report: Report) -> str:
     """The report for somebody who is tired: each pool's figures, what is wrong, and the sum."""
     blocks = [_pool(entry, report.rows) for entry in report.figures]
-    blocks += [[_LETTERS]] if blocks else []
     shown = {entry.pool for entry in report.figures}
     others = [row for row in report.rows if row.pool not in shown or not row.pool]
     blocks += [[about, *map(_finding, rows)] for about, rows in groupby(others, _about)]
@@ -78,6 +73,8 @@ def _figures(entry: Figures) -> list[str]:
 def _meaning(entry: Figures) -> str:
     schedule = entry.schedule
     age, lifetime = schedule.age_threshold, schedule.expire_after
+    if not entry.readable:
+        return "nothing can be told until its expireAfter can be read"
     if age is None:
         return "nodes without expireAfter come due only by an explicit ageThreshold or a request"
     if age <= ZERO:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from hooks.cli.inputs import Inputs
-from hooks.rotation.model import BrokenPolicy, Claim, Policy, Pool
+from hooks.rotation.model import BrokenPolicy, Claim, Malformed, Policy, Pool
 from hooks.rotation.policy.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.policy.feasibility import listed
 from hooks.rotation.policy.findings import findings, policy_findings, short_lead
@@ -38,6 +38,8 @@ class Figures:
     pool: str
     policy: str
     schedule: Schedule
+    readable: bool
+    """Whether the pool's expireAfter is."""
 
 
 @dataclass(slots=True)
@@ -109,7 +111,8 @@ def _governed(
     made: Report, policy: Policy, pool: Pool, claims: tuple[Claim, ...], now: datetime
 ) -> None:
     schedule = derive(policy, pool, now)
-    made.figures.append(Figures(pool.name, policy.name, schedule))
+    readable = not isinstance(pool.expire_after, Malformed)
+    made.figures.append(Figures(pool.name, policy.name, schedule, readable))
     found = [*findings(policy, pool, claims, schedule, now), *unrotatable(policy, pool)]
     if not any(finding.severity == "fatal" for finding in found):
         found += _short_leads(policy, schedule, claims)

@@ -10,6 +10,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from hooks.cli.check import command
+from hooks.cli.main import group
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 AT = "2026-11-29T22:00:00Z"
@@ -89,8 +90,6 @@ def test_the_worked_example() -> None:
         "  P 4d, t_rot 1h17m, A 5d22h43m, C 10, G 2\n"
         "  a node comes due at age 5d22h43m, is sure of 2 windows, and expires at 14d; "
         "10 rotations can start in each window\n"
-        "(P longest time between window openings, t_rot longest rotation, A due age, "
-        "C starts a window, G sure windows)\n"
         "nothing to object to\n"
     )
     result = run("-f", *files, "--output", "json")
@@ -379,3 +378,17 @@ def test_an_unreachable_cluster(tmp_path: Path) -> None:
     assert (result.exit_code, result.stdout) == (1, "")
     assert result.stderr.startswith("Error: cannot reach the API server at http://127.0.0.1:9")
     assert result.stderr.count("\n") == 1
+
+
+def test_on_a_terminal_the_letters_are_explained(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    (tmp_path / "both.yaml").write_text(f"{policy()}\n---\n{pool()}")
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    group(["check", str(tmp_path / "both.yaml")], standalone_mode=False)
+    assert "nothing to object to\n\nP: the longest time" in capsys.readouterr().out
+
+
+def test_a_lifetime_that_cannot_be_read_is_not_told_as_none() -> None:
+    lines = told(policy(), pool().replace("336h", "14d"))
+    assert lines[2] == "  nothing can be told until its expireAfter can be read"
