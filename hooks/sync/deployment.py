@@ -124,15 +124,20 @@ class DeploymentSync:
 
 def _survivor(deployment: Deployment, api: DrainApi) -> Survivor | None:
     """The Pod that serves after a complete rollout; other workloads may have the same labels."""
+    own = []
     for live in api.list_labelled_pods(deployment.namespace, deployment.pod_labels):
         pod = parse_live(parse_pod, f"a Pod of Deployment {deployment.name}", live)
         # A ReplicaSet is called like its Deployment, with the hash of its template behind.
         owners = {owner.name.rpartition("-")[0] for owner in pod.owners}
-        is_its_own = pod.uid == deployment.last_pod_uid or deployment.name in owners
-        if is_its_own and pod.ready and not pod.terminating:
+        if pod.uid == deployment.last_pod_uid or deployment.name in owners:
+            own.append(pod)
+    for pod in own:
+        if pod.ready and not pod.terminating:
             node = api.get_node(pod.node_name)
             return Survivor(pod, None if node is None else parse_live(parse_node, "its Node", node))
-    return None
+    # The status may still count the old Pod, whose eviction it has let through.
+    old = [pod for pod in own if pod.uid == deployment.last_pod_uid]
+    return Survivor(old[0], None) if old and all(pod.terminating for pod in own) else None
 
 
 def render(step: Step) -> bytes:

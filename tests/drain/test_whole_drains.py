@@ -187,3 +187,9 @@ def test_a_second_patch_that_is_lost_to_another_review_lets_no_pod_go(
 
     monkeypatch.setattr(drain.live, "patch_deployment", loses)
     assert (drain.allows(), winners) == (False, [])
+
+
+def test_a_rollout_was_taken_back_also_when_the_old_pod_is_evicted_already() -> None:
+    drain = Drain(deployment(ROLLED), evicted(metadata__deletionTimestamp=TRACKED))
+    drain.sync()
+    assert drain.told() == [names.DRAIN_REVERTED]
