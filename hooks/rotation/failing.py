@@ -9,7 +9,7 @@ from hooks import names
 from hooks.rotation.decision import SOON, Decision, Report, Step, Value
 from hooks.rotation.durations import format_go, format_stamp, shifted
 from hooks.rotation.listing import refused_from
-from hooks.rotation.marking import name_successor, unfreeze
+from hooks.rotation.marking import name_successor, note_freeze, unfreeze
 from hooks.rotation.model import ClaimState, Malformed, Mode
 from hooks.rotation.policy.schedule import backoff
 from hooks.rotation.reaping import is_contested, reaps
@@ -38,6 +38,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         not rotation.aborted and is_contested(rotation.view.obs, claim)
     ):
         change = name_successor(rotation) if claim.surge_claim is None else {}
+        change |= note_freeze(rotation)
         return Decision(
             Step.ROLL_BACK,
             Reason.WITHDRAWING,
@@ -145,7 +146,8 @@ def _postponed(rotation: GovernedRotation) -> Decision:
 def _was_frozen(rotation: GovernedRotation) -> bool:
     """Whether a freeze has taken some of the attempt's time."""
     until, began = rotation.pool.freeze, rotation.started_at or rotation.now
-    return rotation.view.frozen or (isinstance(until, datetime) and until > began)
+    ran_out = isinstance(until, datetime) and until > began
+    return rotation.view.frozen or ran_out or rotation.claim.was_frozen
 
 
 def _got_no_node(rotation: GovernedRotation) -> bool:

@@ -33,6 +33,7 @@ CLAIM_KEYS: Final = (
     names.FAILED_AT,
     names.RETRY_COUNT,
     names.OTHER_FAILURES,
+    names.FROZEN_ATTEMPT,
     names.SURGE_CLAIM,
     names.DUE,
 )

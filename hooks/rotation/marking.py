@@ -7,10 +7,13 @@ from __future__ import annotations
 
 from hooks import names
 from hooks.rotation.acceptance import came_for, is_next_in_line
+from hooks.rotation.decision import RESYNC
+from hooks.rotation.durations import format_stamp
 from hooks.rotation.guards import is_leaving
 from hooks.rotation.lanes import is_anothers
 from hooks.rotation.marks import freezing, marked_for
 from hooks.rotation.model import Node
+from hooks.rotation.state import Changes
 from hooks.rotation.successor.fit import Cause
 from hooks.rotation.view import GovernedRotation, Rotation, View
 from hooks.rotation.writes import Freeze, Unfreeze, Write
@@ -102,3 +105,11 @@ def name_successor(rotation: Rotation) -> dict[str, str | None]:
     if owner is None or owner.name in {claim.name, claim.surge_claim}:
         return {}
     return {names.SURGE_CLAIM: owner.name}
+
+
+def note_freeze(rotation: Rotation) -> Changes:
+    """The claim's word that a freeze costs its attempt time: one that is removed leaves no other."""
+    began = rotation.started_at
+    if began is None or not rotation.view.frozen or rotation.claim.was_frozen:
+        return {}
+    return {names.FROZEN_ATTEMPT: format_stamp(began)} if rotation.now - began >= RESYNC else {}

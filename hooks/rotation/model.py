@@ -98,6 +98,7 @@ class Claim:
     failed_at: Stamp = None
     retry_count: int | Malformed = 0
     other_failures: int = 0
+    frozen_attempt: Stamp = None
     surge_claim: str | None = None
     due_requested: bool = False
     requirements: tuple[Requirement, ...] = ()
@@ -110,6 +111,11 @@ class Claim:
         """Whether Karpenter has seen its startup taints go and its devices come; Ready includes it."""
         told = (status == "True" for kind, status, _ in self.conditions if kind == "Initialized")
         return next(told, self.ready)
+
+    @property
+    def was_frozen(self) -> bool:
+        """Whether a freeze, which may be lifted by now, has held this very attempt."""
+        return self.frozen_attempt is not None and self.frozen_attempt == self.started_at
 
     @property
     def deleting(self) -> bool:

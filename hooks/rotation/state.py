@@ -116,4 +116,4 @@ def attempt_over(state: ClaimState | None, now: datetime) -> Changes:
     changes: Changes = {names.STATE: state}
     if state is ClaimState.FAILED:
         changes[names.FAILED_AT] = format_stamp(now)
-    return changes | {names.STARTED_AT: None, names.SURGE_CLAIM: None}
+    return changes | dict.fromkeys((names.STARTED_AT, names.SURGE_CLAIM, names.FROZEN_ATTEMPT))

@@ -8,14 +8,14 @@ from hooks import names
 from hooks.rotation.decision import SOON, Decision, Report, Step, Value, look_again
 from hooks.rotation.durations import elapsed, format_go, format_stamp, shifted
 from hooks.rotation.listing import listed, refused_from
-from hooks.rotation.marking import freeze, freeze_host, name_successor, ruled_out
+from hooks.rotation.marking import freeze, freeze_host, name_successor, note_freeze, ruled_out
 from hooks.rotation.model import Claim, ClaimState, Mode
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reasons import Reason
 from hooks.rotation.reports.delays import delays, unusual_from
 from hooks.rotation.reports.events import RECENT, started
 from hooks.rotation.selection import POLL
-from hooks.rotation.state import Changes, decide_delete, holding, undecide
+from hooks.rotation.state import decide_delete, holding, undecide
 from hooks.rotation.successor.fit import Cause
 from hooks.rotation.view import GovernedRotation
 from hooks.rotation.workloads import workloads_on
@@ -127,7 +127,8 @@ def _why_not(rotation: GovernedRotation) -> Reason:
 def _taken_up(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...]:
     """What the claim has to say while its surge waits."""
     claim = rotation.claim
-    changes: Changes = {}
+    # A placeholder that is there brings its node under a freeze as well.
+    changes = note_freeze(rotation) if rotation.view.pod is None else {}
     if claim.state is None:
         changes[names.STATE] = ClaimState.PENDING
     if rotation.started_at is None:

@@ -22,9 +22,10 @@ class _Asked(BaseModel):
     """The parent's name, read without making objects of all the rest."""
 
     name: str = Field(
+        "",
         validation_alias=AliasChoices(
             AliasPath("object", "metadata", "name"), AliasPath("parent", "metadata", "name")
-        )
+        ),
     )
 
 

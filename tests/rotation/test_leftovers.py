@@ -120,6 +120,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "failed-at",
             "retry-count",
             "other-failures",
+            "frozen-attempt",
             "surge-claim",
             "due",
         )
