@@ -45,14 +45,17 @@ def objection(reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim) 
     endless = endless_drain(reader, claim)
     if endless is not None and endless_drain(reader, claim, before_cordon=True):
         return Objection(Reason.DRAIN_CANNOT_END, endless)
+    pod = reader.placeholder(name_of(claim.name)) if write.mode is Mode.SURGE else None
+    host = None if pod is None else reader.node(pod.node_name)
+    # Before the lists: a surge waits here for many passes.
+    if host is not None and (early := _to_the_host(reader, write, pool, claim, host)) is not None:
+        return early
     holds = holds_of_others(reader, pool, write.policies, write.now)
     taken = [hold for hold in holds if hold.keeps_from_deleting(pool)]
     hold = holder(taken, workloads_on(reader, claim.node_name)) if taken else None
     if hold is not None:
         return Objection(Reason.WORKLOAD_BUSY, hold.worded)
-    pod = reader.placeholder(name_of(claim.name)) if write.mode is Mode.SURGE else None
-    host = None if pod is None else reader.node(pod.node_name)
-    against = None if host is None else _to_the_host(reader, write, pool, claim, host)
+    against = None if host is None else _of_the_pods(reader, pool, claim, host)
     if against is None and endless is not None:
         return Objection(Reason.DRAIN_CANNOT_END, endless, awaits_handover=True)
     return against
@@ -69,6 +72,10 @@ def _to_the_host(
         return Objection(Reason.HOST_NOT_INITIALIZED, why)
     if is_next_in_line(write.policy, pool, owner, claim, write.now):
         return Objection(Reason.HOST_DUE, f"Node {host.name} is due itself", Cause.DUE)
+    return None
+
+
+def _of_the_pods(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Objection | None:
     found = _misfit(reader, pool, claim, host)
     if found is None:
         return None

@@ -10,8 +10,11 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
+from hooks.rotation.decision import Decision
 from hooks.rotation.model import Claim, Node, Observation, Pool
 from hooks.rotation.policy.governance import govern
+from hooks.rotation.successor.placeholder import name_of
+from hooks.rotation.writes import DeleteCandidate
 
 _OWN: Final = (
     "anchor",
@@ -75,16 +78,33 @@ def seeking(obs: Observation) -> list[Claim]:
 
 
 def turns(obs: Observation) -> list[Observation]:
-    """Every lane in flight; then, if there is room, the free one that has rested longest."""
+    """Every lane in flight, first those about to delete; then the free one that has rested longest."""
     pool = obs.pool
     policy = govern(obs.policies, pool.labels).policy
     most = 1 if policy is None else policy.parallelism
-    numbers = [each.lane for each in in_flight(pool)]
+    numbers = [each.lane for each in sorted(in_flight(pool), key=lambda e: not _hands_over(obs, e))]
     if len(numbers) < most:
         ends = {each.lane: each.last_rotation_at for each in lanes_of(pool)}
         free = (number for number in range(1, most + 1) if number not in numbers)
         numbers.append(min(free, key=lambda number: rested_since(ends.get(number))))
     return [replace(obs, pool=in_lane(pool, n), last_turn=n == numbers[-1]) for n in numbers]
+
+
+def _hands_over(obs: Observation, lane: Pool) -> bool:
+    """Whether its delete is decided, and its placeholder still takes the room."""
+    name = name_of(lane.anchor or "")
+    return lane.delete_decided and any(p.name == name and not p.deleting for p in obs.placeholders)
+
+
+def ends_the_pass(turn: Observation, decision: Decision) -> bool:
+    """Whether the lane has deleted its node, and the later lanes leave their turn to the next pass.
+
+    Only the answer removes its placeholder. Pods that are evicted before that find no room, preempt the
+    placeholder of any lane, and make Karpenter bring a node too many.
+    """
+    return _hands_over(turn, turn.pool) and any(
+        isinstance(write, DeleteCandidate) for write in decision.writes
+    )
 
 
 def rested_since(since: object) -> float:

@@ -20,7 +20,7 @@ from hooks.cluster.verbs import Api
 from hooks.lru import LRUCache
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.decision import Decision
-from hooks.rotation.lanes import turns
+from hooks.rotation.lanes import ends_the_pass, turns
 from hooks.rotation.model import Examined, Observation
 from hooks.rotation.reasons import Reason
 from hooks.rotation.reports.figures import of_the_pass
@@ -90,7 +90,8 @@ class NodePoolSync:
             examined=self.examined.known(now),
         )
         api, decisions, answered = self.within(deadline), list[Decision](), True
-        for turn in turns(obs):
+        lanes = turns(obs)
+        for turn in lanes:
             try:
                 decisions.append(self._take(turn, api, request_id))
             except (OutOfTime, Unavailable):
@@ -99,6 +100,9 @@ class NodePoolSync:
                     raise
                 decisions.append(stop(turn, Reason.UNKNOWN_STATE))
                 answered = False
+            if not turn.last_turn and ends_the_pass(turn, decisions[-1]):
+                later = (stop(each, Reason.UNKNOWN_STATE) for each in lanes[len(decisions) :])
+                return render(*decisions, *later)
         if answered:
             self.metrics.show(obs.pool.name, *of_the_pass(decisions))
         return render(*decisions)

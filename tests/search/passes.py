@@ -18,7 +18,7 @@ from typing import Any, Final, NamedTuple
 from hooks.cluster.apply import Applier
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.rotation.decision import Decision
-from hooks.rotation.lanes import turns
+from hooks.rotation.lanes import ends_the_pass, turns
 from hooks.rotation.model import Observation
 from hooks.rotation.reasons import Reason
 from hooks.rotation.state import merged
@@ -97,6 +97,10 @@ def _next_lane(state: State, flight: Flight) -> Flight:
     """One lane's writes are over, and the next decides."""
     plan = flight.plan
     earlier = (*plan.earlier, flight.stopped or plan.decision)
+    if ends_the_pass(plan.obs, earlier[-1]):
+        *others, last = (stop(each, Reason.UNKNOWN_STATE) for each in plan.later)
+        ended = _plan(plan.request, plan.later[-1:], last, (*earlier, *others))
+        return flight._replace(jobs=(), plan=ended, stopped=None)
     found = _BEGUN.recalled(
         (plan, flight.stopped is None), state, partial(_decided, plan.request, earlier, plan.later)
     )
@@ -132,7 +136,8 @@ def _plan(
         tuple(pod.name for pod in request.pods if not pod.deleting),
         obs.pool.anchor, obs.pool.anchor_uid, obs.pool.deleting,
         _update(request, earlier), [each.placeholder for each in earlier],
-        (hash(request), obs.now, obs.policies, len(later)) if later else None,
+        (hash(request), obs.now, obs.policies, len(later), ends_the_pass(obs, decision))
+        if later else None,
     )  # fmt: skip
     key = repr(rests_on)
     found = _PLANS.get(key)
