@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from pydantic import AliasChoices, AliasPath, BaseModel, Field
+from pydantic import BaseModel
 
 from tests.scenarios.interposer import Interposer, Sent
 
@@ -18,15 +18,19 @@ EVERYBODY = ""
 """What the names of all parents begin with."""
 
 
+class _Metadata(BaseModel):
+    name: str
+
+
+class _Parent(BaseModel):
+    metadata: _Metadata
+
+
 class _Asked(BaseModel):
     """The parent's name, read without making objects of all the rest."""
 
-    name: str = Field(
-        "",
-        validation_alias=AliasChoices(
-            AliasPath("object", "metadata", "name"), AliasPath("parent", "metadata", "name")
-        ),
-    )
+    parent: _Parent | None = None
+    object: _Parent | None = None
 
 
 class Front(Interposer):
@@ -51,7 +55,8 @@ class Front(Interposer):
             self._routes.remove(route)
 
     def _server_of(self, sent: Sent) -> str | None:
-        name = _Asked.model_validate_json(sent.body).name
+        asked = _Asked.model_validate_json(sent.body)
+        (name,) = (one.metadata.name for one in (asked.object, asked.parent) if one is not None)
         # Of equal ones the first is the greatest.
         latest_first = reversed(tuple(self._routes))
         fitting = [one for one in latest_first if name.startswith(one[0])]
