@@ -18,7 +18,7 @@ from tests.e2e.programs import programs
 from tests.e2e.story import Story
 from tests.e2e.world import World
 
-OUR_SHARE: Final = 0.5
+OUR_SHARE: Final = 0.48
 """Seconds, the median."""
 
 

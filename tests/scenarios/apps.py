@@ -17,8 +17,8 @@ from tests.scenarios.stage import Object, Stage
 from tests.scenarios.world import World
 
 RACES = (*COUNTING, placeholder_leaves_with_the_delete)
-"""The checks that a slow machine fails with lanes: a placeholder goes only when the pass is through
-with all lanes, and meanwhile the others' placeholders have Karpenter plan."""
+"""The checks that a slow machine fails with lanes: between a delete and the answer that removes its
+placeholder, the others' placeholders have Karpenter plan."""
 
 
 class Apps(World):
