@@ -127,7 +127,7 @@ def _lacking(inputs: Inputs, read: Mapping[str, dict[tuple[str, str], Any]]) -> 
     if not read["Pod"]:
         yield "no Pods were read: sizes and blockers are unknown"
     elif not read["PodDisruptionBudget"]:
-        yield "no PodDisruptionBudgets were read: none is taken to block a drain"
+        yield "there are no PodDisruptionBudgets in what was read, so none blocks a drain"
 
 
 def _times(value: Json) -> Iterator[str]:

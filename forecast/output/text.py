@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
+from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
@@ -17,11 +18,13 @@ if TYPE_CHECKING:
 
 WIDTH: Final = 80
 _MISLEADING: Final = {
+    Reason.FAILURE_PAUSE: "an attempt failed or was aborted, so starts pause for surge.failurePause",
     Reason.ROTATION_STARTED: "a rotation starts with the server's next pass; if this stays, see "
     "whether noderotation and Metacontroller run",
     Reason.SURGE_UNSCHEDULABLE: "no node has room yet, so Karpenter brings one: normal for a few minutes",
 }
-"""Reasons whose names alone say something else."""
+"""Reasons whose names alone say too little, or something else."""
+_MOST_ALIKE: Final = 8
 _MOST_NAMED: Final = 10
 _SHORTEST_NAME: Final = 8
 
@@ -61,11 +64,20 @@ def _nodes(plan: Plan) -> list[str]:
     return lines
 
 
+def _folded(alike: list[tuple[str, ...]]) -> list[tuple[str, ...]]:
+    """Many windows in a row that say the same are one line."""
+    if len(alike) <= _MOST_ALIKE:
+        return alike
+    *first, remark = alike[0]
+    more = f"the same in {len(alike) - 1} more, the last {alike[-1][0]}"
+    return [(*first, f"{remark}; {more}" if remark else more)]
+
+
 def _windows(pool: PoolPlan, plan: Plan) -> list[str]:
     if pool.policy is None:
         return []
     place = words.zone_of(pool.policy)
-    rows = [
+    rows: list[tuple[str, ...]] = [
         (
             words.local(each.start, place),
             words.roughly(each.end - each.start),
@@ -76,6 +88,7 @@ def _windows(pool: PoolPlan, plan: Plan) -> list[str]:
         if each.due
     ]
     idle = len(pool.windows) - len(rows)
+    rows = [row for _, alike in groupby(rows, lambda row: row[1:]) for row in _folded(list(alike))]
     return [
         f"NodePool {pool.pool.name}, policy {pool.policy.name}: {'; '.join(words.windows_of(pool.policy))}",
         words.assumed_for(pool, plan.assumed),
@@ -134,7 +147,7 @@ def _details(each: Standing, *, whole: bool) -> Iterator[str]:
     if len(each.blockers) > _MOST_NAMED:
         yield f"and {len(each.blockers) - _MOST_NAMED} more (--output json has all)"
     if each.missing:
-        yield f"{each.missing} of the {each.left} left will expire first: see noderotation plan"
+        yield f"as things stand {each.missing} of the {each.left} will expire first: see noderotation plan"
 
 
 def _soon(at: datetime | None, now: datetime) -> str:

@@ -6,6 +6,8 @@ and the answer that ends it removes the request.
 
 from __future__ import annotations
 
+from typing import Final
+
 import click
 
 from hooks import names
@@ -17,6 +19,8 @@ from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.guards import names_claim
 from hooks.rotation.lanes import lanes_of
 from hooks.rotation.model import Claim, Pool
+
+_THEN: Final = "That counts as a failed attempt: the pool pauses for surge.failurePause."
 
 
 @click.command(name="abort")
@@ -33,7 +37,7 @@ def command(
         f"NodePool {pool}: the rotation of NodeClaim {each} will be rolled back" for each in claims
     )
     several = {"nodeClaims": claims} if len(claims) > 1 else {}
-    show(output, {"nodePool": pool, "nodeClaim": claims[0], **several}, "\n".join(told))
+    show(output, {"nodePool": pool, "nodeClaim": claims[0], **several}, "\n".join((*told, _THEN)))
 
 
 def _abort(cluster: OperatorCluster, name: str, only: str | None) -> list[str]:

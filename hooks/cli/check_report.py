@@ -149,7 +149,7 @@ def _short_leads(
 def _unused(made: Report, policy: Policy, inputs: Inputs) -> None:
     if not inputs.pools:
         made.notes.append(
-            f"policy {policy.name}: without a NodePool neither A nor C can be derived; "
+            f"policy {policy.name}: without a NodePool its windows can't be judged; "
             "give its file too"
         )
         return

@@ -6,7 +6,8 @@ those of :mod:`hooks.cluster.verbs`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Final, Self, TypeAlias
 
 from hooks import names
@@ -59,7 +60,8 @@ class OperatorCluster:
 
     def get_nodepool(self, name: str) -> Json:
         """Read a NodePool; raises NotFound when it doesn't exist."""
-        return self.connection.get(NODEPOOLS.one(name))
+        with _named(NODEPOOLS):
+            return self.connection.get(NODEPOOLS.one(name))
 
     def get_nodeclaim(self, name: str) -> Json | None:
         """Read a NodeClaim; None when it doesn't exist."""
@@ -70,11 +72,13 @@ class OperatorCluster:
 
     def annotate_nodepool(self, name: str, wanted: Wanted) -> None:
         """Change a NodePool's annotations, computed again when somebody else was faster."""
-        self._annotate(NODEPOOLS.one(name), wanted)
+        with _named(NODEPOOLS):
+            self._annotate(NODEPOOLS.one(name), wanted)
 
     def annotate_nodeclaim(self, name: str, wanted: Wanted) -> None:
         """Change a NodeClaim's annotations, computed again when somebody else was faster."""
-        self._annotate(NODECLAIMS.one(name), wanted)
+        with _named(NODECLAIMS):
+            self._annotate(NODECLAIMS.one(name), wanted)
 
     def sweep(self, namespace: str, *, dry_run: bool = False) -> Swept:
         """Remove all that the software left behind; see :func:`hooks.cluster.sweep.sweep_all`."""
@@ -99,3 +103,12 @@ class OperatorCluster:
             if attempts <= 1:
                 raise
             self._annotate(path, wanted, attempts - 1)
+
+
+@contextmanager
+def _named(kind: Resource) -> Iterator[None]:
+    """Say where the right name is: people give that of a policy, or of a Node."""
+    try:
+        yield
+    except NotFound as error:
+        raise NotFound(f"{error}: kubectl get {kind.plural} lists them") from error

@@ -47,6 +47,8 @@ _INSTANT: Final = re.compile(
     r"(?:(Z|UTC)|([+-][0-9]{2}):?([0-9]{2}))?",
     re.IGNORECASE,
 )
+_DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
+_THROUGH: Final = re.compile(r" ?(?:[-\u2013]|\.\.|\bto\b|\bthrough\b) ?")
 _BARE: Final = ", without quotes"
 _PLACES: Final = MappingProxyType(
     {
@@ -158,7 +160,13 @@ def zone(found: object) -> str:
     zones = {name.casefold(): name for name in sorted(known_zones(), reverse=True)}
     cities = {name.rpartition("/")[2]: name for name in zones if "/" in name}
     near = get_close_matches(text.casefold(), [*zones, *cities], 1, 0.8)
-    return f"write {zones[cities.get(near[0], near[0])]}" if near else ""
+    if not near:
+        return ""
+    # The same continent alone makes Munich look like Zurich.
+    city, other = (each.rpartition("/")[2] for each in (text.casefold(), near[0]))
+    if not get_close_matches(city, [other], 1, 0.7):
+        return "write the zone that the place is in: most are called after their largest city"
+    return f"write {zones[cities.get(near[0], near[0])]}"
 
 
 def instant(found: object) -> str:
@@ -188,8 +196,27 @@ def one_of(found: object, choices: Iterable[str]) -> str:
     """One of several words, in other letters, longer or misspelt, such as ``Monday`` for ``Mon``."""
     text = _plain(found)
     words = {choice.casefold(): choice for choice in choices}
-    near = [word for word in words if text.startswith(word)] or get_close_matches(text, words, 1)
-    return f"write {words[near[0]]}" if near else ""
+    meant = _several(text, list(words)) or _nearest(text, list(words))
+    return f"write {', '.join(words[word] for word in meant)}" if meant else ""
+
+
+def _nearest(text: str, words: list[str]) -> list[str]:
+    return [word for word in words if text.startswith(word)][:1] or get_close_matches(
+        text, words, 1
+    )
+
+
+def _several(text: str, words: list[str]) -> list[str]:
+    """Days in one text, as ``Fri-Mon`` or ``Sat/Sun``: to name the first alone would lose the others."""
+    if tuple(words) != _DAYS:
+        return []
+    spelt = _THROUGH.sub("-", text).replace("weekday", "mon-fri").replace("weekend", "sat-sun")
+    meant: list[str] = []
+    for part in re.findall("[a-z-]+", spelt):
+        ends = [words.index(end[:3]) for end in part.split("-") if end[:3] in words]
+        if ends:
+            meant += (words * 2)[ends[0] :][: (ends[-1] - ends[0]) % len(words) + 1]
+    return list(dict.fromkeys(meant))
 
 
 def field(found: str, names: Iterable[str]) -> str:

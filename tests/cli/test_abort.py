@@ -26,7 +26,10 @@ def _world(server: StandIn) -> None:
 def test_a_surge_is_aborted(server: StandIn, run: Run) -> None:
     done = run("abort", "api")
     assert (done.exit_code, done.stderr) == (0, "")
-    assert done.stdout == "NodePool api: the rotation of NodeClaim api-1 will be rolled back\n"
+    assert done.stdout == (
+        "NodePool api: the rotation of NodeClaim api-1 will be rolled back\n"
+        "That counts as a failed attempt: the pool pauses for surge.failurePause.\n"
+    )
     assert annotations_of(server, POOL) == {**ANCHOR, **ours(abort="api-1")}
     again = run("abort", "api", "--output", "json")
     assert (again.exit_code, json.loads(again.stdout)) == (
@@ -64,7 +67,10 @@ def test_nothing_is_in_flight(server: StandIn, run: Run) -> None:
 
 
 def test_the_pool_does_not_exist(server: StandIn, run: Run) -> None:
-    assert refused(server, run, "nope") == 'Error: nodepools "nope" not found\n'
+    assert (
+        refused(server, run, "nope")
+        == 'Error: nodepools "nope" not found: kubectl get nodepools lists them\n'
+    )
 
 
 def test_the_pool_is_going(server: StandIn, run: Run) -> None:

@@ -265,7 +265,7 @@ def test_a_policy_without_any_nodepool() -> None:
     assert told(poor) == [
         "policy api",
         "  warning KBelowTwo: " + K_BELOW_TWO,
-        "note: policy api: without a NodePool neither A nor C can be derived; give its file too",
+        "note: policy api: without a NodePool its windows can't be judged; give its file too",
         "0 fatal findings, 1 warning, 1 note",
     ]
     status, found = judged(poor)

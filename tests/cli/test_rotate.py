@@ -124,9 +124,18 @@ def test_wrong_use(server: StandIn, run: Run, words: list[str], says: str) -> No
 @pytest.mark.parametrize(
     ("words", "says"),
     [
-        (["nope", "--created-before", BEFORE], 'Error: nodepools "nope" not found\n'),
-        (["nope", "--cancel"], 'Error: nodepools "nope" not found\n'),
-        (["--claim", "nope"], 'Error: nodeclaims "nope" not found\n'),
+        (
+            ["nope", "--created-before", BEFORE],
+            'Error: nodepools "nope" not found: kubectl get nodepools lists them\n',
+        ),
+        (
+            ["nope", "--cancel"],
+            'Error: nodepools "nope" not found: kubectl get nodepools lists them\n',
+        ),
+        (
+            ["--claim", "nope"],
+            'Error: nodeclaims "nope" not found: kubectl get nodeclaims lists them\n',
+        ),
     ],
 )
 def test_what_does_not_exist(run: Run, words: list[str], says: str) -> None:

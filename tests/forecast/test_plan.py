@@ -15,7 +15,7 @@ from click.testing import CliRunner, Result
 from forecast.model import causes
 from hooks.cli import documents
 from hooks.cli.main import group
-from tests.forecast.dumps import EXAMPLE, at, dump, node, planned, pod, policy, pool, run
+from tests.forecast.dumps import EXAMPLE, at, dump, node, ours, planned, pod, policy, pool, run
 
 ROOT, GOLDEN = EXAMPLE.parents[1], Path(__file__).parent / "golden"
 WORLD = (policy(), pool(), node("a", "20h"))
@@ -132,3 +132,9 @@ def test_names_cannot_steer_a_terminal() -> None:
 def test_files_are_planned_without_loading_a_client_or_a_template_engine() -> None:
     program = "import sys, forecast.cli.plan; print({'kubernetes', 'jinja2'} & set(sys.modules))"
     assert subprocess.check_output([sys.executable, "-c", program], text=True) == "set()\n"
+
+
+def test_windows_that_say_the_same_are_one_line() -> None:
+    asked = pool(marks=ours(due_before=at("0s")))
+    told = run("plan --for 10d", policy(suspend=True), asked, node("a", "300h")).stdout
+    assert told.count("the same in 9 more, the last ") == 1

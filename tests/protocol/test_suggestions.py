@@ -183,3 +183,23 @@ def test_what_is_wrong_with_any_text(found: object, told: str) -> None:
 def test_a_value_where_several_may_stand() -> None:
     assert suggestions.listed("Wed") == "write [Wed]"
     assert suggestions.listed(3) == ""
+
+
+@pytest.mark.parametrize(
+    ("found", "days"),
+    [
+        ("Tue-Thu", "Tue, Wed, Thu"),
+        ("Friday to Monday", "Fri, Sat, Sun, Mon"),
+        ("Mon..Tue, Sat", "Mon, Tue, Sat"),
+        ("Wed/Sat", "Wed, Sat"),
+        ("Wed and Sat", "Wed, Sat"),
+        ("weekends", "Sat, Sun"),
+    ],
+)
+def test_no_day_of_several_is_lost(found: str, days: str) -> None:
+    week = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+    assert suggestions.one_of(found, week) == f"write {days}"
+
+
+def test_another_city_is_no_misspelling() -> None:
+    assert suggestions.zone("Europe/Munich").startswith("write the zone that the place is in")
