@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta
 from random import Random
 
+from pydantic_core import from_json, to_json
 from typing_extensions import override
 
 from hooks import names
@@ -16,6 +16,7 @@ from hooks.cluster import wire
 from hooks.cluster.errors import Unavailable
 from simulator.cluster.errors import HookCallError
 from simulator.cluster.metacontroller.webhook import Reply
+from simulator.cluster.objects import name_of
 from tests.scenarios.embedded_machines import PACE
 from tests.scenarios.stage import Object
 from tests.soak.lanes.direct import DirectStage, Replica
@@ -27,6 +28,16 @@ KINDS = {"nodes": "Node", "nodeclaims": "NodeClaim"}
 
 class _Killed(BaseException):
     """No handler of the hook server sees its death."""
+
+
+def _without_the_gone(reply: Reply, request: Object) -> Reply:
+    """Metacontroller creates nothing that it has shown; but ours doesn't know what it was made to show."""
+    if reply.status != 200:
+        return reply
+    answer = from_json(reply.body)
+    there = set(map(name_of, request["attachments"][names.POD_GROUP].values()))
+    kept = [pod for pod in answer["attachments"] if "spec" in pod or name_of(pod) in there]
+    return replace(reply, body=to_json(answer | {"attachments": kept}))
 
 
 class FaultyStage(DirectStage):
@@ -51,14 +62,15 @@ class FaultyStage(DirectStage):
         replica, self._late = self._lot.randrange(2), []
         if path != names.SYNC_NODEPOOL:
             return self._post(replica, path, body)
-        request = json.loads(body)
+        request = from_json(body)
         pool = request["object"]["metadata"]["name"]
         at, earlier = self._last.get(pool, (self.now() - LAG, request))
         recent = self.now() - at < LAG
         if recent:
-            self._late = [lambda: self._post(1 - replica, path, json.dumps(earlier).encode())]
+            self._late = [lambda: self._post(1 - replica, path, to_json(earlier))]
         if recent and self._befalls("stale cache", 3):
-            return self._post(replica, path, json.dumps(self._stale(request, earlier)).encode())
+            reply = self._post(replica, path, to_json(self._stale(request, earlier)))
+            return _without_the_gone(reply, request)
         self._last[pool] = (self.now(), request)
         reply = self._post(replica, path, body)
         if self._befalls("NodePool changed meanwhile"):
