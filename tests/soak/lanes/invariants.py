@@ -52,12 +52,16 @@ def holds_are_kept(case: Case) -> list[str]:
 
 
 def one_role_each(case: Case) -> list[str]:
-    """At a delete the successor is neither a candidate, nor the room of another node that drains."""
+    """At a delete the successor is neither a candidate, nor the room of another node that we drain.
+
+    A candidate that somebody else deletes ends its rotation, and its successor is anybody's.
+    """
     return [
         f"{one.host} is the successor of {one.claim} during the rotation of {other.claim}"
         for one in case.rotations
         for other in case.rotations
         if one.host and one.deleted and other.deleted and other.gone
+        if annotation(other.deleted.object, STATE) == "draining"
         if other.deleted.revision < one.deleted.revision < other.gone.revision
         if one.host in {other.host, other.claim} or one.claim == other.host
     ]
