@@ -12,7 +12,7 @@ from hooks.drain.reasons import Outcome
 from hooks.rotation.reasons import Reason
 from hooks.rotation.reports.outcomes import EXPIRED, FAILURE, FALLBACK, SUCCESS
 from tests.rules.alerting import AT_REST, DAY, HOUR, IN_WINDOW, Fired, begun, ended, judged, shown
-from tests.rules.promtool import POOL, Story, promtool, rule_groups
+from tests.rules.promtool import POOL, promtool, rule_groups
 
 FAILED = Fired(
     "NodeRotationFailed",
@@ -133,9 +133,7 @@ def ending(span: str) -> Fired:
 def test_a_certificate_that_ends_is_told_a_week_before_and_until_all_show_another(
     tmp_path: Path,
 ) -> None:
-    # Without hook servers: their rules would be evaluated for each minute of eight days.
-    story = Story()
-    story.minutes(30)
+    story, *_ = begun()
     first, second = story.webhook("webhook-1"), story.webhook("webhook-2")
     first.not_after = second.not_after = float((7 * DAY + HOUR) * 60)
     story.minutes(DAY)
