@@ -14,6 +14,7 @@ from forecast.model.plan import Plan, PoolPlan
 from forecast.model.remedies import SHORT_OF_TIME
 from hooks.rotation.durations import format_people
 from hooks.rotation.model import Mode, Policy
+from hooks.rotation.policy.windows import DAYS
 from hooks.rotation.policy.zones import zone
 from hooks.rotation.reasons import Reason
 
@@ -41,7 +42,6 @@ _TIMED: Final = frozenset(
         Reason.FROZEN,
     }
 )
-_DAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 _LAST: Final = datetime(9999, 12, 30, tzinfo=UTC)
 """Later times don't exist in every zone."""
 
@@ -155,9 +155,9 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
 def windows_of(policy: Policy) -> Iterator[str]:
     """Each window as it was written, in its own zone."""
     for window in policy.windows:
-        days = ", ".join(_DAYS[day] for day in sorted(window.days))
+        days = ", ".join(DAYS[day] for day in sorted(window.days))
         hours = "-".join(f"{at // 60:02}:{at % 60:02}" for at in (window.start, window.end))
-        yield f"{'daily' if len(window.days) == len(_DAYS) else days} {hours} {window.timezone}"
+        yield f"{'daily' if len(window.days) == len(DAYS) else days} {hours} {window.timezone}"
 
 
 def doing(pool: Standing, place: tzinfo) -> str:

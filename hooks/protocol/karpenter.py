@@ -155,8 +155,8 @@ def _annotated(claim: Claim, annotations: ClaimAnnotations) -> Claim:
         failed_at=parse_stamp(annotations.get("failed_at")),
         retry_count=_count(annotations.get("retry_count")),
         # One that can't be read relaxes nothing.
-        frozen_attempt=parse_stamp(annotations.get("frozen_attempt")),
         other_failures=others if isinstance(others, int) else sys.maxsize,
+        frozen_attempt=parse_stamp(annotations.get("frozen_attempt")),
         surge_claim=annotations.get("surge_claim") or None,
         due_requested=annotations.get("due") == names.TRUE,
     )

@@ -31,8 +31,8 @@ from hooks.rotation.durations import parse_duration
 from hooks.rotation.model import BrokenPolicy, Exclusion, Policy, Requirement, Selector, Window
 from hooks.rotation.policy.codes import Finding, ObjectCode
 from hooks.rotation.policy.feasibility import blockers_of_policy
+from hooks.rotation.policy.windows import DAYS
 
-_DAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 _MIDNIGHT: Final = 24 * 60
 _TOP_LEVEL: Final = frozenset({"apiVersion", "kind", "metadata", "spec", "status"})
 _FIELDS: Final = MappingProxyType({"": _TOP_LEVEL, **fields_of(PolicySpec, "spec")})
@@ -175,7 +175,7 @@ def _selector(part: NodePoolSelector) -> Selector:
 def _window(part: MaintenanceWindow) -> Window:
     return Window(
         timezone=part.timezone,
-        days=frozenset(_DAYS.index(day) for day in part.days),
+        days=frozenset(DAYS.index(day) for day in part.days),
         start=_minutes(part.start),
         end=_minutes(part.end) or _MIDNIGHT,
     )

@@ -15,6 +15,7 @@ from types import MappingProxyType
 from typing import Final
 
 from hooks.rotation.durations import ZERO, format_setting
+from hooks.rotation.policy.windows import DAYS
 from hooks.rotation.policy.zones import known_zones
 
 _QUOTES: Final = "\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb\u2039\u203a\u00b4`"
@@ -47,7 +48,7 @@ _INSTANT: Final = re.compile(
     r"(?:(Z|UTC)|([+-][0-9]{2}):?([0-9]{2}))?",
     re.IGNORECASE,
 )
-_DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
+_DAYS: Final = tuple(day.casefold() for day in DAYS)
 _THROUGH: Final = re.compile(r" ?(?:[-\u2013]|\.\.|\bto\b|\bthrough\b) ?")
 _BARE: Final = ", without quotes"
 _PLACES: Final = MappingProxyType(

@@ -36,6 +36,8 @@ __all__ = [
 
 Windows: TypeAlias = tuple[Window, ...]
 
+DAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+"""As a policy writes them, by their numbers."""
 HORIZON: Final = timedelta(weeks=54)
 """How far ahead the figures look: a year with all its DST changes, and a bit."""
 NO_TIME: Final = timedelta(0)
