@@ -66,7 +66,7 @@ def report(inputs: Inputs, now: datetime) -> Report:
     made = Report(notes=list(inputs.notes))
     for policy in inputs.policies:
         if isinstance(policy, BrokenPolicy):
-            made.rows += [Row(found, policy.name) for found in policy_findings(policy)]
+            made.rows += [Row(found, policy.name) for found in policy_findings(policy, now)]
     used: set[str] = set()
     for pool in inputs.pools:
         governance = govern(inputs.policies, pool.labels)
@@ -87,7 +87,7 @@ def report(inputs: Inputs, now: datetime) -> Report:
         if isinstance(policy, Policy):
             made.notes += _clocks(policy)
             if policy.name not in used:
-                made.rows += [Row(found, policy.name) for found in policy_findings(policy)]
+                made.rows += [Row(found, policy.name) for found in policy_findings(policy, now)]
                 _unused(made, policy, inputs)
     made.notes += _strays(inputs)
     return made

@@ -260,6 +260,22 @@ def test_a_policy_that_starts_nothing_says_so(field: str, note: str) -> None:
     assert told(held, pool())[3:] == [note, "0 fatal findings, 0 warnings, 1 note"]
 
 
+@pytest.mark.parametrize(
+    ("selector", "pools"),
+    [("{}", []), ("{}", [pool()]), ("{matchLabels: {workload: other}}", [pool()])],
+    ids=["alone", "governing", "unused"],
+)
+@pytest.mark.parametrize(("age", "times"), [("100h", 1), ("160h", 1), ("168h", 0), ("0s", 0)])
+def test_an_age_below_the_period_is_told_with_or_without_a_nodepool(
+    selector: str, pools: list[str], age: str, times: int
+) -> None:
+    weekly = policy(selector=selector).replace("Wed, ", "") + f"  ageThreshold: {age}\n"
+    _, found = judged(weekly, *pools)
+    messages = [row["message"] for row in found["findings"] if row["code"] == "AVeryAggressive"]
+    assert len(messages) == times
+    assert all(one.endswith("ageThreshold to 168h or more, or add windows") for one in messages)
+
+
 def test_a_policy_without_any_nodepool() -> None:
     poor = policy().replace("spec:", "spec:\n  minRotationChances: 1")
     assert told(poor) == [

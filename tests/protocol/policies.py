@@ -9,7 +9,7 @@ by the hooks.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +21,7 @@ from hooks.rotation.durations import parse_stamp
 from hooks.rotation.policy.findings import policy_findings
 
 Json = dict[str, Any]
+NOW = datetime(2026, 12, 1, tzinfo=UTC)
 ROOT = Path(__file__).parents[1] / "fixtures" / "policies"
 CRD = Path(__file__).parents[2] / "crds" / "rotationpolicies.yaml"
 
@@ -49,7 +50,7 @@ def refused(folder: str) -> list[Case]:
 
 def wrong(value: Json) -> dict[str, str]:
     """What keeps a policy from being taken: each field, and what is said about it."""
-    found = [one for one in policy_findings(parse_policy(value)) if one.severity == "fatal"]
+    found = [one for one in policy_findings(parse_policy(value), NOW) if one.severity == "fatal"]
     return {finding.field: finding.message.removeprefix(f"{finding.field} ") for finding in found}
 
 

@@ -16,7 +16,7 @@ from hooks.rotation.model import (
 )
 from hooks.rotation.policy.codes import ObjectCode, fatal
 from hooks.rotation.policy.findings import policy_findings
-from tests.protocol.policies import Case, good, refused, wrong
+from tests.protocol.policies import NOW, Case, good, refused, wrong
 
 Json = dict[str, Any]
 WINDOW = {"timezone": "Asia/Tokyo", "days": ["Wed", "Sat"], "start": "02:00", "end": "06:00"}
@@ -288,7 +288,7 @@ def test_what_is_fatal_but_can_be_read_is_read(figure: Json, code: str, field: s
     value = policy(**figure)
     read = parse_policy(value)
     assert isinstance(read, Policy)
-    (finding,) = policy_findings(read)
+    (finding,) = policy_findings(read, NOW)
     assert (finding.severity, finding.code, finding.field) == ("fatal", code, field)
     value["spec"]["suspend"] = "yes"
     broken = parse_policy(value)

@@ -137,7 +137,7 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     """Whether A and G, which are feasible, are wise."""
     lifetime, age, chances = schedule.expire_after, schedule.age_threshold, schedule.chances
     if age is not None and age < schedule.period:
-        yield warning(Code.A_VERY_AGGRESSIVE, _hardly_older(policy, schedule, age))
+        yield hardly_older(policy, age, schedule.period, _longer_life(policy, schedule))
     if policy.age_threshold is None or lifetime is None or chances is None:
         return
     if chances < policy.chances:
@@ -149,21 +149,31 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
         )
 
 
-def _hardly_older(policy: Policy, schedule: Schedule, age: timedelta) -> str:
-    period, lifetime = schedule.period, schedule.expire_after
-    needed = schedule.window_lead + schedule.t_rot + period
+def _longer_life(policy: Policy, schedule: Schedule) -> timedelta | None:
+    """The expireAfter that lets A be as long as P; None if the pool's does."""
+    lifetime = schedule.expire_after
+    needed = schedule.window_lead + schedule.t_rot + schedule.period
+    short = policy.age_threshold is None or (lifetime is not None and lifetime < needed)
+    return needed if short else None
+
+
+def hardly_older(
+    policy: Policy, age: timedelta, period: timedelta, longer_life: timedelta | None = None
+) -> Finding:
+    """Told of an A below P."""
     settings = []
-    if policy.age_threshold is None or (lifetime is not None and lifetime < needed):
-        settings.append(f"expireAfter to {format_setting(needed)} or more")
+    if longer_life is not None:
+        settings.append(f"expireAfter to {format_setting(longer_life)} or more")
     if policy.age_threshold is not None:
         settings.append(f"ageThreshold to {format_setting(period)} or more")
     lever = f"raise {' and '.join(settings)}, or add windows"
     if policy.age_threshold is None and policy.chances > _RECOMMENDED_CHANCES:
         lever += ", or lower minRotationChances"
-    return (
+    return warning(
+        Code.A_VERY_AGGRESSIVE,
         f"ageThreshold A = {format_people(age)} is shorter than the window period P = "
         f"{format_people(period)}, so each node is renewed within its first "
-        f"{format_people(age + period)}: {lever}"
+        f"{format_people(age + period)}: {lever}",
     )
 
 

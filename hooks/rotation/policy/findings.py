@@ -14,6 +14,7 @@ from hooks.rotation.policy.exclusions import exclusion_findings
 from hooks.rotation.policy.feasibility import (
     blockers_of_policy,
     blockers_of_pool,
+    hardly_older,
     short_lead,
     warnings_of_age,
     warnings_of_policy,
@@ -21,6 +22,7 @@ from hooks.rotation.policy.feasibility import (
 )
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.throughput import throughput_findings
+from hooks.rotation.policy.windows import window_figures
 
 __all__ = ["Code", "Finding", "fatal_findings", "findings", "policy_findings", "short_lead"]
 
@@ -48,9 +50,13 @@ def fatal_findings(policy: Policy, pool: Pool, schedule: Schedule) -> tuple[Find
     return unusable or tuple(blockers_of_pool(policy, pool, schedule))
 
 
-def policy_findings(policy: Policy | BrokenPolicy) -> tuple[Finding, ...]:
+def policy_findings(policy: Policy | BrokenPolicy, now: datetime) -> tuple[Finding, ...]:
     """What can be told of a policy alone, as long as no pool is governed by it."""
     if isinstance(policy, BrokenPolicy):
         return policy.problems
-    found = [*blockers_of_policy(policy), *warnings_of_policy(policy)]
+    blocking = tuple(blockers_of_policy(policy))
+    found = [*blocking, *warnings_of_policy(policy)]
+    age, period = policy.age_threshold, window_figures(policy.windows, now).period
+    if not blocking and age is not None and age < period:
+        found.append(hardly_older(policy, age, period))
     return tuple(sorted(found, key=place))

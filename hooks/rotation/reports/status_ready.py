@@ -126,7 +126,7 @@ def _infeasible(policy: Policy, standing: Standing, now: datetime) -> Iterator[s
 
     A contested pool counts: its conflict may end in favour of this policy.
     """
-    of_policy = [found for found in policy_findings(policy) if found.severity == "fatal"]
+    of_policy = [found for found in policy_findings(policy, now) if found.severity == "fatal"]
     if of_policy:
         yield from (found.message for found in of_policy)
         return

@@ -734,9 +734,10 @@ def test_findings_do_not_depend_on_the_order_of_claims() -> None:
 
 
 def test_a_policy_alone() -> None:
-    assert policy_findings(WORKED) == ()
+    assert [one.code for one in policy_findings(EXPLICIT, NOW)] == ["AVeryAggressive"]
+    assert policy_findings(WORKED, NOW) == ()
     poor = replace(WORKED, windows=(), chances=1, required=(), age_threshold=-span(1))
-    assert [finding.code for finding in policy_findings(poor)] == [
+    assert [finding.code for finding in policy_findings(poor, NOW)] == [
         "NoWindows",
         "OverrideNonPositive",
         "KBelowTwo",
@@ -746,7 +747,7 @@ def test_a_policy_alone() -> None:
 
 def test_one_window_without_days_is_found_beside_others() -> None:
     policy = replace(WORKED, windows=(*WED_SAT, Window("UTC", frozenset(), 0, 60)))
-    (finding,) = policy_findings(policy)
+    (finding,) = policy_findings(policy, NOW)
     assert finding == Finding(
         "fatal",
         "NoWindows",
@@ -758,7 +759,7 @@ def test_one_window_without_days_is_found_beside_others() -> None:
 
 def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
     problem = Finding("fatal", "PolicyInvalid", "spec must be given", "spec")
-    assert policy_findings(BrokenPolicy("api", (problem,))) == (problem,)
+    assert policy_findings(BrokenPolicy("api", (problem,)), NOW) == (problem,)
 
 
 @pytest.mark.parametrize(
