@@ -55,6 +55,15 @@ def create(connection: Connection, count: int) -> list[Singleton]:
         f"/api/v1/namespaces/{NAMESPACE}/serviceaccounts",
         {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}},
     )
+    connection.create(
+        "/api/v1/nodes",
+        {
+            "apiVersion": "v1",
+            "kind": "Node",
+            "metadata": {"name": NODE},
+            "spec": {"unschedulable": True},
+        },
+    )
     singletons = [Singleton.numbered(number) for number in range(count)]
     with ThreadPoolExecutor(WRITERS) as threads:
         _all(threads.submit(_create_one, connection, one) for one in singletons)

@@ -1,10 +1,10 @@
 """The webhook of the graceful drain on the real API server: 50 evictions a second for a minute.
 
 The Pods of 1,000 Deployments are evicted in turn, three times: the first time a Deployment is tracked
-(three reads, a patch, an Event), the others find its rollout under way (three reads); no controller
+(four reads, a patch, an Event), the others find its rollout under way (four reads); no controller
 rolls anything out, so every answer must be our 429. That is measured twice. Of the webhook alone, by
-reviews that the client posts itself, as the API server does; beside it stand the three reads that each
-review makes, and the three reads with a patch, by the same client on the same machine at the same rate.
+reviews that the client posts itself, as the API server does; beside it stand the four reads that each
+review makes, for as long, and the reads with a patch, by the same client and machine at the same rate.
 And of whole evictions through the API server, as an evictor waits for them. Latencies count from when
 a call was due (open loop). Held are p50 and p99 of the webhook, each below three times that of the
 reads, and p99 of the whole evictions in milliseconds. With ``--brief`` there are a fifth as many
@@ -26,7 +26,7 @@ import pytest
 from benchmarks.attempts import BUILDING, holds
 from benchmarks.load import Latencies, Timed, run
 from benchmarks.plane import BarePlane
-from benchmarks.singletons import NAMESPACE, PODS, Singleton, create
+from benchmarks.singletons import NAMESPACE, NODE, PODS, Singleton, create
 from hooks import names
 from hooks.cluster.connection import Connection
 from hooks.cluster.drain import DrainVerbs
@@ -80,6 +80,7 @@ def read(connection: Connection, one: Singleton) -> str:
     assert api.get_replicaset(NAMESPACE, one.replicaset) is not None
     deployment = api.get_deployment(NAMESPACE, one.deployment)
     assert deployment is not None
+    assert api.get_node(NODE) is not None
     return str(deployment["metadata"]["resourceVersion"])
 
 
@@ -135,7 +136,7 @@ class Measured:
         """Whether all three are held."""
         return (
             self.times_the_p50 < TIMES_THE_BASELINE
-            and (self.times_the_p99 < TIMES_THE_BASELINE or len(self.reads) < DEPLOYMENTS)
+            and (self.times_the_p99 < TIMES_THE_BASELINE or len(self.patches) < DEPLOYMENTS)
             and Latencies.of(self.evictions).p99 < MILLISECONDS
         )
 
@@ -145,7 +146,7 @@ class Measured:
             f"{name} {1000 * seconds / len(self.evictions):.1f} ms"
             for name, seconds in self.spent.items()
         )
-        deployments = len(self.reads)
+        deployments = len(self.patches)
         lines = {
             "reads": self.reads,
             "reads and patch": self.patches,
@@ -171,6 +172,8 @@ class Measured:
 
 def measure(plane: BarePlane, deployments: int) -> Measured:
     """Install, fill, and run all four loads; half of the Deployments are for the reviews."""
+    # A p99 is made by the API server's rare collections: only runs of one length can be compared by it.
+    baseline = TURNS * deployments if deployments == DEPLOYMENTS else deployments
     with (
         plane.serving(),
         plane.as_administrator() as admin,
@@ -181,7 +184,7 @@ def measure(plane: BarePlane, deployments: int) -> Measured:
         evicted, reviewed = singletons[:deployments], singletons[deployments:]
         wait_until("the webhook is called", lambda: is_asked(plane, admin, evicted[0]), 30)
         print(f"\nload average before: {os.getloadavg()[0]:.1f}")
-        reads = in_turn(partial(read, reader), evicted, deployments)
+        reads = in_turn(partial(read, reader), evicted, baseline)
         reviews = in_turn(partial(ask, post), reviewed, TURNS * deployments)
         start = plane.processor_seconds()
         evictions = in_turn(partial(evict, admin), evicted, TURNS * deployments)
