@@ -20,10 +20,12 @@ unexport PYTHONPATH PYTHONHOME
 unexport PYTHONDONTWRITEBYTECODE
 
 .DELETE_ON_ERROR:
+# Benchmarks would measure each other.
+.NOTPARALLEL:
 .PHONY: help demo test test-rest check fix coverage search soak e2e e2e-long rules bench web picture lock clean
 
 help: ## show this list
-	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 13
+	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 15
 
 demo: $(VENV)/.wheel ## rotate a whole pool on an embedded cluster, in about a minute
 	$(VENV)/bin/noderotation demo $(ARGS)
@@ -75,10 +77,15 @@ bench-cpu: $(VENV)/.wheel ## part of bench: processor time of a pass and of a pl
 	$(RUN) pytest benchmarks/test_pass.py -s $(ARGS)
 	$(RUN) pytest benchmarks/test_plan.py -s $(ARGS)
 
-bench-plane: $(VENV)/.wheel ## part of bench: latencies on a real control plane; needs an idle machine
-	$(RUN) pytest benchmarks/test_eviction.py benchmarks/test_rotation.py -s $(ARGS)
+bench-plane: bench-webhook bench-share ## part of bench: latencies on a real control plane; needs an idle machine
 
-.PHONY: bench-cpu bench-plane bench-lanes soak-lanes
+bench-webhook: $(VENV)/.wheel ## part of bench-plane: how long an eviction waits for the webhook
+	$(RUN) pytest benchmarks/test_eviction.py -s $(ARGS)
+
+bench-share: $(VENV)/.wheel ## part of bench-plane: our share of the time of a rotation
+	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
+
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes soak-lanes
 bench-lanes: $(VENV)/.wheel ## six rotations at once against one, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
 

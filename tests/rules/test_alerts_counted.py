@@ -136,9 +136,12 @@ def test_a_certificate_that_ends_is_told_a_week_before_and_until_all_show_anothe
     story, *_ = begun()
     first, second = story.webhook("webhook-1"), story.webhook("webhook-2")
     first.not_after = second.not_after = float((7 * DAY + HOUR) * 60)
-    story.minutes(DAY)
+    story.minutes(HOUR)
     second.not_after += 90 * DAY * 60
-    story.minutes(7 * DAY)
+    story.minutes(HOUR)
+    # Its end is brought near: each minute of a week would have all rules evaluated.
+    first.not_after = float(3 * HOUR * 60)
+    story.minutes(2 * HOUR)
     first.not_after = second.not_after
     story.minutes(HOUR)
     judged(
@@ -148,8 +151,8 @@ def test_a_certificate_that_ends_is_told_a_week_before_and_until_all_show_anothe
             50: [],
             74: [],
             80: [ending("-6d 23h 40m 0s")],
-            2 * DAY: [ending("-5d 1h 0m 0s")],
-            7 * DAY + 2 * HOUR: [ending("1h 0m 0s")],
-            8 * DAY + HOUR + 20: [],
+            2 * HOUR: [ending("-6d 23h 0m 0s")],
+            4 * HOUR: [ending("1h 0m 0s")],
+            5 * HOUR + 20: [],
         },
     )
