@@ -29,6 +29,8 @@ WORKLOADS: Final = PREFIX + "workloads"
 """Short hashes, with commas: the workloads that have Pods on the candidate. Written with the anchor."""
 LAST_WORKLOADS: Final = PREFIX + "last-workloads"
 """The same of the last rotation. ``completed`` writes it; ``idle`` removes it when nobody needs it."""
+AWAITED: Final = PREFIX + "awaited"
+"""Deadline and workloads of a node that waits for another pool. Only ``idle`` leaves it there."""
 ABORT: Final = PREFIX + "abort"
 """NodeClaim name: written by ``noderotation abort``; the answer that ends the rotation removes it."""
 FREEZE: Final = PREFIX + "freeze"
@@ -38,8 +40,8 @@ LAST_ROTATION_AT: Final = PREFIX + "last-rotation-at"
 LAST_FAILURE_AT: Final = PREFIX + "last-failure-at"
 """RFC 3339: the pause after a failure counts from it. ``roll-back`` and ``rest`` write it; never cleared."""
 DUE_BEFORE: Final = PREFIX + "due-before"
-RENEWED_BEFORE: Final = PREFIX + "renewed-before"
 """RFC 3339: every NodeClaim created before it is due. Written by ``noderotation rotate``."""
+RENEWED_BEFORE: Final = PREFIX + "renewed-before"
 
 CLEARED_AT_THE_END: Final = (
     ACTIVE_ROTATION,
@@ -195,6 +197,7 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             "PolicyConflict",
             "StaticNodePool",
             "NodePoolNotReady",
+            "AwaitingReplacement",
             "KBelowTwo",
             "AVeryAggressive",
             "TGPUnset",

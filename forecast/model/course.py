@@ -30,7 +30,7 @@ from hooks.rotation.policy.due import due_at, has_only_drifted, is_due, is_reque
 from hooks.rotation.policy.schedule import Schedule, derive, t_rot
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reasons import Reason
-from hooks.rotation.starting import mode_for
+from hooks.rotation.selection import mode_for
 from hooks.rotation.successor.effective import summed
 from hooks.rotation.successor.headroom import headroom
 
@@ -62,6 +62,8 @@ class Course:
         courses: Sequence[Course],
     ) -> None:
         self.lives: list[Life] = []
+        self.awaited: Life | None = None
+        """The first node that waits for a workload: other pools leave it to an earlier deadline."""
         self.lanes = Lanes(obs.pool, policy)
         self._obs, self._pool, self._policy = obs, obs.pool, policy
         self._agenda, self._courses = agenda, courses
@@ -114,7 +116,7 @@ class Course:
             life.due = life.due or now
             if life.refusal is None:
                 self._line.enter(life, now)
-                self._look_at(now)
+                self.look_at(now)
             if not drifted:
                 return
             claim = replace(claim, drifted=False)
@@ -129,7 +131,7 @@ class Course:
         life.missed, life.cause = True, self._why_late(life)
         self._line.leave(life)
         self._replace(life)
-        self._look_at(self._agenda.now)
+        self.look_at(self._agenda.now)
 
     def _why_late(self, life: Life) -> Cause:
         if life.deadline is not None and life.deadline < self._obs.now:
@@ -146,7 +148,8 @@ class Course:
 
     # --- A pass ---
 
-    def _look_at(self, moment: datetime | None) -> None:
+    def look_at(self, moment: datetime | None) -> None:
+        """Have a pass then."""
         if moment is not None and moment not in self._looks:
             self._looks.add(moment)
             # After all else of that moment; of two pools the first by name keeps its anchor.
@@ -155,15 +158,18 @@ class Course:
     def _look(self) -> None:
         now = self._agenda.now
         self._looks.discard(now)
-        gate = None
+        gate, before, self.awaited = None, self.awaited, None
         while self._line and gate is None:
+            self.awaited = None
             lane = self.lanes.free()
             gate = self._busy() if lane is None else self._gate(lane) or self._start_next(lane)
+        for course in self._courses if before not in {None, self.awaited} else ():
+            course.look_at(now)
         is_open = open_occurrence(self._policy.windows, now) is not None
         self._line.wait_for(_cause(gate) if gate is not None and is_open else None, now)
         if gate is not None:
-            self._look_at(gate.until)
-            self._look_at(next_gate_edge(self._policy, now))
+            self.look_at(gate.until)
+            self.look_at(next_gate_edge(self._policy, now))
 
     def _gate(self, lane: Pool) -> Gate | None:
         return shut_gate(Situation(self._agenda.now, lane, self._policy, self._obs.suspended, None))
@@ -187,35 +193,44 @@ class Course:
             self._ripen(life)
             return None
         mode = mode_for(policy, life.claim, now)
-        gate = self._no_room(life) if mode is Mode.SURGE else self._unreplaced()
+        gate = self._no_room(life) if mode is Mode.SURGE else self._unreplaced(life)
         if gate is None:
             life.cause = self._line.why_late(life, now) if mode is Mode.FALLBACK else None
             self._fly(life, lane, self._attempts.begun(life, mode, now))
         return gate
 
     def _first(self) -> Life | Gate:
-        now, policy, busy = self._agenda.now, self._policy, False
+        now, policy = self._agenda.now, self._policy
         holds = [hold for course in self._courses for hold in course.lanes.holds(now)]
         held = set[str]().union(*(workloads for workloads, _ in holds))
+        too_large: Life | None = None
         for life in self._line:
             if life.claim.state is ClaimState.FAILED and is_backing_off(policy, life.claim, now):
                 over = backoff_until(policy, life.claim)
-                self._look_at(over if isinstance(over, datetime) else None)
-            elif held.isdisjoint(life.load.workloads):
-                return life
-            elif not busy:
-                busy = True
-                self._look_at(min((until for _, until in holds if until), default=None))
+                self.look_at(over if isinstance(over, datetime) else None)
+            elif held.isdisjoint(life.load.workloads) and not self._makes_way(life):
+                if not life.load.short or mode_for(policy, life.claim, now) is Mode.FALLBACK:
+                    return too_large if too_large and self.lanes.flying else life
+                too_large = too_large or life
+            elif self.awaited is None:
+                self.awaited = life
+                self.look_at(min((until for _, until in holds if until), default=None))
                 # Nobody overtakes the first that waits with one of its workloads.
                 held |= life.load.workloads if policy.parallelism > 1 else set()
-        return Gate(Reason.WORKLOAD_BUSY if busy else Reason.BACKING_OFF)
+        return too_large or Gate(Reason.WORKLOAD_BUSY if self.awaited else Reason.BACKING_OFF)
 
-    def _unreplaced(self) -> Gate | None:
-        if any(life.attempts[-1].mode is not Mode.SURGE for life in self.lanes.flying):
+    def _makes_way(self, life: Life) -> bool:
+        others = (c.awaited for c in self._courses if c is not self and c.awaited)
+        ends = (e.deadline for e in others if e.deadline and e.load.workloads & life.load.workloads)
+        return any(life.deadline is None or end < life.deadline for end in ends)
+
+    def _unreplaced(self, life: Life) -> Gate | None:
+        if any(other.attempts[-1].mode is not Mode.SURGE for other in self.lanes.flying):
             return Gate(Reason.AWAITING_REPLACEMENT)
         if self.lanes.have_rotated and self._agenda.now < self._all_up:
             return Gate(Reason.AWAITING_REPLACEMENT, self._all_up)
-        return None
+        short = life.load.short if self._policy.recreate else ()
+        return Gate(Reason.NO_HEADROOM, detail=", ".join(short)) if short else None
 
     def _no_room(self, life: Life) -> Gate | None:
         pool, now, late = self._pool, self._agenda.now, None
@@ -267,7 +282,7 @@ class Course:
             )
             self.lanes.pause(now)
             self._ripen(life)
-        self._look_at(now)
+        self.look_at(now)
 
 
 def _cause(gate: Gate) -> Cause:

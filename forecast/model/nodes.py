@@ -13,7 +13,7 @@ from forecast.model.flights import flights
 from forecast.model.life import Cause, Life, Load
 from hooks.rotation import candidates
 from hooks.rotation.endless import lasting_budgets, never_evicted
-from hooks.rotation.model import Claim, ClaimState, Malformed, Observation, Pool
+from hooks.rotation.model import Claim, ClaimState, Malformed, Mode, Observation, Pool
 from hooks.rotation.policy.governance import govern
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reasons import Reason
@@ -36,7 +36,7 @@ def of_today(whole: Fleet, obs: Observation) -> tuple[Life, ...]:
     found = []
     for claim in obs.claims:
         fleet = whole.around(claim.node_name)
-        seen = examine(fleet, obs.pool, claim, surging=surging)
+        seen = examine(fleet, obs.pool, claim, Mode.SURGE if surging else Mode.RECREATE)
         if (claim.deleting or seen.why in _LEAVING) and claim.name not in flying:
             continue
         pods = fleet.pods_on(claim.node_name)
@@ -44,7 +44,7 @@ def of_today(whole: Fleet, obs: Observation) -> tuple[Life, ...]:
         load = Load(
             seen.workloads or workloads_on(fleet, claim.node_name),
             tuple(never_evicted(pods, budgets, fleet.has_graceful_drain)),
-            short_of(obs, fleet, claim),
+            short_of(obs, fleet, claim, in_its_place=not surging),
             {**instance(claim), "nodes": Fraction(1)},
         )
         refusal = _refusal(obs, claim, Cause(seen.why, seen.detail), load)

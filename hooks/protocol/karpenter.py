@@ -191,6 +191,7 @@ def pool_from(shape: PoolShape) -> Pool:
         freeze=parse_stamp(annotations.get("freeze")),
         last_failure_at=parse_stamp(annotations.get("last_failure_at")),
         due_before=parse_stamp(annotations.get("due_before")),
+        awaited=annotations.get("awaited"),
         renewed_before=annotations.get("renewed_before"),
         static=spec.get("replicas") is not None,
         replicas=spec.get("replicas") or 0,

@@ -115,6 +115,7 @@ class PoolAnnotations(TypedDict, total=False):
     last_rotation_at: Annotated[str, Field(alias=names.LAST_ROTATION_AT)]
     last_failure_at: Annotated[str, Field(alias=names.LAST_FAILURE_AT)]
     due_before: Annotated[str, Field(alias=names.DUE_BEFORE)]
+    awaited: Annotated[str, Field(alias=names.AWAITED)]
     renewed_before: Annotated[str, Field(alias=names.RENEWED_BEFORE)]
 
 

@@ -11,7 +11,7 @@ from datetime import datetime
 
 from hooks.rotation.endless import endless_drain
 from hooks.rotation.lanes import is_anothers
-from hooks.rotation.model import Claim, Mode, Node, Policy, Pool
+from hooks.rotation.model import BrokenPolicy, Claim, Mode, Node, Policy, Pool
 from hooks.rotation.policy.due import is_due
 from hooks.rotation.policy.schedule import derive
 from hooks.rotation.reader import Reader, pods_with_volumes
@@ -20,7 +20,7 @@ from hooks.rotation.successor.effective import moving
 from hooks.rotation.successor.fit import Cause, Host, Misfit, misfit
 from hooks.rotation.successor.placeholder import name_of
 from hooks.rotation.successor.size import size
-from hooks.rotation.workloads import holder, holds_of_others, workloads_on
+from hooks.rotation.workloads import Hold, holder, holds_of_others, workloads_on
 from hooks.rotation.writes import DeleteCandidate
 
 
@@ -50,15 +50,26 @@ def objection(reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim) 
     # Before the lists: a surge waits here for many passes.
     if host is not None and (early := _to_the_host(reader, write, pool, claim, host)) is not None:
         return early
-    holds = holds_of_others(reader, pool, write.policies, write.now)
-    taken = [hold for hold in holds if hold.keeps_from_deleting(pool)]
-    hold = holder(taken, workloads_on(reader, claim.node_name)) if taken else None
+    hold = in_the_way(reader, pool, claim, write.policies, write.now)
     if hold is not None:
         return Objection(Reason.WORKLOAD_BUSY, hold.worded)
     against = None if host is None else _of_the_pods(reader, pool, claim, host)
     if against is None and endless is not None:
         return Objection(Reason.DRAIN_CANNOT_END, endless, awaits_handover=True)
     return against
+
+
+def in_the_way(
+    reader: Reader,
+    pool: Pool,
+    claim: Claim,
+    policies: tuple[Policy | BrokenPolicy, ...],
+    now: datetime,
+) -> Hold | None:
+    """Another rotation that takes, or has just taken, from a workload that is on the node now."""
+    holds = holds_of_others(reader, pool, policies, now)
+    taken = [hold for hold in holds if hold.keeps_from_deleting(pool)]
+    return holder(taken, workloads_on(reader, claim.node_name)) if taken else None
 
 
 def _to_the_host(

@@ -134,6 +134,8 @@ class Decision:
     """What to keep in mind for a minute, by the claim's UID."""
     eligible: int | None = None
     """How many claims could be rotated, where that has been counted to choose one."""
+    awaited: str | None = None
+    """See :mod:`hooks.rotation.precedence`."""
     findings: tuple[Finding, ...] = ()
     figures: Figures = Figures()
     lane: int = 1

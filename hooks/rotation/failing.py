@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import datetime
 from typing import Final
 
 from hooks import names
+from hooks.rotation.acceptance import in_the_way
 from hooks.rotation.decision import SOON, Decision, Report, Step, Value
 from hooks.rotation.durations import format_go, format_stamp, shifted
 from hooks.rotation.listing import refused_from
 from hooks.rotation.marking import name_successor, note_freeze, unfreeze
 from hooks.rotation.model import ClaimState, Malformed, Mode
 from hooks.rotation.policy.schedule import backoff
+from hooks.rotation.reader import Unanswered
 from hooks.rotation.reaping import is_contested, reaps
 from hooks.rotation.reasons import Reason
 from hooks.rotation.reports import outcomes
@@ -20,6 +23,7 @@ from hooks.rotation.state import Changes, attempt_over, clear
 from hooks.rotation.successor.headroom import short_of
 from hooks.rotation.view import GovernedRotation
 from hooks.rotation.waiting import selected
+from hooks.rotation.workloads import Hold
 from hooks.rotation.writes import Announce, Write
 
 ABORTED: Final = "aborted by an operator"
@@ -48,7 +52,12 @@ def roll_back(rotation: GovernedRotation) -> Decision:
             look_again=SOON,
         )
     if why is Reason.FROZEN:
-        return _postponed(rotation)
+        text = f"{names.FREEZE} held the surge beyond readyTimeout; it begins anew after the freeze"
+        return _postponed(rotation, why, text)
+    hold = _held_by(rotation) if claim.surge_claim and not rotation.aborted else None
+    if hold is not None:
+        text = f"{hold.worded}, beyond readyTimeout; the surge begins anew when that is free"
+        return _postponed(rotation, Reason.WORKLOAD_BUSY, text)
     waited = format_go(rotation.policy.ready_timeout)
     text = ABORTED if rotation.aborted else f"no successor was ready within {waited}"
     return _failure(
@@ -124,10 +133,9 @@ def _failure(
     )
 
 
-def _postponed(rotation: GovernedRotation) -> Decision:
+def _postponed(rotation: GovernedRotation, why: Reason, text: str) -> Decision:
     """No failure and no backoff; a successor that came stays for the next attempt."""
     claim = rotation.claim
-    text = f"{names.FREEZE} held the surge beyond readyTimeout; it begins anew after the freeze"
     announce = of_attempt(rotation.pool, claim, names.ROTATION_POSTPONED, text, rotation.now)
     # Where it has used up the limits, there would be no next attempt.
     stays = claim.surge_claim and not short_of(rotation.view.obs, rotation.reader, claim)
@@ -135,12 +143,22 @@ def _postponed(rotation: GovernedRotation) -> Decision:
     over = rotation.patch(attempt_over(None, rotation.now))
     return Decision(
         Step.ROLL_BACK,
-        Reason.FROZEN,
+        why,
         claim=claim.name,
         writes=(rotation.hold(), *reap, *unfreeze(rotation.view), announce, over),
         annotations=clear(rotation.pool),
         reports=(Report("attempt postponed", (("why", text),), once=announce.name),),
     )
+
+
+def _held_by(rotation: GovernedRotation) -> Hold | None:
+    """Another rotation that kept the node from going; a roll-back doesn't wait for the answer."""
+    hold, policies = None, rotation.view.obs.policies
+    with suppress(Unanswered):
+        hold = in_the_way(
+            rotation.reader.briefly(), rotation.pool, rotation.claim, policies, rotation.now
+        )
+    return hold
 
 
 def _was_frozen(rotation: GovernedRotation) -> bool:

@@ -28,6 +28,8 @@ class Gate:
     reason: Reason
     until: datetime | None = None
     detail: str = ""
+    overdue: bool = False
+    """To wait is normal here, but not for so long."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,6 +23,7 @@ POOL_KEYS: Final = (
     names.LAST_FAILURE_AT,
     names.DUE_BEFORE,
     names.RENEWED_BEFORE,
+    names.AWAITED,
     *names.LANE_KEYS,
 )
 """All that this software writes on NodePools. A freeze is the operator's own word and stays."""

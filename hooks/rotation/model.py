@@ -293,6 +293,7 @@ class Pool:
     last_rotation_at: Stamp = None
     last_failure_at: Stamp = None
     due_before: Stamp = None
+    awaited: str | None = None
     renewed_before: str | None = None
     leftovers: frozenset[str] = frozenset()
     """Which of the rotation-scoped annotation keys (names.CLEARED_AT_THE_END) are present at all."""

@@ -6,7 +6,7 @@ the next pass goes on behind them; whoever starts has been read afresh.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
@@ -28,13 +28,21 @@ from hooks.rotation.endless import endless_drain
 from hooks.rotation.gates import Gate
 from hooks.rotation.guards import fallback_applies
 from hooks.rotation.lanes import is_anothers
-from hooks.rotation.model import Claim, Examined, Observation, Policy, Pool
+from hooks.rotation.model import Claim, Examined, Mode, Observation, Policy, Pool
 from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.precedence import awaiting, comes_first
 from hooks.rotation.reader import Reader, Unanswered, pods_with_volumes
 from hooks.rotation.reasons import Reason
-from hooks.rotation.successor.demands import demands
 from hooks.rotation.successor.effective import moving
-from hooks.rotation.workloads import Hold, holder, holds_of, holds_of_others, workloads_on
+from hooks.rotation.successor.template import unfit_template
+from hooks.rotation.workloads import (
+    Hold,
+    holder,
+    holds_of,
+    holds_of_others,
+    other_pools,
+    workloads_on,
+)
 
 MEMORY: Final = timedelta(seconds=60)
 """For how long a claim is passed over without reading its Node again."""
@@ -65,42 +73,54 @@ class Selection:
     """When the next passed-over claim becomes due or leaves its backoff."""
     partial: bool = False
     """Whether more Nodes are due than one pass reads, so that the census isn't whole."""
+    awaited: str | None = None
+    """What to say to other pools, when the first that waits for a workload waits for one of them."""
 
 
-def select(obs: Observation, policy: Policy, schedule: Schedule, reader: Reader) -> Selection:
-    """The due claim with the earliest deadline that may be rotated."""
+def select(
+    obs: Observation, policy: Policy, schedule: Schedule, reader: Reader, but: Container[str] = ()
+) -> Selection:
+    """The due claim with the earliest deadline that may be rotated, ``but`` for some instance types."""
     due, census, edge = in_line(obs, policy, schedule)
     walk = _Walk(obs, policy, reader)
     found, hindered = Selection(edge=edge), []
-    for claim in due:
+    for claim in (each for each in due if each.instance_type not in but):
         seen = walk.look_at(claim)
         if seen is None:
             found = Selection(edge=obs.now + SOON, partial=True)
             break
-        if not walk.why_not(seen):
+        if not walk.why_not(claim, seen):
             found = replace(found, claim=claim, workloads=seen.workloads)
             break
-        census[walk.why_not(seen)] += 1
-        gate = walk.gate(seen)
+        census[walk.why_not(claim, seen)] += 1
+        gate = walk.gate(claim, seen)
         hindered += [] if gate is None else [(claim, gate)]
-        if policy.parallelism > 1:
-            walk.reserve(seen)
+        walk.reserve(claim, seen)
     if found.partial:
         # Nothing may be forgotten before the last in line has had its turn.
         kept = {c.uid: obs.examined[c.uid] for c in obs.claims if c.uid in obs.examined} | walk.read
     else:
         lasting = {OPTED_OUT, WORKLOAD_BUSY, *_REASONS}
-        kept = {uid: seen for uid, seen in walk.read.items() if walk.why_not(seen) in lasting}
+        read = ((claim, walk.read[claim.uid]) for claim in due if claim.uid in walk.read)
+        kept = {claim.uid: seen for claim, seen in read if walk.why_not(claim, seen) in lasting}
     return replace(
         found,
         census=tuple(sorted(census.items())),
         eligible=len(due) - sum(seen.why == OPTED_OUT for seen in walk.read.values()),
         examined=kept,
         hindered=tuple(hindered),
+        awaited=walk.awaited,
     )
 
 
-def examine(reader: Reader, pool: Pool, claim: Claim, *, surging: bool = True) -> Examined:
+def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:
+    """How the claim would be rotated now."""
+    if policy.recreate:
+        return Mode.RECREATE
+    return Mode.FALLBACK if fallback_applies(policy, claim, now) else Mode.SURGE
+
+
+def examine(reader: Reader, pool: Pool, claim: Claim, mode: Mode) -> Examined:
     """Read what only its Node and its Pods can tell of a claim."""
     node = reader.node(claim.node_name)
     why = None if node is None else unfit_node(node)
@@ -108,10 +128,10 @@ def examine(reader: Reader, pool: Pool, claim: Claim, *, surging: bool = True) -
         return Examined(why or NO_NODE)
     if is_anothers(pool, node):
         return Examined(IN_FLIGHT)
-    needed = demands(pool, node, moving(pods_with_volumes(reader, node.name)), surging=surging)
-    if isinstance(needed, str):
-        return Examined(NO_SUCCESSOR, needed)
-    endless = endless_drain(reader, claim, before_cordon=surging)
+    unfit = unfit_template(pool, node, moving(pods_with_volumes(reader, node.name)), mode)
+    if unfit is not None:
+        return Examined(NO_SUCCESSOR, unfit)
+    endless = endless_drain(reader, claim, before_cordon=mode is Mode.SURGE)
     if endless is not None:
         return Examined(ENDLESS_DRAIN, endless)
     return Examined(workloads=workloads_on(reader, node.name))
@@ -126,6 +146,7 @@ class _Walk:
         self._reader = reader
         self._own = holds_of(reader, obs.pool.siblings, obs.policies, obs.now)
         self._reserved: Examined | None = None
+        self.awaited: str | None = None
         self.read: dict[str, Examined] = {}
 
     @lazy
@@ -139,39 +160,49 @@ class _Walk:
     def look_at(self, claim: Claim) -> Examined | None:
         """What there is to know of it; None when this pass has read enough."""
         known = self._obs.examined.get(claim.uid)
-        return known if known is not None and self.why_not(known) else self._afresh(claim)
+        return known if known is not None and self.why_not(claim, known) else self._afresh(claim)
 
     def _afresh(self, claim: Claim) -> Examined | None:
         """The first has all the time of the pass: so each pass gets on, or fails aloud."""
-        pool, policy = self._obs.pool, self._policy
-        surging = not policy.recreate and not fallback_applies(policy, claim, self._obs.now)
+        pool, mode = self._obs.pool, mode_for(self._policy, claim, self._obs.now)
         if not self.read:
-            self.read[claim.uid] = examine(self._reader, pool, claim, surging=surging)
+            self.read[claim.uid] = examine(self._reader, pool, claim, mode)
         elif len(self.read) < MOST_READS:
             with suppress(Unanswered):
-                self.read[claim.uid] = examine(self._briefly, pool, claim, surging=surging)
+                self.read[claim.uid] = examine(self._briefly, pool, claim, mode)
         return self.read.get(claim.uid)
 
-    def reserve(self, seen: Examined) -> None:
+    def reserve(self, claim: Claim, seen: Examined) -> None:
         """Nobody overtakes the first that waits with one of its workloads, or it might wait for ever.
 
         If all that wait did so, few lanes would ever be busy.
         """
         if self._reserved is None and not seen.why:
             self._reserved = seen
+            # Once said, it stays: or its own lanes and the other pool's would take turns before it.
+            abroad = self._obs.pool.awaited or not holder(self._own, seen.workloads)
+            if abroad and not self._policy.dry_run:
+                self.awaited = awaiting(claim, seen.workloads)
 
-    def why_not(self, seen: Examined) -> str:
+    def why_not(self, claim: Claim, seen: Examined) -> str:
         """Its word in the census; empty when it may go."""
-        return seen.why or ("" if self.gate(seen) is None else WORKLOAD_BUSY)
+        return seen.why or ("" if self.gate(claim, seen) is None else WORKLOAD_BUSY)
 
-    def gate(self, seen: Examined) -> Gate | None:
+    def gate(self, claim: Claim, seen: Examined) -> Gate | None:
         """What its Pods have against it."""
         if seen.why in _REASONS:
             return Gate(_REASONS[seen.why], detail=seen.detail)
         wanted, first = seen.workloads, self._reserved
-        if first is not None and first.workloads & wanted:
+        if first is not None and self._policy.parallelism > 1 and first.workloads & wanted:
             wanted |= first.workloads
-        hold = (holder(self._own, wanted) or holder(self._holds, wanted)) if wanted else None
-        if hold is None:
+        if not wanted:
             return None
-        return Gate(Reason.WORKLOAD_BUSY, hold.until or self._obs.now + POLL, hold.worded)
+        now = self._obs.now
+        hold = holder(self._own, wanted) or holder(self._holds, wanted)
+        if hold is not None:
+            return Gate(Reason.WORKLOAD_BUSY, hold.until or now + POLL, hold.worded)
+        ahead = comes_first(other_pools(self._reader, self._obs.pool), claim, wanted, now)
+        if ahead is None:
+            return None
+        why = f"it shares a workload with a node of NodePool {ahead.name} whose deadline is earlier"
+        return Gate(Reason.WORKLOAD_BUSY, now + POLL, why)

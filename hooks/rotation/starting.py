@@ -2,30 +2,25 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from datetime import datetime
-from fractions import Fraction
 from typing import Final
 
 from hooks.rotation.decision import Decision, Report, Step, Value, look_again
 from hooks.rotation.durations import format_stamp
 from hooks.rotation.gates import Gate
-from hooks.rotation.guards import fallback_applies, is_overdue
-from hooks.rotation.lanes import in_flight, seeking
+from hooks.rotation.lanes import in_flight
 from hooks.rotation.marking import unfreeze
-from hooks.rotation.model import Claim, ClaimState, Mode, Observation, Policy
+from hooks.rotation.model import Claim, ClaimState, Mode
+from hooks.rotation.obstacles import obstacle
 from hooks.rotation.policy.due import next_gate_edge
 from hooks.rotation.policy.findings import Code, Finding, findings
 from hooks.rotation.policy.governance import Governance, Kind
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reasons import Reason
-from hooks.rotation.replacement import unreplaced
-from hooks.rotation.reports.events import about_claim
+from hooks.rotation.reports.events import about_claim, about_pool
 from hooks.rotation.reports.outcomes import event_name
-from hooks.rotation.selection import POLL, Selection, select
+from hooks.rotation.selection import Selection, mode_for, select
 from hooks.rotation.state import anchor, clear, holding
-from hooks.rotation.successor.effective import summed
-from hooks.rotation.successor.headroom import instance, short_of
 from hooks.rotation.view import Governed, GovernedRotation, View
 from hooks.rotation.workloads import Hold
 from hooks.rotation.writes import Announce
@@ -49,6 +44,7 @@ MENDABLE: Final = frozenset(
     }
 )
 """Reasons why nothing starts that wait for somebody to change something."""
+_MOST_TYPES: Final = 5
 
 
 def begin(view: View) -> Decision:
@@ -67,22 +63,28 @@ def begin(view: View) -> Decision:
     claim = selection.claim
     if claim is None:
         return _idle(view, _nobody(selection), selection)
+    held = obstacle(view, governed, claim, selection.workloads)
+    if held is not None:
+        smaller = _smaller(view, governed, claim) if held.reason is Reason.NO_HEADROOM else None
+        if smaller is None:
+            return _idle(view, held, selection)
+        claim, selection = smaller
     mode = mode_for(governed.policy, claim, view.now)
-    obstacle = (
-        _obstacle(view, governed, claim) if mode is Mode.SURGE else _unreplaced(view, governed)
-    )
-    if obstacle is not None:
-        return _idle(view, obstacle, selection)
     if gate is not None:
         return _idle(view, Gate(gate.reason, detail=_would(claim, mode)), selection)
     return _start(view, claim, mode, selection)
 
 
-def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:
-    """How the claim would be rotated now."""
-    if policy.recreate:
-        return Mode.RECREATE
-    return Mode.FALLBACK if fallback_applies(policy, claim, now) else Mode.SURGE
+def _smaller(view: View, governed: Governed, first: Claim) -> tuple[Claim, Selection] | None:
+    """A later one that the limits have room for: the first of each other instance type is tried."""
+    tried = {first.instance_type}
+    while True:
+        found = select(view.obs, governed.policy, governed.schedule, view.reader, tried)
+        if found.claim is None or len(tried) > _MOST_TYPES:
+            return None
+        if obstacle(view, governed, found.claim, found.workloads) is None:
+            return found.claim, found
+        tried.add(found.claim.instance_type)
 
 
 def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decision:
@@ -163,34 +165,12 @@ def _warnings(view: View, selection: Selection) -> tuple[Announce, ...]:
     )
 
 
-def _unreplaced(view: View, governed: Governed) -> Gate | None:
-    """What keeps the chosen candidate from going without a successor."""
-    missing = unreplaced(view.obs, governed.policy, view.reader)
-    return None if missing is None else Gate(Reason.AWAITING_REPLACEMENT, view.now + POLL, missing)
-
-
-def _obstacle(view: View, governed: Governed, claim: Claim) -> Gate | None:
-    """What keeps the chosen candidate's surge from starting."""
-    if view.pool.static:
-        why = "spec.replicas is set: only a fallback, or strategy Recreate, may rotate it"
-        return Gate(Reason.STATIC_NODE_POOL, detail=why)
-    others = seeking(view.obs)
-    if any(is_overdue(governed.policy, other.started_at, view.now) for other in others):
-        return Gate(Reason.OTHER_SURGES_FIRST, detail="a surge is being rolled back")
-    short = short_of(_with_successors(view, others), view.reader, claim)
-    if not short:
-        return None
-    if in_flight(view.pool):
-        return Gate(Reason.OTHER_SURGES_FIRST, detail="they need what spec.limits has left")
-    return Gate(Reason.NO_HEADROOM, detail="spec.limits has no room for: " + ", ".join(short))
-
-
-def _with_successors(view: View, candidates: list[Claim]) -> Observation:
-    """The pool as it will be when a node like each of these has come."""
-    pool = view.pool
-    live = (view.reader.claim(each.name) for each in candidates if pool.limits)
-    coming = ({**instance(each), "nodes": Fraction(1)} for each in live if each is not None)
-    return replace(view.obs, pool=replace(pool, used=summed((pool.used, *coming))))
+def _overdue(view: View, why: Gate) -> Announce:
+    """Once a day for each rotation that is waited for."""
+    pool, day = view.pool, view.now.date().isoformat()
+    name = event_name(pool.uid, why.reason, str(pool.last_rotation_at), day)
+    note = f"{why.detail}, for longer than readyTimeout; no further node goes without a successor"
+    return about_pool(pool, name, why.reason, note, view.now)
 
 
 def _idle(view: View, why: Gate, selection: Selection) -> Decision:
@@ -204,8 +184,8 @@ def _idle(view: View, why: Gate, selection: Selection) -> Decision:
     if selection.census:
         fields.append(("passed_over", dict(selection.census)))
     # With each attempt that ended it is said anew: what was so before it has been otherwise since.
-    level = repr((fields, view.pool.last_rotation_at, view.pool.last_failure_at))
-    mendable = why.reason in MENDABLE
+    level = repr((fields, view.pool.last_rotation_at, view.pool.last_failure_at, why.overdue))
+    mendable = why.reason in MENDABLE or why.overdue
     line = Report("no candidate", tuple(fields), on_change=True, level=level, warning=mendable)
     return Decision(
         Step.IDLE,
@@ -215,7 +195,8 @@ def _idle(view: View, why: Gate, selection: Selection) -> Decision:
         look_again=look_again(view.now, *edges),
         # A census in parts would be another one at each pass; the one that ends it tells.
         reports=_refusals(selection) + (() if selection.partial else (line,)),
-        announcements=_warnings(view, selection),
+        announcements=_warnings(view, selection) + ((_overdue(view, why),) if why.overdue else ()),
+        awaited=selection.awaited,
         census=selection.census,
         examined=selection.examined,
         eligible=selection.eligible,

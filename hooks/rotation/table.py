@@ -20,6 +20,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
+from hooks import names
 from hooks.rotation import draining, ending, failing, waiting
 from hooks.rotation.candidates import is_backing_off
 from hooks.rotation.decision import Decision, Step
@@ -250,6 +251,8 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     tidied = (
         {} if obs.pool.deleting else rested(lanes_of(obs.pool), view.governance.policy, obs.now)
     )
+    if decision.awaited != obs.pool.awaited and not obs.pool.deleting:
+        tidied[names.AWAITED] = decision.awaited
     strays, (lines, events), short = view.strays, malformed(obs), short_leads(view)
     return replace(
         decision,

@@ -71,12 +71,17 @@ def workloads_on(reader: Reader, node: str) -> frozenset[str]:
     return workloads_of(reader.pods_on(node), reader.budgets())
 
 
+def other_pools(reader: Reader, own: Pool) -> list[Pool]:
+    """Those that stay, by name, read live."""
+    pools = (pool for pool in reader.pools() if pool.name != own.name and not pool.deleting)
+    return sorted(pools, key=lambda pool: pool.name)
+
+
 def holds_of_others(
     reader: Reader, own: Pool, policies: tuple[Policy | BrokenPolicy, ...], now: datetime
 ) -> tuple[Hold, ...]:
     """What the other rotations of the cluster hold: the other lanes, and, read live, other pools."""
-    pools = (pool for pool in reader.pools() if pool.name != own.name and not pool.deleting)
-    lanes = (lane for pool in sorted(pools, key=lambda pool: pool.name) for lane in lanes_of(pool))
+    lanes = (lane for pool in other_pools(reader, own) for lane in lanes_of(pool))
     return holds_of(reader, (*own.siblings, *lanes), policies, now)
 
 

@@ -30,6 +30,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}due-before",
         f"{PREFIX}renewed-before",
         f"{PREFIX}freeze",
+        f"{PREFIX}awaited",
     }
 )
 """What an operator wrote, and what later gates need."""

@@ -110,6 +110,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "last-failure-at",
             "due-before",
             "renewed-before",
+            "awaited",
         )
     }
     assert set(CLAIM_KEYS) == {

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
 from math import ceil
@@ -13,6 +14,7 @@ from hooks.rotation.model import Claim, Observation, Pool, Resources
 from hooks.rotation.reader import Reader
 from hooks.rotation.successor.effective import larger, summed
 from hooks.rotation.successor.size import size
+from hooks.rotation.successor.template import cores
 
 _NODES: Final = "nodes"
 _CORES: Final = re.compile(r"[1-9][0-9]{0,3}")
@@ -37,11 +39,21 @@ def instance(claim: Claim) -> Resources:
     return larger(claim.capacity or {}, claim.allocatable or {})
 
 
-def short_of(obs: Observation, reader: Reader, claim: Claim) -> tuple[str, ...]:
+def as_allowed(pool: Pool, whole: Resources) -> Resources:
+    """An instance with as many processors as the template wants at least."""
+    fewest, _ = cores(pool)
+    grown = fewest is not None and fewest > ceil(whole.get("cpu", fewest))
+    return {**whole, "cpu": Fraction(fewest or 0)} if grown else whole
+
+
+def short_of(
+    obs: Observation, reader: Reader, claim: Claim, *, in_its_place: bool = False
+) -> tuple[str, ...]:
     """Name the limited resources that have no room for a candidate's successor; () when it fits.
 
     Instance types are the provider's secret. So there is room where one that the pool is known to
     allow would take the Pods: the candidate's own, another node's, or a size that it lists.
+    One that comes ``in_its_place`` has the candidate's share as well.
     Reads live, and only when the pool is limited at all.
     """
     pool = obs.pool
@@ -50,14 +62,18 @@ def short_of(obs: Observation, reader: Reader, claim: Claim) -> tuple[str, ...]:
     if live is None or node is None:
         return ()
     pods = reader.pods_on(claim.node_name)
-    short = headroom(pool, larger(instance(live), size(pool, live, node, pods).requests))
+    own = larger(instance(live), size(pool, live, node, pods).requests)
+    if in_its_place:
+        freed = {name: -amount for name, amount in {**own, _NODES: Fraction(1)}.items()}
+        pool = replace(pool, used=summed((pool.used, freed)))
+    short = headroom(pool, as_allowed(pool, own))
     if not short:
         return ()
     room = size(pool, live, node, pods, reader.daemon_sets())
     needed = summed((room.requests, room.daemons))
     for whole, usable in _smaller(obs, reader, live):
         takes = all(amount <= usable.get(name, 0) for name, amount in needed.items())
-        if takes and not headroom(pool, whole):
+        if takes and not headroom(pool, as_allowed(pool, whole)):
             return ()
     return short
 
@@ -67,8 +83,8 @@ def _smaller(obs: Observation, reader: Reader, own: Claim) -> Iterator[tuple[Res
     whole, usable = instance(own), own.allocatable or {}
     sizes = (r for r in obs.pool.requirements if r.key.endswith("-cpu") and r.operator == "In")
     listed = (value for each in sizes for value in each.values if _CORES.fullmatch(value))
-    for cores in listed if whole.get("cpu") else ():
-        share = Fraction(int(cores), ceil(whole["cpu"]))
+    for count in listed if whole.get("cpu") else ():
+        share = Fraction(int(count), ceil(whole["cpu"]))
         yield ({k: v * share for k, v in whole.items()}, {k: v * share for k, v in usable.items()})
     others = {c.instance_type: c.name for c in obs.claims if c.instance_type != own.instance_type}
     read = (reader.claim(name) for name in islice(others.values(), _MOST_TYPES))

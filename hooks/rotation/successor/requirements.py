@@ -104,6 +104,14 @@ def holds(requirement: Requirement, labels: Mapping[str, str]) -> bool:
     return bool(_Allowed((value,)).narrowed(requirement).as_requirements(requirement.key))
 
 
+def bounds(requirements: Iterable[Requirement]) -> tuple[int | None, int | None]:
+    """The least and the greatest integer that meet them all; None where they set no such bound."""
+    allowed = reduce(_Allowed.narrowed, requirements, _Allowed())
+    listed = (_integer(value) for value in allowed.listed or () if allowed.admits(value))
+    numbers = [number for number in listed if number is not None]
+    return min(numbers, default=allowed.low), max(numbers, default=allowed.high)
+
+
 def needs_the_label(requirement: Requirement) -> bool:
     """Whether a node without that label fails it."""
     return requirement.operator not in _MET_BY_ABSENCE

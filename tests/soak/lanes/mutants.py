@@ -49,7 +49,7 @@ BROKEN_PROMISES = (
         "the next is recreated only when the Pods run",
         "replacement_first",
         "rotation/replacement",
-        "next(filter(None, missing), None)",
+        "min(missing, key=lambda each: each.since, default=None)",
         "None",
     ),
     _without(

@@ -1,0 +1,218 @@
+"""Pools that can bring no node, or another one than they had, and pools that compete: hours of each."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import timedelta
+
+import pytest
+
+from forecast.model.life import Assumptions
+from hooks import names
+from simulator.cluster.controller import Pace
+from simulator.cluster.controllers.kubelets import STOP_AFTER
+from simulator.cluster.objects import name_of
+from tests.scenarios.foreseen import foresee, happened, planned
+from tests.scenarios.manifests import NAMESPACE, ZONES, Shape, lodgers, node_class, node_pool
+from tests.scenarios.policies import policy, stamp
+from tests.scenarios.reports import is_report
+from tests.scenarios.stage import Object
+from tests.scenarios.wishes import CPU, HOST, ZONE, mounting, zonal_volume
+from tests.scenarios.world import World
+from tests.soak.lanes.direct import DirectStage
+
+ASSUMED = Assumptions(timedelta(minutes=20), timedelta(seconds=30), timedelta(seconds=10))
+
+
+class Pools(DirectStage):
+    def pool(self, shape: Shape | None = None, name: str = "pa") -> World:
+        self.api.apply_objects(node_class(name), node_pool(name, shape or Shape()))
+        return World(self, name)
+
+    def app(self, name: str, cpu: str, replicas: int = 1, **wishes: object) -> None:
+        self.api.apply_objects(lodgers("pa", name, cpu, replicas, **wishes))
+        self.pause(60)
+
+    def limit(self, cpu: str | None, name: str = "pa") -> None:
+        self.api.patch("NodePool", name, {"spec": {"limits": {"cpu": cpu}}})
+
+    def sell_out(self) -> None:
+        context = self.cluster.karpenter.context
+        context.catalogue = context.catalogue.sold_out(*(one.name for one in context.catalogue))
+
+    def renew(self, name: str = "pa", surge: Object | None = None, strategy: str = "Surge") -> None:
+        World(self, name).annotate_pool(due_before=stamp(self.now()))
+        self.api.apply_objects(policy(name, surge=surge, strategy=strategy))
+
+    def told(self, reason: str) -> list[str]:
+        found = (one for one in self.changes if is_report(one, reason) and one.type == "ADDED")
+        return [one.object["message"] for one in found]
+
+    def pods(self, phase: str) -> list[Object]:
+        return [pod for pod in self.api.find("Pod") if pod["status"]["phase"] == phase]
+
+    def goes_as_planned(self) -> list[str]:
+        """Let the span of a plan go by; returns the claims whose turn came, in order."""
+        plan = [one.claim for one in planned(foresee(self, ASSUMED))]
+        self.pause(ASSUMED.span.total_seconds())
+        assert [one.claim for one in happened(self.changes, "p")] == plan
+        return plan
+
+
+@pytest.fixture
+def stage() -> Iterator[Pools]:
+    with Pools("p", pace=Pace()) as made:
+        yield made
+
+
+def test_a_pod_that_is_made_anew_still_waits_for_the_replacement(stage: Pools) -> None:
+    stage.pool()
+    stage.app("a", "3")
+    stage.app("b", "3")
+    stage.sell_out()
+    stage.renew(strategy="Recreate")
+    stage.pause(240)
+    assert stage.told("AwaitingReplacement") == []
+    (waiting,) = stage.pods("Pending")
+    stage.api.delete("Pod", name_of(waiting), NAMESPACE)
+    stage.pause(420)
+    assert len(stage.pods("Running")) == 1
+    (warning,) = stage.told("AwaitingReplacement")
+    assert name_of(stage.pods("Pending")[0]) in warning
+
+
+def test_a_pod_that_left_early_in_a_long_drain_is_waited_for(stage: Pools) -> None:
+    stage.pool(Shape(grace=None))
+    stage.app("a", "3")
+    slow = lodgers("pa", "slow", "100m", 1, terminationGracePeriodSeconds=4500)
+    slow["spec"]["template"]["metadata"]["annotations"] = {STOP_AFTER: "75m"}
+    stage.api.apply_objects(slow)
+    stage.pause(10)
+    stage.app("b", "3")
+    stage.sell_out()
+    stage.renew(strategy="Recreate")
+    stage.pause(4800)
+    assert (len(stage.told("RotationStarted")), len(stage.told("RotationCompleted"))) == (1, 1)
+
+
+def test_recreate_leaves_the_other_replica_in_another_pool(stage: Pools) -> None:
+    stage.pool(Shape(limits={"cpu": "4"}))
+    stage.app("a", "3800m", nodeSelector={})
+    stage.pool(name="pb")
+    stage.app("a", "3800m", 2, nodeSelector={})
+    stage.sell_out()
+    stage.renew(strategy="Recreate")
+    stage.renew("pb", strategy="Recreate")
+    stage.pause(300)
+    assert (len(stage.pods("Running")), len(stage.pods("Pending"))) == (1, 1)
+
+
+def test_nobody_waits_for_a_pod_whose_only_node_is_gone(stage: Pools) -> None:
+    stage.pool()
+    stage.app("a", "3")
+    (node,) = stage.api.find("Node")
+    stage.app("pinned", "100m", nodeSelector={HOST: node["metadata"]["labels"][HOST]})
+    stage.app("b", "3")
+    stage.renew(strategy="Recreate")
+    stage.pause(300)
+    assert len(stage.told("RotationCompleted")) == 2
+
+
+@pytest.mark.parametrize(
+    ("strategy", "cores", "limit", "refusal"),
+    [
+        ("Recreate", "4", "8", None),
+        ("Recreate", "8", "16", None),
+        ("Recreate", "8", "8", "NoHeadroom"),
+        ("Recreate", "4", "0", "NoHeadroom"),
+        ("Recreate", "2", None, "NoSuccessorPossible"),
+        ("Surge", "8", "12", "NoHeadroom"),
+        ("Surge", "8", "24", None),
+        ("Surge", "2", None, "NoSuccessorPossible"),
+    ],
+)
+def test_the_next_node_is_as_large_as_the_template_says(
+    stage: Pools, strategy: str, cores: str, limit: str | None, refusal: str | None
+) -> None:
+    world = stage.pool()
+    stage.app("a", "3800m")
+    stage.app("b", "3800m")
+    world.allow(CPU, cores)
+    stage.limit(limit)
+    stage.renew(strategy=strategy)
+    assert len(stage.goes_as_planned()) == (0 if refusal else 2)
+    assert len(stage.pods("Running")) == 2
+    assert stage.told(refusal or "RotationCompleted")
+
+
+@pytest.mark.parametrize(("strategy", "renewed"), [("Surge", 0), ("Recreate", 1)])
+def test_pods_that_need_two_of_the_new_nodes(stage: Pools, strategy: str, renewed: int) -> None:
+    world = stage.pool(Shape(cpu="8"))
+    stage.app("a", "1", 6)
+    world.allow(CPU, "4")
+    stage.renew(strategy=strategy)
+    assert len(stage.goes_as_planned()) == renewed
+    assert (len(stage.pods("Running")), len(stage.told("NoSuccessorPossible"))) == (6, 1 - renewed)
+
+
+@pytest.mark.parametrize(("zones", "renewed"), [(ZONES, 0), (ZONES[:1], 1)])
+def test_a_static_pool_brings_its_node_in_any_zone(
+    stage: Pools, zones: tuple[str, ...], renewed: int
+) -> None:
+    stage.pool(Shape(static=1, zones=zones))
+    stage.pause(60)
+    (node,) = stage.api.find("Node")
+    stage.api.apply_objects(*zonal_volume("data", node["metadata"]["labels"][ZONE]))
+    stage.app("db", "1", **mounting("data"))
+    stage.renew(strategy="Recreate")
+    assert len(stage.goes_as_planned()) == renewed
+    assert (len(stage.pods("Running")), len(stage.told("NoSuccessorPossible"))) == (1, 1 - renewed)
+
+
+def test_a_node_too_large_for_the_limit_holds_no_smaller_one(stage: Pools) -> None:
+    world = stage.pool(Shape(allowed={CPU: ["2", "8"]}))
+    stage.app("big", "7500m")
+    (big,) = world.claims()
+    stage.app("a", "1500m")
+    stage.app("b", "1500m")
+    small = set(world.claims()) - {big}
+    stage.limit("16")
+    stage.renew()
+    assert set(stage.goes_as_planned()) == small
+    assert stage.told("NoHeadroom")
+
+
+def test_the_lanes_of_another_pool_make_way_for_an_earlier_deadline(stage: Pools) -> None:
+    urgent = stage.pool(Shape(lifetime="3h", limits={"cpu": "4"}), "pb")
+    for name in "ab":
+        stage.app(name, "1800m", nodeSelector={})
+    (claim,) = urgent.claims()
+    stage.pool(Shape(cpu="2"))
+    for name in "ab":
+        stage.app(name, "1800m", 4, nodeSelector={})
+    stage.limit(None, "pb")
+    stage.renew(surge={"cooldownAfter": "2m"})
+    stage.pause(60)
+    stage.renew(surge={"cooldownAfter": "2m", "parallelism": 2})
+    stage.pause(5)
+    stage.renew("pb")
+    plan = [one.claim for one in planned(foresee(stage, ASSUMED))]
+    stage.pause(900)
+    order = [one.claim for one in happened(stage.changes, "p")]
+    assert (order.index(claim), plan.index(claim)) == (2, 1)
+    assert len(order) >= 7
+    assert names.PREFIX + "awaited" not in urgent.pool()["metadata"]["annotations"]
+
+
+def test_to_wait_for_another_lanes_cooldown_is_no_failure(stage: Pools) -> None:
+    """The small Pod comes to the second candidate before that is cordoned."""
+    stage.pool(Shape(zones=ZONES[:1]))
+    for name, cpu in (("a", "3"), ("small", "200m"), ("b", "1")):
+        stage.app(name, cpu)
+    stage.renew(surge={"cordon": "WhenReady", "cooldownAfter": "7m"})
+    stage.pause(20)
+    stage.api.patch("RotationPolicy", "pa", {"spec": {"surge": {"parallelism": 2}}})
+    stage.pause(600)
+    assert (stage.told("RotationFailed"), len(stage.told("RotationCompleted"))) == ([], 2)
+    (note,) = stage.told("RotationPostponed")
+    assert "shares a workload" in note
