@@ -220,7 +220,11 @@ class Course:
         return too_large or Gate(Reason.WORKLOAD_BUSY if self.awaited else Reason.BACKING_OFF)
 
     def _makes_way(self, life: Life) -> bool:
-        others = (c.awaited for c in self._courses if c is not self and c.awaited)
+        others = (
+            c.awaited
+            for c in self._courses
+            if c is not self and c.awaited and not c.awaited.load.short
+        )
         ends = (e.deadline for e in others if e.deadline and e.load.workloads & life.load.workloads)
         return any(life.deadline is None or end < life.deadline for end in ends)
 

@@ -124,6 +124,7 @@ class Fleet:
         del node
         return None
 
-    def has_graceful_drain(self) -> bool:
-        """Whether the graceful drain is installed."""
+    def is_rolled(self, namespace: str, deployment: str) -> bool:
+        """A snapshot has no Deployments: each is taken to let the graceful drain roll it."""
+        del namespace, deployment
         return self.graceful_drain

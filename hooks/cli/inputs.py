@@ -168,7 +168,11 @@ def _inputs(found: list[list[Document]], notes: list[str]) -> Inputs:
         policies=tuple(parse_policy(document.value) for document in policies),
         pools=tuple(file.pool for file in read),
         claims=tuple(parsed(parse_nodeclaim, _identified(document)) for document in claims),
-        notes=(*notes, *(_filled_in(file) for file in read if file.defaults)),
+        notes=(
+            *notes,
+            *(_filled_in(file) for file in read if file.defaults),
+            *(note for document in policies for note in _empty_labels(document.value)),
+        ),
         refused=tuple((file.pool.name, finding) for file in read for finding in file.findings),
         suspended=is_suspended(document.value for document in policies),
     )
@@ -185,6 +189,19 @@ def _ignored(kind: str, count: int) -> str:
     """What was left aside; a kind is written in exactly one way."""
     meant = next((own for own in _VERSIONS if kind.casefold().rstrip("s") == own.casefold()), "")
     return f"{count} {kind} ignored" + (f": write kind: {meant}" if meant else "")
+
+
+def _empty_labels(policy: Json) -> Iterator[str]:
+    """An unset value of a chart leaves such a label, and the policy then selects more than was meant."""
+    labels: object = policy
+    for step in ("spec", "nodePoolSelector", "matchLabels"):
+        labels = labels.get(step) if isinstance(labels, dict) else None
+    for key, value in labels.items() if isinstance(labels, dict) else ():
+        if value is None:
+            yield (
+                f"policy {_metadata_name(policy)}: {key[:64]!r} in nodePoolSelector.matchLabels has no"
+                " value, so it is dropped and keeps no NodePool out: give it one"
+            )
 
 
 def _filled_in(file: PoolFile) -> str:

@@ -20,7 +20,10 @@ from hooks.cluster.errors import ClusterError, NotServed, Refused
 from hooks.cluster.parsing import parse_live
 from hooks.cluster.resources import Resource
 from hooks.cluster.verbs import Api
+from hooks.drain.facts import is_opted_out
+from hooks.drain.rollout import obstacle
 from hooks.lru import LRUCache
+from hooks.protocol.apps import parse_deployment
 from hooks.protocol.core import parse_any_pod, parse_budget, parse_daemon_set, parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volume_name
@@ -45,6 +48,7 @@ class LiveReader:
     api: Api
     namespace: str
     volumes: VolumeCache = field(default_factory=lambda: LRUCache(0))
+    enabled_annotation: str = ""
 
     def briefly(self) -> LiveReader:
         """Give the same reads, which all together take a moment at most."""
@@ -118,9 +122,15 @@ class LiveReader:
         """Read the CSINode."""
         return _parsed(parse_volume_limits, f"CSINode {node}", self._one(resources.CSINODES, node))
 
-    def has_graceful_drain(self) -> bool:
-        """Read whether its controller is there."""
-        return self._one(resources.DECORATORCONTROLLERS, names.DRAIN_CONTROLLER) is not None
+    def is_rolled(self, namespace: str, deployment: str) -> bool:
+        """Read whether its controller is there, and whether the Deployment shows anything against it."""
+        if self._one(resources.DECORATORCONTROLLERS, names.DRAIN_CONTROLLER) is None:
+            return False
+        live = self._one(resources.DEPLOYMENTS, deployment, namespace) if deployment else None
+        found = _parsed(parse_deployment, f"Deployment {deployment}", live)
+        return found is None or not (
+            obstacle(found) or is_opted_out(found, self.enabled_annotation)
+        )
 
     def _all(
         self,

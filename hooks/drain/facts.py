@@ -143,7 +143,7 @@ class Facts:
     @property
     def is_opted_out(self) -> bool:
         """Whether the settings leave this Deployment alone."""
-        return is_opted_out(self.deployment, self.terms)
+        return is_opted_out(self.deployment, self.terms.enabled_annotation)
 
     @property
     def tracking(self) -> Tracking:
@@ -247,7 +247,6 @@ class Facts:
         return owner.owner_of(self.replica_set, Kind.DEPLOYMENT)
 
 
-def is_opted_out(deployment: Deployment, terms: Terms) -> bool:
+def is_opted_out(deployment: Deployment, key: str) -> bool:
     """Whether the settings ask for an annotation that the Deployment lacks, or that says false."""
-    key = terms.enabled_annotation
     return bool(key) and deployment.annotations.get(key, "false").strip().lower() == "false"

@@ -206,7 +206,7 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(Stage.DELETING, lambda v: v.deployment.deleting, _clears(Outcome.DELETED)),
     Row(
         Stage.OPTED_OUT,
-        lambda v: is_opted_out(v.deployment, v.terms),
+        lambda v: is_opted_out(v.deployment, v.terms.enabled_annotation),
         _clears(Outcome.OPTED_OUT),
     ),
     Row(

@@ -55,6 +55,7 @@ _FIELDS: Final[Fields] = MappingProxyType(
         "spec.disruption": frozenset({"budgets", "consolidateAfter", "consolidationPolicy"}),
         "spec.template": frozenset({"metadata", "spec"}),
         "spec.template.metadata": frozenset({"annotations", "labels"}),
+        "spec.template.spec.nodeClassRef": frozenset({"group", "kind", "name"}),
         "spec.template.spec": frozenset(
             {
                 "expireAfter",
@@ -67,6 +68,8 @@ _FIELDS: Final[Fields] = MappingProxyType(
         ),
     }
 )
+_OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist", "Gte", "Lte", "Gt", "Lt")
+_LABEL_VALUE: Final = re.compile("([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?")
 _SHAPE: Final = TypeAdapter(PoolShape)
 
 
@@ -84,7 +87,7 @@ def parse_nodepool_file(value: Mapping[str, Any]) -> PoolFile:
     """Read a NodePool with a name from a file; nothing else that is wrong with it is an error."""
     stored = _pruned(value)
     found = [*_misplaced(stored), *_durations(stored)]
-    for check in (_metadata, _quantities, _shape):
+    for check in (_metadata, _quantities, _shape, _requirements):
         for place, finding in list(check(stored)):
             found.append(finding)
             _drop(stored, place)
@@ -167,6 +170,20 @@ def _quantities(value: Json) -> Iterator[tuple[Location, Finding]]:
             except ValueError:
                 says = refused("must be a quantity such as 100 or 1.5Gi", amount)
                 yield (*place, name), problem(_INVALID, (*place, name), says)
+
+
+def _requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
+    """Operators and values that are none; their types are right by now."""
+    for index, each in enumerate(_part(value, *_TEMPLATE_SPEC).get("requirements", ())):
+        place, operator = (*_TEMPLATE_SPEC, "requirements", index), each.get("operator")
+        if operator not in _OPERATORS:
+            guess = suggestions.one_of(operator, _OPERATORS)
+            says = refused(f"must be one of {', '.join(_OPERATORS)}", operator, guess)
+            yield place, problem(_INVALID, (*place, "operator"), says)
+        for number, text in enumerate(each.get("values") or ()):
+            if not _LABEL_VALUE.fullmatch(text):
+                says = refused("must be a label's value: up to 63 letters, digits, - _ and .", text)
+                yield place, problem(_INVALID, (*place, "values", number), says)
 
 
 def _shape(value: Json) -> list[tuple[Location, Finding]]:

@@ -20,6 +20,8 @@ from hooks.rotation.writes import Announce, Write
 
 RESYNC: Final = timedelta(seconds=60)
 """The longest time to the next look."""
+POLL: Final = timedelta(seconds=10)
+"""How often to look at what no event tells of: Pods, and other pools."""
 SOON: Final = timedelta(seconds=2)
 """How soon a pass that stopped, or that is only the first part of something, is followed by another."""
 

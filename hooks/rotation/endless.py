@@ -16,7 +16,7 @@ def endless_drain(reader: Reader, claim: Claim, *, before_cordon: bool = False) 
         return None
     pods = reader.pods_on(claim.node_name)
     budgets = lasting_budgets(reader, pods) if before_cordon else reader.budgets()
-    held = never_evicted(pods, budgets, reader.has_graceful_drain)
+    held = never_evicted(pods, budgets, reader.is_rolled)
     if not held:
         return None
     return (
@@ -47,15 +47,15 @@ def _is_for_its_role(reader: Reader, budget: Budget, pod: Pod) -> bool:
 
 
 def never_evicted(
-    pods: Iterable[Pod], budgets: Sequence[Budget], has_graceful_drain: Callable[[], bool]
+    pods: Iterable[Pod], budgets: Sequence[Budget], is_rolled: Callable[[str, str], bool]
 ) -> list[str]:
     """The Pods that a drain would wait for without end, each with what holds it."""
     staying = (pod for pod in awaited(pods) if not pod.deleting and pod.surge_for is None)
-    judged = ((pod, _held_by(pod, budgets, has_graceful_drain)) for pod in staying)
+    judged = ((pod, _held_by(pod, budgets, is_rolled)) for pod in staying)
     return [f"Pod {pod.key} ({why})" for pod, why in judged if why]
 
 
-def _held_by(pod: Pod, budgets: Sequence[Budget], has_graceful_drain: Callable[[], bool]) -> str:
+def _held_by(pod: Pod, budgets: Sequence[Budget], is_rolled: Callable[[str, str], bool]) -> str:
     if pod.do_not_disrupt == names.TRUE:
         return names.DO_NOT_DISRUPT
     # The eviction API asks no budget about a Pod that hasn't begun.
@@ -66,7 +66,8 @@ def _held_by(pod: Pod, budgets: Sequence[Budget], has_graceful_drain: Callable[[
     if not mine or not mine[0].never_allows:
         return ""
     # The only Pod of a Deployment goes by a rollout then, which asks no budget.
-    rolled = mine[0].expected == 1 and _may_be_rolled(pod) and has_graceful_drain()
+    deployment = pod.controller_name.rpartition("-")[0]
+    rolled = mine[0].expected == 1 and _may_be_rolled(pod) and is_rolled(pod.namespace, deployment)
     return "" if rolled else f"budget {mine[0].name} never allows an eviction"
 
 

@@ -11,23 +11,20 @@ from hooks.rotation.lanes import in_flight, seeking
 from hooks.rotation.model import Claim, Mode, Observation
 from hooks.rotation.reasons import Reason
 from hooks.rotation.replacement import unreplaced
-from hooks.rotation.selection import POLL, mode_for
+from hooks.rotation.selection import mode_for
 from hooks.rotation.successor.effective import summed
 from hooks.rotation.successor.headroom import as_allowed, instance, short_of
 from hooks.rotation.view import Governed, View
 
 
-def obstacle(
-    view: View, governed: Governed, claim: Claim, workloads: frozenset[str]
-) -> Gate | None:
+def obstacle(view: View, governed: Governed, claim: Claim) -> Gate | None:
     """None: it may start. A fallback asks for no room, for its node is about to go anyway."""
     policy = governed.policy
     if mode_for(policy, claim, view.now) is Mode.SURGE:
         return _to_a_surge(view, governed, claim)
-    missing = unreplaced(view.obs, policy, view.reader, workloads)
+    missing = unreplaced(view.obs, policy, view.reader)
     if missing is not None:
-        late = is_overdue(policy, missing.since, view.now)
-        return Gate(Reason.AWAITING_REPLACEMENT, view.now + POLL, missing.what, overdue=late)
+        return missing
     short = short_of(view.obs, view.reader, claim, in_its_place=True) if policy.recreate else ()
     return _no_headroom(short) if short else None
 

@@ -67,8 +67,8 @@ class Reader(Protocol):
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
         """The Node's CSI drivers, each with how many volumes it attaches; None: nothing tells."""
 
-    def has_graceful_drain(self) -> bool:
-        """Whether the graceful drain is installed."""
+    def is_rolled(self, namespace: str, deployment: str) -> bool:
+        """Whether the graceful drain is installed, and would give this Deployment's Pod a successor."""
 
 
 class Once:
@@ -89,7 +89,7 @@ class Once:
         self.pending_pods = _once(reader.pending_pods)
         self.daemon_sets = _once(reader.daemon_sets)
         self.volume_limits = _once(reader.volume_limits)
-        self.has_graceful_drain = _once(reader.has_graceful_drain)
+        self.is_rolled = _once(reader.is_rolled)
 
     def briefly(self) -> Reader:
         """See :meth:`Reader.briefly`."""

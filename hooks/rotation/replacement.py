@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks.rotation.decision import POLL
 from hooks.rotation.durations import shifted
+from hooks.rotation.gates import Gate
+from hooks.rotation.guards import is_overdue
 from hooks.rotation.lanes import lanes_of
 from hooks.rotation.model import Mode, Observation, Pod, Policy, Pool
 from hooks.rotation.policy.schedule import t_rot
 from hooks.rotation.reader import Reader
+from hooks.rotation.reasons import Reason
 from hooks.rotation.successor.effective import moving
-from hooks.rotation.workloads import workloads_of
+from hooks.rotation.workloads import held_until, workloads_of
 
 _STRAGGLERS: Final = timedelta(minutes=2)
 """A Pod that went with its node is made anew only once the garbage collector has noticed."""
@@ -27,20 +31,41 @@ class Missing:
     since: datetime
 
 
-def unreplaced(
-    obs: Observation, policy: Policy, reader: Reader, next_workloads: frozenset[str]
-) -> Missing | None:
-    """What of the last rotations has been missing for longest; None when all is up.
+def unreplaced(obs: Observation, policy: Policy, reader: Reader) -> Gate | None:
+    """What of the pool's last rotations isn't up yet; None when all is, or there was none."""
+    lanes = lanes_of(obs.pool)
+    return _gate(
+        (e for lane in lanes for e in _of_a_lane(obs, lane, policy, reader)), policy, obs.now
+    )
 
-    Recreate has the time to wait for the ``next_workloads`` too, whoever has taken a node from them.
+
+def homeless(
+    policy: Policy, reader: Reader, workloads: frozenset[str], now: datetime
+) -> Gate | None:
+    """Recreate takes from no workload that has a Pod without a node, whoever has caused that."""
+    pods = _pending(reader, workloads) if policy.recreate else ()
+    missing = (Missing(f"Pod {p.key} has no node", _made(p, now)) for p in pods if not p.node_name)
+    return _gate(missing, policy, now)
+
+
+def is_to_be_confirmed(pool: Pool, policy: Policy, now: datetime) -> bool:
+    """Whether a replacement has had its time, and nobody has seen it up yet.
+
+    It is looked at even if no other node is due: to warn, or to forget its workloads, whose later
+    troubles are none of ours.
     """
-    missing = [
-        each for lane in lanes_of(obs.pool) for each in _of_a_lane(obs, lane, policy, reader)
-    ]
-    if policy.recreate and not missing:
-        homeless = (pod for pod in _pending(reader, next_workloads) if not pod.node_name)
-        missing = [Missing(f"Pod {pod.key} has no node", _made(pod, obs.now)) for pod in homeless]
-    return min(missing, key=lambda each: each.since, default=None)
+    ended = pool.last_rotation_at
+    if not policy.recreate or not pool.last_workloads or not isinstance(ended, datetime):
+        return False
+    return is_overdue(policy, ended, now) and held_until(pool, policy, now) is None
+
+
+def _gate(missing: Iterable[Missing], policy: Policy, now: datetime) -> Gate | None:
+    first = min(missing, key=lambda each: each.since, default=None)
+    if first is None:
+        return None
+    late = is_overdue(policy, first.since, now)
+    return Gate(Reason.AWAITING_REPLACEMENT, now + POLL, first.what, overdue=late)
 
 
 def _of_a_lane(obs: Observation, pool: Pool, policy: Policy, reader: Reader) -> Iterator[Missing]:
@@ -64,8 +89,8 @@ def _of_a_lane(obs: Observation, pool: Pool, policy: Policy, reader: Reader) -> 
     for pod in _pending(reader, pool.last_workloads):
         made = _made(pod, ended)
         # One without a node may have been made anew since, or early in a drain that took too long.
-        homeless = not pod.node_name and (began <= made or policy.recreate)
-        if homeless or began <= made <= settled:
+        waits = not pod.node_name and (policy.recreate or (began <= made and not grows))
+        if waits or began <= made <= settled:
             yield Missing(f"Pod {pod.key} doesn't run yet", max(ended, made))
 
 

@@ -6,7 +6,7 @@ the next pass goes on behind them; whoever starts has been read afresh.
 
 from __future__ import annotations
 
-from collections.abc import Container, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
@@ -23,17 +23,17 @@ from hooks.rotation.candidates import (
     in_line,
     unfit_node,
 )
-from hooks.rotation.decision import SOON, Census
+from hooks.rotation.decision import POLL, SOON, Census
 from hooks.rotation.endless import endless_drain
 from hooks.rotation.gates import Gate
 from hooks.rotation.guards import fallback_applies
 from hooks.rotation.lanes import is_anothers
 from hooks.rotation.model import Claim, Examined, Mode, Observation, Policy, Pool
 from hooks.rotation.policy.schedule import Schedule
-from hooks.rotation.precedence import awaiting, comes_first
+from hooks.rotation.precedence import comes_first
 from hooks.rotation.reader import Reader, Unanswered, pods_with_volumes
 from hooks.rotation.reasons import Reason
-from hooks.rotation.successor.effective import moving
+from hooks.rotation.replacement import homeless
 from hooks.rotation.successor.template import unfit_template
 from hooks.rotation.workloads import (
     Hold,
@@ -48,8 +48,6 @@ MEMORY: Final = timedelta(seconds=60)
 """For how long a claim is passed over without reading its Node again."""
 MOST_READS: Final = 100
 """How many Nodes one pass reads at most."""
-POLL: Final = timedelta(seconds=10)
-"""How often to look at what no event tells of: Pods, and other pools."""
 _REASONS: Final = {
     NO_SUCCESSOR: Reason.NO_SUCCESSOR_POSSIBLE,
     ENDLESS_DRAIN: Reason.DRAIN_CANNOT_END,
@@ -73,18 +71,22 @@ class Selection:
     """When the next passed-over claim becomes due or leaves its backoff."""
     partial: bool = False
     """Whether more Nodes are due than one pass reads, so that the census isn't whole."""
-    awaited: str | None = None
-    """What to say to other pools, when the first that waits for a workload waits for one of them."""
+    awaited: tuple[Claim, frozenset[str]] | None = None
+    """The first that waits for its workloads, if it waits for another pool."""
 
 
 def select(
-    obs: Observation, policy: Policy, schedule: Schedule, reader: Reader, but: Container[str] = ()
+    obs: Observation,
+    policy: Policy,
+    schedule: Schedule,
+    reader: Reader,
+    but: Callable[[Claim], bool] = lambda _: False,
 ) -> Selection:
-    """The due claim with the earliest deadline that may be rotated, ``but`` for some instance types."""
+    """The due claim with the earliest deadline that may be rotated, ``but`` for some."""
     due, census, edge = in_line(obs, policy, schedule)
     walk = _Walk(obs, policy, reader)
     found, hindered = Selection(edge=edge), []
-    for claim in (each for each in due if each.instance_type not in but):
+    for claim in (each for each in due if not but(each)):
         seen = walk.look_at(claim)
         if seen is None:
             found = Selection(edge=obs.now + SOON, partial=True)
@@ -94,8 +96,14 @@ def select(
             break
         census[walk.why_not(claim, seen)] += 1
         gate = walk.gate(claim, seen)
-        hindered += [] if gate is None else [(claim, gate)]
-        walk.reserve(claim, seen)
+        if gate is None:
+            continue
+        hindered.append((claim, gate))
+        if gate.reason is Reason.WORKLOAD_BUSY:
+            walk.reserve(claim, seen)
+        elif gate.reason is Reason.AWAITING_REPLACEMENT and (obs.pool.static or obs.pool.limits):
+            # The Pod that waits would take the next node's replacement, and no further one may come.
+            break
     if found.partial:
         # Nothing may be forgotten before the last in line has had its turn.
         kept = {c.uid: obs.examined[c.uid] for c in obs.claims if c.uid in obs.examined} | walk.read
@@ -128,7 +136,9 @@ def examine(reader: Reader, pool: Pool, claim: Claim, mode: Mode) -> Examined:
         return Examined(why or NO_NODE)
     if is_anothers(pool, node):
         return Examined(IN_FLIGHT)
-    unfit = unfit_template(pool, node, moving(pods_with_volumes(reader, node.name)), mode)
+    unfit = unfit_template(
+        pool, node, pods_with_volumes(reader, node.name), mode, reader.daemon_sets
+    )
     if unfit is not None:
         return Examined(NO_SUCCESSOR, unfit)
     endless = endless_drain(reader, claim, before_cordon=mode is Mode.SURGE)
@@ -146,7 +156,7 @@ class _Walk:
         self._reader = reader
         self._own = holds_of(reader, obs.pool.siblings, obs.policies, obs.now)
         self._reserved: Examined | None = None
-        self.awaited: str | None = None
+        self.awaited: tuple[Claim, frozenset[str]] | None = None
         self.read: dict[str, Examined] = {}
 
     @lazy
@@ -177,12 +187,12 @@ class _Walk:
 
         If all that wait did so, few lanes would ever be busy.
         """
-        if self._reserved is None and not seen.why:
+        if self._reserved is None:
             self._reserved = seen
             # Once said, it stays: or its own lanes and the other pool's would take turns before it.
             abroad = self._obs.pool.awaited or not holder(self._own, seen.workloads)
             if abroad and not self._policy.dry_run:
-                self.awaited = awaiting(claim, seen.workloads)
+                self.awaited = (claim, seen.workloads)
 
     def why_not(self, claim: Claim, seen: Examined) -> str:
         """Its word in the census; empty when it may go."""
@@ -203,6 +213,6 @@ class _Walk:
             return Gate(Reason.WORKLOAD_BUSY, hold.until or now + POLL, hold.worded)
         ahead = comes_first(other_pools(self._reader, self._obs.pool), claim, wanted, now)
         if ahead is None:
-            return None
+            return homeless(self._policy, self._reader, seen.workloads, now)
         why = f"it shares a workload with a node of NodePool {ahead.name} whose deadline is earlier"
         return Gate(Reason.WORKLOAD_BUSY, now + POLL, why)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
+from hooks import names
 from hooks.rotation.decision import Decision, Report, Step, Value, look_again
 from hooks.rotation.durations import format_stamp
 from hooks.rotation.gates import Gate
@@ -16,7 +18,9 @@ from hooks.rotation.policy.due import next_gate_edge
 from hooks.rotation.policy.findings import Code, Finding, findings
 from hooks.rotation.policy.governance import Governance, Kind
 from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.precedence import awaiting
 from hooks.rotation.reasons import Reason
+from hooks.rotation.replacement import is_to_be_confirmed, unreplaced
 from hooks.rotation.reports.events import about_claim, about_pool
 from hooks.rotation.reports.outcomes import event_name
 from hooks.rotation.selection import Selection, mode_for, select
@@ -44,7 +48,8 @@ MENDABLE: Final = frozenset(
     }
 )
 """Reasons why nothing starts that wait for somebody to change something."""
-_MOST_TYPES: Final = 5
+_MOST_TRIED: Final = 6
+_MOST_OF_A_TYPE: Final = 2
 
 
 def begin(view: View) -> Decision:
@@ -63,7 +68,7 @@ def begin(view: View) -> Decision:
     claim = selection.claim
     if claim is None:
         return _idle(view, _nobody(selection), selection)
-    held = obstacle(view, governed, claim, selection.workloads)
+    held = obstacle(view, governed, claim)
     if held is not None:
         smaller = _smaller(view, governed, claim) if held.reason is Reason.NO_HEADROOM else None
         if smaller is None:
@@ -76,15 +81,20 @@ def begin(view: View) -> Decision:
 
 
 def _smaller(view: View, governed: Governed, first: Claim) -> tuple[Claim, Selection] | None:
-    """A later one that the limits have room for: the first of each other instance type is tried."""
-    tried = {first.instance_type}
+    """A later one that the limits have room for; a few of each instance type are tried."""
+    tried = [first]
+
+    def has_had_its_try(claim: Claim) -> bool:
+        alike = [each.name for each in tried if each.instance_type == claim.instance_type]
+        return claim.name in alike or len(alike) >= _MOST_OF_A_TYPE or len(tried) >= _MOST_TRIED
+
     while True:
-        found = select(view.obs, governed.policy, governed.schedule, view.reader, tried)
-        if found.claim is None or len(tried) > _MOST_TYPES:
+        found = select(view.obs, governed.policy, governed.schedule, view.reader, has_had_its_try)
+        if found.claim is None:
             return None
-        if obstacle(view, governed, found.claim, found.workloads) is None:
+        if obstacle(view, governed, found.claim) is None:
             return found.claim, found
-        tried.add(found.claim.instance_type)
+        tried.append(found.claim)
 
 
 def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decision:
@@ -136,7 +146,7 @@ def _nobody(selection: Selection) -> Gate:
         return Gate(Reason.NO_CANDIDATE)
     claim, gate = selection.hindered[0]
     until = min((each.until for _, each in selection.hindered if each.until), default=None)
-    return Gate(gate.reason, until, f"NodeClaim {claim.name}: {gate.detail}")
+    return replace(gate, until=until, detail=f"NodeClaim {claim.name}: {gate.detail}")
 
 
 def _refusals(selection: Selection) -> tuple[Report, ...]:
@@ -165,6 +175,14 @@ def _warnings(view: View, selection: Selection) -> tuple[Announce, ...]:
     )
 
 
+def _awaited(view: View, selection: Selection) -> str | None:
+    """Other pools make way only for a node that could go then."""
+    if selection.awaited is None or view.governed is None:
+        return None
+    claim, workloads = selection.awaited
+    return None if obstacle(view, view.governed, claim) else awaiting(claim, workloads)
+
+
 def _overdue(view: View, why: Gate) -> Announce:
     """Once a day for each rotation that is waited for."""
     pool, day = view.pool, view.now.date().isoformat()
@@ -176,8 +194,13 @@ def _overdue(view: View, why: Gate) -> Announce:
 def _idle(view: View, why: Gate, selection: Selection) -> Decision:
     """Nothing starts: the first reason why, and when to look again."""
     edges: list[datetime | None] = [selection.edge, why.until]
+    missing, replaced = None, False
     if view.governed is not None:
         edges.append(next_gate_edge(view.governed.policy, view.now))
+        if is_to_be_confirmed(view.pool, view.governed.policy, view.now):
+            missing = unreplaced(view.obs, view.governed.policy, view.reader)
+            replaced = missing is None
+    late = [_overdue(view, each) for each in (why, missing) if each is not None and each.overdue]
     fields: list[tuple[str, Value]] = [("why", why.reason.value)]
     if why.detail:
         fields.append(("detail", why.detail))
@@ -192,11 +215,12 @@ def _idle(view: View, why: Gate, selection: Selection) -> Decision:
         why.reason,
         detail=why.detail,
         claim=selection.claim.name if selection.claim is not None else None,
+        annotations={names.LAST_WORKLOADS: None} if replaced else {},
         look_again=look_again(view.now, *edges),
         # A census in parts would be another one at each pass; the one that ends it tells.
         reports=_refusals(selection) + (() if selection.partial else (line,)),
-        announcements=_warnings(view, selection) + ((_overdue(view, why),) if why.overdue else ()),
-        awaited=selection.awaited,
+        announcements=(*_warnings(view, selection), *late[:1]),
+        awaited=_awaited(view, selection),
         census=selection.census,
         examined=selection.examined,
         eligible=selection.eligible,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from hooks import names
-from hooks.rotation.decision import SOON, Decision, Report, Step, Value, look_again
+from hooks.rotation.decision import POLL, SOON, Decision, Report, Step, Value, look_again
 from hooks.rotation.durations import elapsed, format_go, format_stamp, shifted
 from hooks.rotation.listing import listed, refused_from
 from hooks.rotation.marking import freeze, freeze_host, name_successor, note_freeze, ruled_out
@@ -14,7 +14,6 @@ from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reasons import Reason
 from hooks.rotation.reports.delays import delays, unusual_from
 from hooks.rotation.reports.events import RECENT, started
-from hooks.rotation.selection import POLL
 from hooks.rotation.state import decide_delete, holding, undecide
 from hooks.rotation.successor.fit import Cause
 from hooks.rotation.view import GovernedRotation

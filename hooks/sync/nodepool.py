@@ -124,7 +124,9 @@ class NodePoolSync:
         """
         pool = obs.pool.name
         self.metrics.heard(pool)
-        reader = LiveReader(api, self.settings.namespace, self.volumes)
+        reader = LiveReader(
+            api, self.settings.namespace, self.volumes, self.settings.enabled_annotation
+        )
         decision = decide(obs, reader)
         recorder = EventRecorder(api, self.events)
         landed = False

@@ -113,7 +113,8 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]
-  # get: the Deployment as it is, before it is rolled out. patch: the one rollout of /sync/deployment,
+  # get: the Deployment, before a rollout and before a drain that only a rollout can end.
+  # patch: the one rollout of /sync/deployment,
   # restartedAt and its marker together. The tracking annotation is removed by Metacontroller.
   - apiGroups: [apps]
     resources: [deployments]

@@ -215,3 +215,27 @@ def test_what_came_with_pasting_is_named(text: str, says: str) -> None:
 def test_a_folder_of_folders_says_how_to_enter_them(tmp_path: Path) -> None:
     (tmp_path / "inner").mkdir()
     assert "-R enters the folders in it" in run(str(tmp_path)).stderr
+
+
+@pytest.mark.parametrize(
+    ("more", "code", "words"),
+    [
+        ("requirements: [{key: a, operator: in, values: [x]}]", "NodePoolInvalid", "write In"),
+        ("requirements: [{key: a, operator: In, values: [“x”]}]", "NodePoolInvalid", "values[0]"),
+        ("nodeClassRef: {name: a, taints: []}", "UnknownField", "nodeClassRef.taints"),
+        (
+            "requirements: [{key: topology.k8s.aws/zone-id, operator: Exists, minValues: 2}]",
+            "MinValuesConflict",
+            "zone-id (minValues: 2)",
+        ),
+    ],
+)
+def test_a_slip_deep_in_the_template_is_named(more: str, code: str, words: str) -> None:
+    (row,) = checked(POLICY, POOL.replace("1h}", f"1h, {more}}}"))["findings"]
+    assert row["code"] == code
+    assert words in row["message"]
+
+
+def test_a_selector_whose_value_is_missing_selects_every_pool_and_says_so() -> None:
+    (note,) = checked(POLICY.replace("{}", "{matchLabels: {team: }}"), POOL)["notes"]
+    assert "'team' in nodePoolSelector.matchLabels has no value" in note

@@ -17,6 +17,7 @@ from tests.compatibility.releases import files
 from tests.compatibility.rotations import idle
 from tests.manifest_files import ROOT
 
+CRD = yaml.safe_load((ROOT / "crds" / "rotationpolicies.yaml").read_text(encoding="utf-8"))
 STORED = [
     pytest.param(path.with_name("rotations.json"), one, id=f"{path.parent.name}: {name}")
     for path in files("policies.json")
@@ -34,10 +35,9 @@ def test_a_policy_means_what_it_meant(clusters: Path, stored: Json) -> None:
 @pytest.mark.parametrize(("clusters", "stored"), STORED)
 def test_the_api_server_still_takes_it(clusters: Path, stored: Json) -> None:
     del clusters
-    crd = yaml.safe_load((ROOT / "crds" / "rotationpolicies.yaml").read_text(encoding="utf-8"))
     (schema,) = (
         version["schema"]["openAPIV3Schema"]
-        for version in crd["spec"]["versions"]
+        for version in CRD["spec"]["versions"]
         if f"noderotation.io/{version['name']}" == stored["policy"]["apiVersion"]
     )
     # The API server drops nulls, as a merge patch does.

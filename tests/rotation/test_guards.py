@@ -123,7 +123,8 @@ class Live:
     def volume_limits(self, _node: str) -> None:
         return None
 
-    def has_graceful_drain(self) -> bool:
+    def is_rolled(self, namespace: str, deployment: str) -> bool:
+        del namespace, deployment
         return False
 
 

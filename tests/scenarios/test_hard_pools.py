@@ -216,3 +216,30 @@ def test_to_wait_for_another_lanes_cooldown_is_no_failure(stage: Pools) -> None:
     assert (stage.told("RotationFailed"), len(stage.told("RotationCompleted"))) == ([], 2)
     (note,) = stage.told("RotationPostponed")
     assert "shares a workload" in note
+
+
+def test_a_replacement_that_never_comes_is_told_though_no_node_is_next(stage: Pools) -> None:
+    stage.pool()
+    stage.app("a", "3")
+    stage.sell_out()
+    stage.renew(strategy="Recreate")
+    stage.pause(480)
+    assert len(stage.told("AwaitingReplacement")) == 1
+
+
+@pytest.mark.parametrize(("limit", "cpu", "renewed"), [(None, "100", 2), ("8", "3800m", 1)])
+def test_a_pod_without_a_node_holds_other_workloads_only_where_it_would_take_their_room(
+    stage: Pools, limit: str | None, cpu: str, renewed: int
+) -> None:
+    world = stage.pool()
+    stage.limit(limit)
+    stage.app("a", "3800m")
+    stage.renew(strategy="Recreate")
+    stage.pause(480)
+    (of_a,) = world.claims()
+    stage.app("b", "3800m")
+    stage.app("a", cpu, 2 if limit else 1)
+    stage.renew(strategy="Recreate")
+    stage.pause(120)
+    assert (len(stage.told("RotationCompleted")), of_a in world.claims()) == (renewed, True)
+    assert {pod["metadata"]["labels"]["app"] for pod in stage.pods("Running")} == {"pa-a", "pa-b"}

@@ -26,6 +26,7 @@ ONLY_READ = (
     "csinodes",
     "daemonsets",
     "decoratorcontrollers",
+    "deployments",
     "persistentvolumeclaims",
     "persistentvolumes",
 )

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from hooks import names
 from hooks.rotation.model import Policy, Pool
 from hooks.rotation.policy.codes import Finding, ObjectCode, warning
+from hooks.rotation.successor.requirements import follows_from
 
 
 def unrotatable(policy: Policy, pool: Pool) -> Iterator[Finding]:
@@ -45,13 +46,13 @@ def unrotatable(policy: Policy, pool: Pool) -> Iterator[Finding]:
     narrowed = [
         f"{each.key} (minValues: {each.min_values})"
         for each in pool.requirements
-        if each.min_values > 1 and each.key in policy.required
+        if each.min_values > 1 and any(follows_from(each.key, key) for key in policy.required)
     ]
     if narrowed and not pool.static and not policy.recreate:
         yield warning(
             ObjectCode.MIN_VALUES_CONFLICT,
             f"the NodePool wants a choice of {', '.join(narrowed)}, but "
             "surge.matchNodeRequirements.required allows only the old node's value, so Karpenter can "
-            "bring no such successor: take minValues out of the NodePool, or the key out of required",
+            "bring no such successor: take minValues out of the NodePool, or what fixes it out of required",
             "spec.template.spec.requirements",
         )

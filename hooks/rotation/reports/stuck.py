@@ -70,7 +70,7 @@ def _cannot_end(
     reader, claim = rotation.reader.briefly(), rotation.claim
     pods = _told(lambda: reader.pods_on(claim.node_name)) or ()
     budgets = (_told(reader.budgets) or ()) if pods else ()
-    held = listed(_told(lambda: never_evicted(pods, budgets, reader.has_graceful_drain)) or ())
+    held = listed(_told(lambda: never_evicted(pods, budgets, reader.is_rolled)) or ())
     if not held:
         return (), ()
     fields = (("since", format_stamp(since)), ("blockers", held))

@@ -39,6 +39,10 @@ _OF_PROVIDERS: Final = (
     "cloud.google.com",
 )
 """Parts of the domains under which Karpenter's providers label each node by its instance type."""
+_OF_NODE_GROUPS: Final = frozenset(
+    {"eks.amazonaws.com/nodegroup", "eks.amazonaws.com/capacityType"}
+)
+"""Left over from managed node groups: only a template gives them."""
 _OF_AGENTS: Final = (
     ".feature.node.kubernetes.io",
     ".nvidia.com",
@@ -95,8 +99,13 @@ def needs(pod: Pod, old: Node) -> Iterator[Need]:
         yield Need(pod, same[key], ((Requirement(key, "In", (old.labels[key],)),),), implied=True)
 
 
-def demands(pool: Pool, old: Node, pods: Sequence[Pod], *, surging: bool = True) -> Demands | str:
-    """What one node of the pool has to be for all these Pods; or, in words, why there can be none."""
+def demands(
+    pool: Pool, old: Node, pods: Sequence[Pod], *, surging: bool = True, turn: int = 0
+) -> Demands | str:
+    """What one node of the pool has to be for all these Pods; or, in words, why there can be none.
+
+    With each ``turn`` a Pod that has alternatives begins with the next of them.
+    """
     for pod in pods:
         if pod.unreadable:
             return f"Pod {pod.key} can't be read: {pod.unreadable}"
@@ -114,11 +123,15 @@ def demands(pool: Pool, old: Node, pods: Sequence[Pod], *, surging: bool = True)
     # Who has no choice comes first; of a choice, what the old node meets, as that suits the others.
     for need in sorted((n for pod in pods for n in needs(pod, old)), key=lambda n: len(n.terms)):
         terms = sorted((term for term in need.terms if term), key=lambda t: not _meets(old, t))
+        first = turn % max(len(terms), 1)
+        terms = terms[first:] + terms[:first]
         if surging or pool.static:
             # Otherwise the Pod itself has to ask for its node, and Karpenter would bring none.
             terms = [_by_hardware(term, offered, old) for term in terms]
         ways = (_with(found, term, offered, old, implied=need.implied) for term in terms)
         way = next((each for each in ways if each is not None), None)
+        if way is None and turn:
+            return demands(pool, old, pods, surging=surging)
         if way is None:
             return f"Pod {need.pod.key} {need.worded}, {_why_not(need, offered, old)}"
         found = way
@@ -184,7 +197,7 @@ def _is_about_hosts(requirement: Requirement, old: Node) -> bool:
 def _is_given(key: str, offered: Term) -> bool:
     """Whether Karpenter knows that a new node gets the label; for any other it brings none."""
     domain = key.rpartition("/")[0]
-    provided = any(part in domain for part in _OF_PROVIDERS)
+    provided = any(part in domain for part in _OF_PROVIDERS) and key not in _OF_NODE_GROUPS
     return key in _WELL_KNOWN or provided or any(each.key == key for each in offered)
 
 

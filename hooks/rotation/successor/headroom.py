@@ -12,7 +12,8 @@ from typing import Final
 
 from hooks.rotation.model import Claim, Observation, Pool, Resources
 from hooks.rotation.reader import Reader
-from hooks.rotation.successor.effective import larger, summed
+from hooks.rotation.successor.demands import demands
+from hooks.rotation.successor.effective import larger, moving, summed
 from hooks.rotation.successor.size import size
 from hooks.rotation.successor.template import cores
 
@@ -71,6 +72,9 @@ def short_of(
         return ()
     room = size(pool, live, node, pods, reader.daemon_sets())
     needed = summed((room.requests, room.daemons))
+    wishes = demands(pool, node, moving(pods))
+    asked = () if isinstance(wishes, str) else (each for term in wishes.values() for each in term)
+    pool = replace(pool, requirements=(*pool.requirements, *asked))
     for whole, usable in _smaller(obs, reader, live):
         takes = all(amount <= usable.get(name, 0) for name, amount in needed.items())
         if takes and not headroom(pool, as_allowed(pool, whole)):
@@ -82,9 +86,10 @@ def _smaller(obs: Observation, reader: Reader, own: Claim) -> Iterator[tuple[Res
     """Capacity and allocatable of the other instances that the pool is known to allow."""
     whole, usable = instance(own), own.allocatable or {}
     sizes = (r for r in obs.pool.requirements if r.key.endswith("-cpu") and r.operator == "In")
-    listed = (value for each in sizes for value in each.values if _CORES.fullmatch(value))
-    for count in listed if whole.get("cpu") else ():
-        share = Fraction(int(count), ceil(whole["cpu"]))
+    listed = (int(value) for each in sizes for value in each.values if _CORES.fullmatch(value))
+    _, most = cores(obs.pool)
+    for count in filter(None, (*listed, most)) if whole.get("cpu") else ():
+        share = Fraction(count, ceil(whole["cpu"]))
         yield ({k: v * share for k, v in whole.items()}, {k: v * share for k, v in usable.items()})
     others = {c.instance_type: c.name for c in obs.claims if c.instance_type != own.instance_type}
     read = (reader.claim(name) for name in islice(others.values(), _MOST_TYPES))

@@ -118,7 +118,7 @@ def build(
     ``claim`` and ``node`` are live reads, ``pods`` all Pods of that Node.
     """
     movers = moving(pods)
-    needed = demands(pool, node, movers)
+    needed = demands(pool, node, movers, turn=fruitless(claim))
     if isinstance(needed, str):
         return needed
     room = size(pool, claim, node, pods, around.daemon_sets)

@@ -112,6 +112,14 @@ def bounds(requirements: Iterable[Requirement]) -> tuple[int | None, int | None]
     return min(numbers, default=allowed.low), max(numbers, default=allowed.high)
 
 
+def follows_from(key: str, given: str) -> bool:
+    """Whether all nodes with one value of the label ``given`` have one value of ``key``."""
+    name = key.rpartition("/")[2]
+    if given == names.INSTANCE_TYPE_LABEL:
+        return key == names.ARCH_LABEL or name.startswith(("instance-", "sku-"))
+    return key == given or (given == names.ZONE_LABEL and name == "zone-id")
+
+
 def needs_the_label(requirement: Requirement) -> bool:
     """Whether a node without that label fails it."""
     return requirement.operator not in _MET_BY_ABSENCE

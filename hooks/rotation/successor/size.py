@@ -44,11 +44,11 @@ def size(
 ) -> Size:
     """Size the room for a node's ``pods``; ``daemon_sets`` are all of the cluster."""
     wanted, census = reschedulable(pods)
-    coming = _coming(pool, node, daemon_sets)
-    daemons = daemon_overhead(pods, coming)
+    new = coming(pool, node, daemon_sets)
+    daemons = daemon_overhead(pods, new)
     cut, clamped = clamp(
         {**wanted, SLOTS: Fraction(census.counted)},
-        {**daemons, SLOTS: Fraction(len(daemon_requests(pods, coming)))},
+        {**daemons, SLOTS: Fraction(len(daemon_requests(pods, new)))},
         claim.allocatable,
         node.allocatable,
     )
@@ -63,7 +63,7 @@ def size(
     return Size(requests, daemons, clamped, census)
 
 
-def _coming(pool: Pool, old: Node, daemon_sets: Iterable[Pod]) -> list[Pod]:
+def coming(pool: Pool, old: Node, daemon_sets: Iterable[Pod]) -> list[Pod]:
     """The DaemonSet Pods of a node that is like the old one, but for what the template says now."""
     changed = {
         each.key: each.values[0]

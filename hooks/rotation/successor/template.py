@@ -5,17 +5,19 @@ Instance types are the provider's secret: of a size, only the processors that it
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from fractions import Fraction
+from math import ceil
 from typing import Final
 
 from hooks import names
 from hooks.rotation.model import Mode, Node, Pod, Pool, Requirement
 from hooks.rotation.quantity import format_quantity
-from hooks.rotation.successor.demands import demands
-from hooks.rotation.successor.effective import effective_requests
-from hooks.rotation.successor.requirements import bounds, holds
+from hooks.rotation.successor.demands import Demands, demands
+from hooks.rotation.successor.effective import daemon_overhead, effective_requests, moving
+from hooks.rotation.successor.requirements import bounds, follows_from, holds
+from hooks.rotation.successor.size import coming
 
 _OF_CORES: Final = ("/instance-cpu", "/sku-cpu")
 
@@ -25,47 +27,71 @@ def cores(pool: Pool) -> tuple[int | None, int | None]:
     return bounds(each for each in pool.requirements if each.key.endswith(_OF_CORES))
 
 
-def unfit_template(pool: Pool, old: Node, pods: Sequence[Pod], mode: Mode) -> str | None:
-    """Why the Pods that leave ``old`` would have no use for the next node, and what to change."""
-    needed = demands(pool, old, pods, surging=mode is Mode.SURGE)
+def unfit_template(
+    pool: Pool, old: Node, pods: Sequence[Pod], mode: Mode, daemon_sets: Callable[[], Iterable[Pod]]
+) -> str | None:
+    """Why the Pods of ``old`` would have no use for the next node, and what to change."""
+    movers = moving(pods)
+    needed = demands(pool, old, movers, surging=mode is Mode.SURGE)
     if isinstance(needed, str):
         return needed
     blind = pool.static and mode is Mode.RECREATE
-    return _too_small(pool, old, pods, mode) or (_by_chance(pool, old, pods) if blind else None)
+    why = _type_is_out(pool, old, needed) or (
+        _by_chance(pool, old, movers, needed) if blind else None
+    )
+    (_, most), had = cores(pool), ceil((old.allocatable or {}).get("cpu", 0))
+    # For a surge on nodes of the same size, the clamp knows better.
+    if why or most is None or most > had or (most == had and mode is Mode.SURGE):
+        return why
+    room = most - daemon_overhead(pods, coming(pool, old, daemon_sets())).get("cpu", Fraction(0))
+    return _too_small(movers, room, together=most < had and (blind or mode is Mode.SURGE))
 
 
-def _too_small(pool: Pool, old: Node, pods: Sequence[Pod], mode: Mode) -> str | None:
-    _, most = cores(pool)
-    if most is None or most >= (old.allocatable or {}).get("cpu", 0):
-        return None
-    wanted = {pod.key: effective_requests(pod).get("cpu", Fraction(0)) for pod in pods}
-    # The kubelet keeps some of each node for itself.
-    remedy = f"and a new node has less than {most}: allow larger ones in the NodePool's template"
-    for key, cpu in wanted.items():
-        if cpu >= most:
-            return f"Pod {key} needs {format_quantity(cpu)} cpu, {remedy}"
-    total = sum(wanted.values(), Fraction(0))
-    if mode is Mode.SURGE and total >= most:
-        return f"its Pods need {format_quantity(total)} cpu, {remedy}, or write strategy: Recreate"
+def _type_is_out(pool: Pool, old: Node, needed: Demands) -> str | None:
+    """Of one instance type all labels are known: the old node's."""
+    key = names.INSTANCE_TYPE_LABEL
+    same = Requirement(key, "In", (old.labels.get(key, ""),))
+    for each in pool.requirements if same in needed.get(key, ()) else ():
+        if follows_from(each.key, key) and each.key in old.labels and not holds(each, old.labels):
+            return (
+                f"its Pods need instance type {old.labels[key]}, whose {each.key} is"
+                f" {old.labels[each.key]}: allow that in the NodePool's template, or change the Pods"
+            )
     return None
 
 
-def _by_chance(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | None:
+def _too_small(pods: Sequence[Pod], room: Fraction, *, together: bool) -> str | None:
+    wanted = {f"Pod {p.key} needs": effective_requests(p).get("cpu", Fraction(0)) for p in pods}
+    if together:
+        wanted["its Pods need"] = sum(wanted.values(), Fraction(0))
+    for who, cpu in wanted.items():
+        # The kubelet keeps some of each node for itself.
+        if cpu >= room:
+            return (
+                f"{who} {format_quantity(cpu)} cpu, and a new node has less than"
+                f" {format_quantity(max(room, Fraction(0)))} beside its DaemonSets: allow larger ones"
+                " in the NodePool's template"
+            )
+    return None
+
+
+def _by_chance(pool: Pool, old: Node, pods: Sequence[Pod], needed: Demands) -> str | None:
     """A static pool makes its node without a look at the Pods that wait."""
-    for pod in pods:
-        needed = demands(pool, old, [replace(pod, affinity=(), anti_affinity=(), spread=())])
-        for key, term in () if isinstance(needed, str) else needed.items():
-            if not _is_certain(pool, key, term):
+    draws = [(label, value) for label in needed for value in _possible(pool, label)]
+    for key, value in draws:
+        drawn = replace(pool, requirements=(*pool.requirements, Requirement(key, "In", (value,))))
+        for pod in pods:
+            if isinstance(demands(drawn, old, [pod]), str):
                 return (
                     f"Pod {pod.key} depends on {key}, here {old.labels.get(key)}, and a static"
-                    " NodePool may bring any other that it allows: allow only that in its template"
+                    f" NodePool may bring {value}: allow in its template only what the Pod can use"
                 )
     return None
 
 
-def _is_certain(pool: Pool, key: str, term: Sequence[Requirement]) -> bool:
+def _possible(pool: Pool, key: str) -> list[str]:
     """A label that the template leaves open comes as it came before, but for the zone."""
-    lists = [set(r.values) for r in pool.requirements if r.key == key and r.operator == "In"]
-    if not lists:
-        return key != names.ZONE_LABEL
-    return all(holds(each, {key: value}) for value in set.intersection(*lists) for each in term)
+    rules = [each for each in pool.requirements if each.key == key]
+    unlisted = ("another",) if key == names.ZONE_LABEL else ()
+    listed = next((each.values for each in rules if each.operator == "In"), unlisted)
+    return [value for value in listed if all(holds(each, {key: value}) for each in rules)]

@@ -140,7 +140,7 @@ PASSED_OVER = [
 @pytest.mark.parametrize("pod", PASSED_OVER)
 def test_a_drain_does_not_wait_for_these(pod: Pod) -> None:
     assert blockers((replace(pod, do_not_disrupt="true"),), (HELD,), NOW) == ()
-    assert never_evicted((replace(pod, do_not_disrupt="true"),), (), lambda: False) == []
+    assert never_evicted((replace(pod, do_not_disrupt="true"),), (), lambda *_: False) == []
 
 
 def test_karpenter_drains_daemons_too_unless_they_tolerate_its_taint() -> None:
@@ -168,7 +168,7 @@ def test_the_order_is_by_namespace_and_name() -> None:
     ],
 )
 def test_what_never_goes(pod: Pod, never_goes: tuple[str, ...]) -> None:
-    assert tuple(never_evicted((pod,), (), lambda: False)) == never_goes
+    assert tuple(never_evicted((pod,), (), lambda *_: False)) == never_goes
 
 
 def test_what_is_listed_is_bounded() -> None:

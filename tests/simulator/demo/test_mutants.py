@@ -60,9 +60,8 @@ RESTLESS = Mutant(
     (
         Substitution(
             "hooks/rotation/starting.py",
-            "        look_again=look_again(",
-            "        annotations={'noderotation.io/abort': __import__('uuid').uuid4().hex},\n"
-            "        look_again=look_again(",
+            "if replaced else {},",
+            "if replaced else {'noderotation.io/abort': __import__('uuid').uuid4().hex},",
         ),
     ),
 )
