@@ -43,7 +43,7 @@ def of_today(whole: Fleet, obs: Observation) -> tuple[Life, ...]:
         budgets = lasting_budgets(fleet, pods) if surging else fleet.budgets()
         load = Load(
             seen.workloads or workloads_on(fleet, claim.node_name),
-            tuple(never_evicted(pods, budgets, fleet.is_rolled)),
+            tuple(never_evicted(pods, budgets, fleet.is_rolled, deadline(claim))),
             short_of(obs, fleet, claim, in_its_place=not surging),
             {**instance(claim), "nodes": Fraction(1)},
         )

@@ -137,6 +137,9 @@ class PodTermShape(TypedDict):
     namespaceSelector: NotRequired[SelectorShape | None]
     matchLabelKeys: NotRequired[list[str] | None]
     maxSkew: NotRequired[StrictInt | None]
+    minDomains: NotRequired[StrictInt | None]
+    nodeAffinityPolicy: NotRequired[str | None]
+    nodeTaintsPolicy: NotRequired[str | None]
     whenUnsatisfiable: NotRequired[str | None]
 
 

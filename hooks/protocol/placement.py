@@ -61,7 +61,18 @@ def _terms(shapes: Iterable[PodTermShape], meta: ObjectMeta, field: str) -> tupl
         spaces = _understood(shape.get("namespaceSelector"), field)
         own = () if spaces is not None else (meta.get("namespace") or "",)
         named = tuple(shape.get("namespaces") or own)
-        terms.append(PodTerm(shape["topologyKey"], pods, named, spaces, shape.get("maxSkew") or 1))
+        terms.append(
+            PodTerm(
+                shape["topologyKey"],
+                pods,
+                named,
+                spaces,
+                max_skew=shape.get("maxSkew") or 1,
+                min_domains=shape.get("minDomains") or 1,
+                honors_node_affinity=shape.get("nodeAffinityPolicy") != "Ignore",
+                honors_taints=shape.get("nodeTaintsPolicy") == "Honor",
+            )
+        )
     return tuple(terms)
 
 

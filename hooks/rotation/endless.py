@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime
 
 from hooks import names
 from hooks.rotation.model import Budget, Claim, Pod
+from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reader import Reader
-from hooks.rotation.reports.blockers import awaited, covers, listed
+from hooks.rotation.reports.blockers import awaited, covers, listed, protection
 
 
 def endless_drain(reader: Reader, claim: Claim, *, before_cordon: bool = False) -> str | None:
@@ -16,7 +18,7 @@ def endless_drain(reader: Reader, claim: Claim, *, before_cordon: bool = False) 
         return None
     pods = reader.pods_on(claim.node_name)
     budgets = lasting_budgets(reader, pods) if before_cordon else reader.budgets()
-    held = never_evicted(pods, budgets, reader.is_rolled)
+    held = never_evicted(pods, budgets, reader.is_rolled, deadline(claim))
     if not held:
         return None
     return (
@@ -47,12 +49,23 @@ def _is_for_its_role(reader: Reader, budget: Budget, pod: Pod) -> bool:
 
 
 def never_evicted(
-    pods: Iterable[Pod], budgets: Sequence[Budget], is_rolled: Callable[[str, str], bool]
+    pods: Iterable[Pod],
+    budgets: Sequence[Budget],
+    is_rolled: Callable[[str, str], bool],
+    expiry: datetime | None = None,
 ) -> list[str]:
-    """The Pods that a drain would wait for without end, each with what holds it."""
+    """The Pods that a drain would wait for without end or beyond ``expiry``, each with what holds it."""
     staying = (pod for pod in awaited(pods) if not pod.deleting and pod.surge_for is None)
-    judged = ((pod, _held_by(pod, budgets, is_rolled)) for pod in staying)
+    judged = (
+        (pod, _held_by(pod, budgets, is_rolled) or _outlasting(pod, expiry)) for pod in staying
+    )
     return [f"Pod {pod.key} ({why})" for pod, why in judged if why]
+
+
+def _outlasting(pod: Pod, expiry: datetime | None) -> str:
+    """A protection for a time may last so long that the drain would only hold the pool up."""
+    held = protection(pod, expiry) if expiry and isinstance(pod.started, datetime) else ""
+    return held and f"{held}, for the rest of the node's life"
 
 
 def _held_by(pod: Pod, budgets: Sequence[Budget], is_rolled: Callable[[str, str], bool]) -> str:

@@ -196,6 +196,9 @@ class PodTerm:
     namespaces: tuple[str, ...] = ()
     namespace_selector: Selector | None = None
     max_skew: int = 1
+    min_domains: int = 1
+    honors_node_affinity: bool = True
+    honors_taints: bool = False
 
 
 @dataclass(frozen=True, slots=True)

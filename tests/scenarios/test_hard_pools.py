@@ -243,3 +243,18 @@ def test_a_pod_without_a_node_holds_other_workloads_only_where_it_would_take_the
     stage.pause(120)
     assert (len(stage.told("RotationCompleted")), of_a in world.claims()) == (renewed, True)
     assert {pod["metadata"]["labels"]["app"] for pod in stage.pods("Running")} == {"pa-a", "pa-b"}
+
+
+@pytest.mark.parametrize(("protection", "renewed"), [("720h", 1), ("1m", 2)])
+def test_a_pod_protected_beyond_the_deadline_holds_no_other_node(
+    stage: Pools, protection: str, renewed: int
+) -> None:
+    stage.pool(Shape(grace=None))
+    job = lodgers("pa", "job", "3800m", 1)
+    job["spec"]["template"]["metadata"]["annotations"] = {names.DO_NOT_DISRUPT: protection}
+    stage.api.apply_objects(job)
+    stage.pause(60)
+    stage.app("b", "3800m")
+    stage.renew()
+    assert len(stage.goes_as_planned()) == len(stage.told("RotationCompleted")) == renewed
+    assert len(stage.told("DrainCannotEnd")) == 2 - renewed

@@ -83,9 +83,7 @@ def _called(pod: Pod) -> str:
 
 def _holds(pod: Pod, budgets: Iterable[Budget], now: datetime) -> tuple[str, ...]:
     # Once evicted, neither a budget nor an annotation keeps a Pod any more.
-    holds = (
-        (_overdue(pod, now),) if pod.deleting else (_protection(pod, now), _budget(pod, budgets))
-    )
+    holds = (_overdue(pod, now),) if pod.deleting else (protection(pod, now), _budget(pod, budgets))
     return tuple(hold for hold in holds if hold)
 
 
@@ -96,7 +94,7 @@ def _overdue(pod: Pod, now: datetime) -> str:
     return f"terminating, its grace ended at {format_stamp(pod.ends_by)}"
 
 
-def _protection(pod: Pod, now: datetime) -> str:
+def protection(pod: Pod, now: datetime) -> str:
     """What do-not-disrupt says for this Pod at this moment; "" when it doesn't hold it."""
     text = pod.do_not_disrupt or ""
     if text == names.TRUE:

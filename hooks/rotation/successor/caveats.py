@@ -18,6 +18,7 @@ from hooks.rotation.reader import Unanswered
 from hooks.rotation.successor.demands import needs
 from hooks.rotation.successor.effective import FINISHED, Skipped, moving, why_skipped
 from hooks.rotation.successor.fit import by_host, selects
+from hooks.rotation.successor.taints import keeping_off
 
 
 class Cluster(Protocol):
@@ -61,18 +62,27 @@ def _by_domain(old: Node, movers: Sequence[Pod], cluster: Cluster) -> Iterator[t
     """The successor is in the old node's zone, which the other Pods may no longer allow."""
     keys = old.labels.keys() - {names.HOSTNAME_LABEL}
     for term, pod in {t: p for p in movers for t in p.spread if t.topology_key in keys}.items():
-        wishes = list(
-            needs(replace(pod, affinity=(), anti_affinity=(), spread=(), volumes=()), old)
-        )
-        nodes = (node for node in cluster.all_nodes() if all(need.is_met(node) for need in wishes))
+        nodes = _eligible(term, pod, old, cluster.all_nodes())
         counts, own = _counts(term, pod, nodes, cluster), old.labels[term.topology_key]
-        skew = counts[own] - min(counts.values(), default=0)
+        skew = counts[own] - (
+            min(counts.values(), default=0) if len(counts) >= term.min_domains else 0
+        )
         if skew > term.max_skew:
             yield pod, _skewed(term, f"{own} has {skew} more like it than another")
     for term, pod in {t: p for p in movers for t in p.affinity if t.topology_key in keys}.items():
         others = (node for node in cluster.all_nodes() if node.name != old.name)
         if not _counts(term, pod, others, cluster)[old.labels[term.topology_key]]:
             yield pod, _follows(term)
+
+
+def _eligible(term: PodTerm, pod: Pod, old: Node, nodes: Iterable[Node]) -> Iterator[Node]:
+    """The Nodes that a spread counts. The old one stands for its successor, which has no cordon."""
+    plain = replace(pod, affinity=(), anti_affinity=(), spread=(), volumes=())
+    wishes = list(needs(plain, old)) if term.honors_node_affinity else []
+    for node in nodes:
+        barred = term.honors_taints and node.name != old.name and keeping_off(pod, node.taints)
+        if not barred and all(need.is_met(node) for need in wishes):
+            yield node
 
 
 def _counts(term: PodTerm, pod: Pod, nodes: Iterable[Node], cluster: Cluster) -> Counter[str]:

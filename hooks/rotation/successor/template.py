@@ -40,8 +40,7 @@ def unfit_template(
         _by_chance(pool, old, movers, needed) if blind else None
     )
     (_, most), had = cores(pool), ceil((old.allocatable or {}).get("cpu", 0))
-    # For a surge on nodes of the same size, the clamp knows better.
-    if why or most is None or most > had or (most == had and mode is Mode.SURGE):
+    if why or most is None or most > had:
         return why
     room = most - daemon_overhead(pods, coming(pool, old, daemon_sets())).get("cpu", Fraction(0))
     return _too_small(movers, room, together=most < had and (blind or mode is Mode.SURGE))

@@ -96,7 +96,7 @@ def test_a_static_pool_brings_one_node_in_any_zone(pods: list[Pod], *, fits: boo
     assert (unfit_template(static, OLD, pods, Mode.RECREATE, tuple) is None) is fits
 
 
-@pytest.mark.parametrize("mode", [Mode.RECREATE, Mode.FALLBACK])
+@pytest.mark.parametrize("mode", list(Mode))
 def test_a_new_daemon_set_takes_its_share_first(mode: Mode) -> None:
     same, pods = pool(f"{CPU} In 8"), [asking("db", 7)]
     assert unfit_template(same, OLD, pods, mode, tuple) is None

@@ -10,7 +10,7 @@ import pytest
 from hooks import names
 from hooks.protocol.core import parse_any_pod
 from hooks.protocol.storage import parse_volume
-from hooks.rotation.model import Node, Pod, Pool, Requirement, Volume
+from hooks.rotation.model import Node, Pod, Pool, Requirement, Taint, Volume
 from hooks.rotation.reader import Unanswered
 from hooks.rotation.successor.caveats import caveat
 from hooks.rotation.successor.demands import demands
@@ -119,7 +119,7 @@ class Around:
     pods: tuple[Pod, ...] | None
 
     def all_nodes(self) -> tuple[Node, ...]:
-        return OLD, NEAR, FAR
+        return OLD, NEAR, replace(FAR, taints=(Taint(key="gpu", effect="NoSchedule"),))
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
         if self.pods is None:
@@ -137,6 +137,17 @@ class Around:
         (spread(WEB, ZONE), pod({}, "web-2", "far"), None),
         (spread(WEB, ZONE), replace(pod({}, "web-2", "near"), deleting=True), None),
         (spread(WEB, ZONE) | {"nodeSelector": {ZONE: "a"}}, pod({}, "web-2", "near"), None),
+        (spread(WEB, ZONE, nodeTaintsPolicy="Honor"), pod({}, "web-2", "near"), None),
+        (
+            spread(WEB, ZONE, nodeTaintsPolicy="Honor", minDomains=2),
+            pod({}, "web-2", "near"),
+            "a has 2 more",
+        ),
+        (
+            spread(WEB, ZONE, nodeAffinityPolicy="Ignore") | {"nodeSelector": {ZONE: "a"}},
+            pod({}, "web-2", "near"),
+            "a has 2 more",
+        ),
         (beside(CACHE), pod({}, "cache-1"), f"must share {HOST}"),
         (beside(CACHE), replace(pod({}, "cache-1"), controller_kind="DaemonSet"), None),
         (beside(CACHE, ZONE), pod({}, "cache-1", "far"), f"must share {ZONE}"),
