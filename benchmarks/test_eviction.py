@@ -7,8 +7,9 @@ reviews that the client posts itself, as the API server does; beside it stand th
 review makes, for as long, and the reads with a patch, by the same client and machine at the same rate.
 And of whole evictions through the API server, as an evictor waits for them. Latencies count from when
 a call was due (open loop). Held are p50 and p99 of the webhook, each below three times that of the
-reads, and p99 of the whole evictions in milliseconds. With ``--brief`` there are a fifth as many
-Deployments; the p99 of so few reads is chance, and the ratio to it is only told.
+reads, and p99 of the whole evictions in milliseconds. With ``--brief`` there are a tenth as many
+Deployments at half the rate, which two shared cores can bear; the p99 of so few reads is chance, and
+the ratio to it is only told.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ from tests.support.singleton import review
 from tests.support.waiting import wait_until
 
 DEPLOYMENTS: Final = 1000
-BRIEFLY: Final = 200
+BRIEFLY: Final = 100
 A_SECOND: Final = 50
 TURNS: Final = 3
 TIMES_THE_BASELINE: Final = 3.0
@@ -97,7 +98,8 @@ def in_turn(
 ) -> list[Timed[str]]:
     """Call it for one after the other, so many times in all, at the rate of the benchmark."""
     chosen = (singletons[number % len(singletons)] for number in range(count))
-    return run([partial(call, one) for one in chosen], A_SECOND)
+    rate = A_SECOND if len(singletons) == DEPLOYMENTS else A_SECOND // 2
+    return run([partial(call, one) for one in chosen], rate)
 
 
 def is_ours(one: Singleton, answer: str) -> bool:
