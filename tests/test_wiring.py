@@ -20,10 +20,10 @@ from tests.support.world import Json
 TLS = {"wsgi.url_scheme": "https"}
 
 
-def served(tmp_path: Path, url: str, now: datetime) -> Flask:
+def served(tmp_path: Path, url: str, now: datetime, **variables: str) -> Flask:
     token = tmp_path / "hook-token"
     token.write_text("s3cret")
-    settings = read_settings({"NODEROTATION_TOKEN_FILE": str(token)})
+    settings = read_settings({"NODEROTATION_TOKEN_FILE": str(token), **variables})
     app = build(settings, connect(find_access(kubeconfig(tmp_path, url, {}))), lambda: now)
     assert isinstance(app, Flask)
     return app
@@ -48,6 +48,14 @@ def test_a_policy_is_answered_by_the_injected_clock_without_any_call_of_the_api(
         "rotationpolicies",
         "nodepools",
     ]
+
+
+def test_a_suspended_server_says_so_in_the_status(tmp_path: Path, nobody: str) -> None:
+    fixture = load(ROTATIONPOLICY, "before-the-window")
+    now = datetime.fromisoformat(fixture.now)
+    app = served(tmp_path, nobody, now, NODEROTATION_SUSPEND="true")
+    status = post(app, names.SYNC_ROTATIONPOLICY, fixture.request)["status"]
+    assert status["heldBy"] == "NODEROTATION_SUSPEND"
 
 
 def test_a_tracked_deployment_is_answered_by_the_injected_clock(

@@ -5,20 +5,29 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from threading import Barrier
 
-from hooks.lazy import lazy
+import pytest
+
 from tests.manifest_files import ROOT
+from tests.support.calls import hook_of, live_of
+from tests.support.fixtures import NODEPOOL, load
 
 
-def test_two_instances_compute_the_same_attribute_at_once() -> None:
-    both = Barrier(2)
+@pytest.mark.parametrize("name", ["starts-in-the-window", "host-attaches-the-volume"])
+def test_two_passes_wait_for_each_of_their_reads_at_once(name: str) -> None:
+    fixture, both = load(NODEPOOL, name), Barrier(2)
 
-    class Pass:
-        @lazy
-        def read(self) -> int:
-            return both.wait(timeout=60)
+    def meet(_verb: str, _name: str) -> None:
+        both.wait(timeout=60)
+
+    def one_pass(_: int) -> list[str]:
+        live = live_of(fixture)
+        live.fault = meet
+        hook_of(fixture, live)(fixture.body, deadline=0.0)
+        return live.reads
 
     with ThreadPoolExecutor(2) as threads:
-        assert sorted(threads.map(lambda one: one.read, (Pass(), Pass()))) == [0, 1]
+        first, second = threads.map(one_pass, range(2))
+    assert first == second != []
 
 
 def test_nothing_uses_the_property_with_one_lock_for_all() -> None:

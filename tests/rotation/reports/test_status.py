@@ -15,6 +15,7 @@ from hooks.rotation.model import (
     Mode,
     Policy,
     Pool,
+    Requirement,
     Selector,
     Window,
 )
@@ -193,6 +194,12 @@ def test_findings_are_told_by_their_codes_in_their_order() -> None:
 def test_a_pool_whose_nodes_all_opt_out_is_told() -> None:
     (pool,) = status(POLICY, replace(POOL, nodes_opt_out=True)).pools
     assert pool.findings == ("NodesOptOut",)
+
+
+def test_a_required_key_of_which_the_pool_wants_several_values_is_told() -> None:
+    zones = Requirement("topology.kubernetes.io/zone", "Exists", min_values=2)
+    (pool,) = status(POLICY, replace(POOL, requirements=(zones,))).pools
+    assert pool.findings == ("MinValuesConflict",)
 
 
 @pytest.mark.parametrize(("fallback", "told"), [(False, ("StaticNodePool",)), (True, ())])
