@@ -1,13 +1,12 @@
-"""What six lanes gain and cost: two pools of 24 nodes side by side on one real control plane.
+"""What six lanes gain and cost: two pools of 24 nodes on one real control plane.
 
+They take turns, since Karpenter plans for all pools together and each would hold up the other.
 Each has a hook server of its own, whose CPU time is counted from the first rotation to the last.
 """
 
 from __future__ import annotations
 
 import time
-from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 from typing import Final
 
 import pytest
@@ -64,11 +63,8 @@ def is_within_bounds() -> bool:
             installation.controller(),
             Recorder(plane.api) as history,
             HookServer(plane, installation) as others,
-            ThreadPoolExecutor() as both,
         ):
-            serial, parallel = both.map(
-                partial(renew, plane, installation, history, others), (1, LANES)
-            )
+            serial, parallel = (renew(plane, installation, history, others, n) for n in (1, LANES))
     took, cpu = (one / other for one, other in zip(parallel, serial, strict=True))
     print(f"{LANES} lanes take {took:.2f} of the time and {cpu:.2f} of the CPU")
     return took < OF_THE_TIME and cpu <= OF_THE_CPU
