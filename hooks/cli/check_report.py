@@ -74,13 +74,15 @@ def report(inputs: Inputs, now: datetime) -> Report:
         governing = None if governance.policy is None else governance.policy.name
         made.rows += [Row(found, governing, pool.name) for found in inputs.refusals(pool.name)]
         if governance.policy is None:
-            _not_governed(made, pool, governance)
+            _not_governed(
+                made, pool, governance, doubt=any(p.selector is None for p in inputs.policies)
+            )
         else:
             claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
             holds = policy_holds(governance.policy, now, suspended=inputs.suspended)
             made.notes += [
                 f"NodePool {pool.name}: {hold.why}, so nothing starts"
-                for hold in (*holds, *pool_holds(pool, now))
+                for hold in (*holds, *pool_holds(pool, governance.policy, now))
             ]
             _governed(made, governance.policy, pool, claims, now)
     for policy in inputs.policies:
@@ -93,7 +95,7 @@ def report(inputs: Inputs, now: datetime) -> Report:
     return made
 
 
-def _not_governed(made: Report, pool: Pool, governance: Governance) -> None:
+def _not_governed(made: Report, pool: Pool, governance: Governance, *, doubt: bool) -> None:
     policies = " and ".join(governance.names)
     if governance.kind is Kind.CONFLICT:
         message = (
@@ -104,7 +106,8 @@ def _not_governed(made: Report, pool: Pool, governance: Governance) -> None:
     elif governance.kind is Kind.INVALID:
         made.notes.append(f"NodePool {pool.name}: its policy {policies} is invalid")
     else:
-        made.notes.append(f"NodePool {pool.name}: no policy selects it, so it isn't rotated")
+        which = "no selector that can be read" if doubt else "no policy"
+        made.notes.append(f"NodePool {pool.name}: {which} selects it, so it isn't rotated")
 
 
 def _governed(

@@ -16,7 +16,7 @@ from typing import Final, TypeAlias, TypeVar
 from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.answers import Json
-from hooks.cluster.errors import ClusterError, NotServed, Refused
+from hooks.cluster.errors import NotServed, Refused
 from hooks.cluster.parsing import parse_live
 from hooks.cluster.resources import Resource
 from hooks.cluster.verbs import Api
@@ -28,6 +28,7 @@ from hooks.protocol.core import parse_any_pod, parse_budget, parse_daemon_set, p
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volume_name
 from hooks.rotation.model import Budget, Claim, Node, Pod, Pool, Volume
+from hooks.rotation.reader import TooMany
 
 Value = TypeVar("Value")
 VolumeCache: TypeAlias = LRUCache[tuple[str, str, str], Volume]
@@ -142,7 +143,7 @@ class LiveReader:
     ) -> tuple[Value, ...]:
         found = self.api.list_all(kind, fields, most)
         if len(found) == most:
-            raise ClusterError(f"there are {most} {kind.plural} or more")
+            raise TooMany(f"there are {most} {kind.plural} or more")
         return tuple(parse_live(parse, what, live) for live in found)
 
     def _one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:

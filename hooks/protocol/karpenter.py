@@ -205,6 +205,10 @@ def pool_from(shape: PoolShape) -> Pool:
         limits=amounts(spec.get("limits"), "spec.limits"),
         used=_used(status),
         not_ready=_not_ready(status),
+        not_registering=any(
+            (entry["type"], entry["status"]) == ("NodeRegistrationHealthy", "False")
+            for entry in status.get("conditions") or ()
+        ),
         drift_is_held=any(map(_holds_drift, (spec.get("disruption") or {}).get("budgets") or ())),
     )
     further = _further_lanes(meta.get("every_annotation") or {})

@@ -22,6 +22,7 @@ class _Claim(TypedDict, total=False):
 
 class _Volume(TypedDict, total=False):
     driver: Annotated[str, Field(validation_alias=AliasPath("spec", "csi", "driver"))]
+    spec: dict[str, object]
     nodes: Annotated[
         NodeTerms | None, Field(validation_alias=AliasPath("spec", "nodeAffinity", "required"))
     ]
@@ -39,6 +40,12 @@ class _CSINode(TypedDict, total=False):
     drivers: Annotated[list[_Driver] | None, Field(validation_alias=AliasPath("spec", "drivers"))]
 
 
+_MIGRATED: Final = {
+    "awsElasticBlockStore": "ebs.csi.aws.com",
+    "azureDisk": "disk.csi.azure.com",
+    "gcePersistentDisk": "pd.csi.storage.gke.io",
+}
+"""In-tree volumes, and the CSI drivers that attach them and against whose limit they count."""
 _CLAIM: Final = TypeAdapter(_Claim)
 _VOLUME: Final = TypeAdapter(_Volume)
 _CSI_NODE: Final = TypeAdapter(_CSINode)
@@ -55,7 +62,8 @@ def parse_volume(volume: Volume, value: object) -> Volume:
     terms = node_terms(shape.get("nodes"))
     if not terms and "zones" in shape:
         terms = ((Requirement(names.ZONE_LABEL, "In", tuple(shape["zones"].split("__"))),),)
-    return replace(volume, driver=shape.get("driver", ""), node_terms=terms)
+    migrated = (driver for source, driver in _MIGRATED.items() if source in shape.get("spec", ()))
+    return replace(volume, driver=shape.get("driver") or next(migrated, ""), node_terms=terms)
 
 
 def parse_volume_limits(value: object) -> Mapping[str, int | None]:

@@ -21,9 +21,10 @@ from hooks.rotation.marking import freeze, freeze_host, unfreeze
 from hooks.rotation.model import ClaimState, Mode
 from hooks.rotation.policy.schedule import BUFFER, UNSET_GRACE
 from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.events import RECENT, fell_back
+from hooks.rotation.reports.events import RECENT, fell_back, of_attempt
 from hooks.rotation.reports.stuck import told_of_drain
 from hooks.rotation.state import Changes, clear, decide_delete, undecide
+from hooks.rotation.successor.caveats import pinned
 from hooks.rotation.view import GovernedRotation, Rotation
 from hooks.rotation.waiting import selected
 from hooks.rotation.writes import Write
@@ -49,14 +50,19 @@ def delete(rotation: GovernedRotation) -> Decision:
 
 def delete_without_successor(rotation: GovernedRotation) -> Decision:
     """A fallback whose time has come: the same two guarded writes, and nobody to wait for."""
-    line = selected(rotation, rotation.claim, rotation.pool.mode)
+    claim = rotation.claim
+    line = selected(rotation, claim, rotation.pool.mode)
+    risk = pinned(rotation.reader.pods_on(claim.node_name))
+    warned = (
+        (of_attempt(rotation.pool, claim, names.PODS_MAY_WAIT, risk, rotation.now),) if risk else ()
+    )
     return Decision(
         Step.DELETE_WITHOUT_SUCCESSOR,
         Reason.FORCEFUL_FALLBACK if rotation.pool.mode is Mode.FALLBACK else Reason.DRAIN_STARTED,
-        claim=rotation.claim.name,
+        claim=claim.name,
         writes=(rotation.patch(TAKEN), rotation.deletion()),
         reports=(line, *_drain_started(rotation)),
-        announcements=(fell_back(rotation.view),),
+        announcements=(fell_back(rotation.view), *warned),
     )
 
 

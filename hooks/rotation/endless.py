@@ -8,7 +8,7 @@ from datetime import datetime
 from hooks import names
 from hooks.rotation.model import Budget, Claim, Pod
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reader import Reader
+from hooks.rotation.reader import Reader, TooMany
 from hooks.rotation.reports.blockers import awaited, covers, listed, protection
 
 
@@ -41,10 +41,14 @@ def _is_for_its_role(reader: Reader, budget: Budget, pod: Pod) -> bool:
     alone = budget.expected == 1 and covers(budget, pod)
     if not alone or pod.controller_kind in {"", "ReplicaSet"}:
         return False
+    try:
+        others = reader.pods_in(pod.namespace)
+    except TooMany:
+        return False
     return any(
         (other.controller_kind, other.controller_name) == (pod.controller_kind, pod.controller_name)
         and not covers(budget, other)
-        for other in reader.pods_in(pod.namespace)
+        for other in others
     )
 
 
@@ -76,7 +80,7 @@ def _held_by(pod: Pod, budgets: Sequence[Budget], is_rolled: Callable[[str, str]
     if len(mine) > 1:
         one, other, *_ = sorted(each.name for each in mine)
         return f"under two budgets, {one} and {other}"
-    if not mine or not mine[0].never_allows:
+    if not mine or not mine[0].never_allows or (mine[0].always_evicts_unhealthy and pod.unready):
         return ""
     # The only Pod of a Deployment goes by a rollout then, which asks no budget.
     deployment = pod.controller_name.rpartition("-")[0]

@@ -273,6 +273,11 @@ class Pod:
         """Its namespace and name."""
         return f"{self.namespace}/{self.name}"
 
+    @property
+    def unready(self) -> bool:
+        """Whether its condition Ready says that it doesn't serve."""
+        return any(kind == "Ready" and status != "True" for kind, status, _ in self.conditions)
+
 
 @dataclass(frozen=True, slots=True)
 class Pool:
@@ -318,6 +323,8 @@ class Pool:
     """status.resources, with the count of nodes under ``nodes``."""
     not_ready: str | None = None
     """What its condition Ready says against it; None when Karpenter makes nodes for it."""
+    not_registering: bool = False
+    """Its condition NodeRegistrationHealthy is False: its last new nodes didn't join the cluster."""
     drift_is_held: bool = False
     """Its disruption budgets never let Karpenter replace a drifted node."""
     lane: int = 1

@@ -19,6 +19,10 @@ class Unanswered(Exception):
     """A live read gave no answer: what it asked for is unknown."""
 
 
+class TooMany(Unanswered):
+    """A list is too long to be read; to ask again doesn't help."""
+
+
 class Reader(Protocol):
     """Live reads for which a decision may ask. None means: not there (404).
 
@@ -50,10 +54,10 @@ class Reader(Protocol):
         """All NodePools."""
 
     def all_nodes(self) -> tuple[Node, ...]:
-        """All Nodes."""
+        """All Nodes; may raise :class:`TooMany`."""
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """All Pods of one namespace."""
+        """All Pods of one namespace; may raise :class:`TooMany`."""
 
     def pending_pods(self) -> tuple[Pod, ...]:
         """All Pods that don't run yet, of every namespace."""

@@ -12,7 +12,7 @@ from hooks.rotation.durations import shifted
 from hooks.rotation.gates import Gate
 from hooks.rotation.guards import is_overdue
 from hooks.rotation.lanes import lanes_of
-from hooks.rotation.model import Mode, Observation, Pod, Policy, Pool
+from hooks.rotation.model import Claim, Mode, Observation, Pod, Policy, Pool
 from hooks.rotation.policy.schedule import t_rot
 from hooks.rotation.reader import Reader
 from hooks.rotation.reasons import Reason
@@ -21,6 +21,8 @@ from hooks.rotation.workloads import held_until, workloads_of
 
 _STRAGGLERS: Final = timedelta(minutes=2)
 """A Pod that went with its node is made anew only once the garbage collector has noticed."""
+_MOST_NODES: Final = 10
+"""Of so many new nodes the Pods are read: those that came closest to the end of the rotation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,12 +94,28 @@ def _of_a_lane(obs: Observation, pool: Pool, policy: Policy, reader: Reader) -> 
         waits = not pod.node_name and (policy.recreate or (began <= made and not grows))
         if waits or began <= made <= settled:
             yield Missing(f"Pod {pod.key} doesn't run yet", max(ended, made))
+    for pod in _unready(reader, pool.last_workloads, since, ended):
+        if began <= (made := _made(pod, ended)) <= settled:
+            yield Missing(f"Pod {pod.key} isn't Ready yet", max(ended, made))
+
+
+def _unready(
+    reader: Reader, workloads: frozenset[str], new: list[Claim], ended: datetime
+) -> list[Pod]:
+    """Their Pods that run on a new node and don't serve: one that crashes there isn't Pending."""
+    nearest = sorted(new, key=lambda claim: (abs(claim.created - ended), claim.name))[:_MOST_NODES]
+    pods = (pod for claim in nearest if workloads for pod in reader.pods_on(claim.node_name))
+    return _of(workloads, (pod for pod in pods if pod.phase == "Running" and pod.unready))
 
 
 def _pending(reader: Reader, workloads: frozenset[str]) -> list[Pod]:
     """Their Pods that don't run, and that a new node could take."""
-    pods = moving(sorted(reader.pending_pods(), key=lambda pod: pod.key)) if workloads else ()
-    return [pod for pod in pods if workloads_of((pod,), ()) & workloads]
+    return _of(workloads, reader.pending_pods()) if workloads else []
+
+
+def _of(workloads: frozenset[str], pods: Iterable[Pod]) -> list[Pod]:
+    movers = moving(sorted(pods, key=lambda pod: pod.key))
+    return [pod for pod in movers if workloads_of((pod,), ()) & workloads]
 
 
 def _made(pod: Pod, otherwise: datetime) -> datetime:

@@ -34,7 +34,7 @@ from hooks.rotation.precedence import comes_first
 from hooks.rotation.reader import Reader, Unanswered, pods_with_volumes
 from hooks.rotation.reasons import Reason
 from hooks.rotation.replacement import homeless
-from hooks.rotation.successor.template import unfit_template
+from hooks.rotation.successor.template import unfit_template, unknown_device
 from hooks.rotation.workloads import (
     Hold,
     holder,
@@ -136,9 +136,10 @@ def examine(reader: Reader, pool: Pool, claim: Claim, mode: Mode) -> Examined:
         return Examined(why or NO_NODE)
     if is_anothers(pool, node):
         return Examined(IN_FLIGHT)
-    unfit = unfit_template(
-        pool, node, pods_with_volumes(reader, node.name), mode, reader.daemon_sets
-    )
+    pods = pods_with_volumes(reader, node.name)
+    unfit = unfit_template(pool, node, pods, mode, reader.daemon_sets)
+    if unfit is None and mode is not Mode.SURGE and not pool.static:
+        unfit = unknown_device(pods, lambda: reader.claim(claim.name) or claim)
     if unfit is not None:
         return Examined(NO_SUCCESSOR, unfit)
     endless = endless_drain(reader, claim, before_cordon=mode is Mode.SURGE)

@@ -236,6 +236,13 @@ def test_a_slip_deep_in_the_template_is_named(more: str, code: str, words: str) 
     assert words in row["message"]
 
 
+def test_a_pool_is_not_called_unselected_beside_a_selector_that_cannot_be_read() -> None:
+    slip = POLICY.replace("nodePoolSelector: {}", "nodePoolSelector: {matchLabels: {rotate: true}}")
+    assert checked(slip, POOL)["notes"] == [
+        "NodePool shop: no selector that can be read selects it, so it isn't rotated"
+    ]
+
+
 def test_a_selector_whose_value_is_missing_selects_every_pool_and_says_so() -> None:
     (note,) = checked(POLICY.replace("{}", "{matchLabels: {team: }}"), POOL)["notes"]
     assert "'team' in nodePoolSelector.matchLabels has no value" in note

@@ -3,60 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
 
 import pytest
 
-from forecast.model.life import Assumptions
 from hooks import names
 from simulator.cluster.controller import Pace
 from simulator.cluster.controllers.kubelets import STOP_AFTER
 from simulator.cluster.objects import name_of
 from tests.scenarios.foreseen import foresee, happened, planned
-from tests.scenarios.manifests import NAMESPACE, ZONES, Shape, lodgers, node_class, node_pool
-from tests.scenarios.policies import policy, stamp
-from tests.scenarios.reports import is_report
-from tests.scenarios.stage import Object
+from tests.scenarios.hard_pools import ASSUMED, Pools
+from tests.scenarios.manifests import NAMESPACE, ZONES, Shape, lodgers
 from tests.scenarios.wishes import CPU, HOST, ZONE, mounting, zonal_volume
-from tests.scenarios.world import World
-from tests.soak.lanes.direct import DirectStage
-
-ASSUMED = Assumptions(timedelta(minutes=20), timedelta(seconds=30), timedelta(seconds=10))
-
-
-class Pools(DirectStage):
-    def pool(self, shape: Shape | None = None, name: str = "pa") -> World:
-        self.api.apply_objects(node_class(name), node_pool(name, shape or Shape()))
-        return World(self, name)
-
-    def app(self, name: str, cpu: str, replicas: int = 1, **wishes: object) -> None:
-        self.api.apply_objects(lodgers("pa", name, cpu, replicas, **wishes))
-        self.pause(60)
-
-    def limit(self, cpu: str | None, name: str = "pa") -> None:
-        self.api.patch("NodePool", name, {"spec": {"limits": {"cpu": cpu}}})
-
-    def sell_out(self) -> None:
-        context = self.cluster.karpenter.context
-        context.catalogue = context.catalogue.sold_out(*(one.name for one in context.catalogue))
-
-    def renew(self, name: str = "pa", surge: Object | None = None, strategy: str = "Surge") -> None:
-        World(self, name).annotate_pool(due_before=stamp(self.now()))
-        self.api.apply_objects(policy(name, surge=surge, strategy=strategy))
-
-    def told(self, reason: str) -> list[str]:
-        found = (one for one in self.changes if is_report(one, reason) and one.type == "ADDED")
-        return [one.object["message"] for one in found]
-
-    def pods(self, phase: str) -> list[Object]:
-        return [pod for pod in self.api.find("Pod") if pod["status"]["phase"] == phase]
-
-    def goes_as_planned(self) -> list[str]:
-        """Let the span of a plan go by; returns the claims whose turn came, in order."""
-        plan = [one.claim for one in planned(foresee(self, ASSUMED))]
-        self.pause(ASSUMED.span.total_seconds())
-        assert [one.claim for one in happened(self.changes, "p")] == plan
-        return plan
 
 
 @pytest.fixture
@@ -258,3 +215,21 @@ def test_a_pod_protected_beyond_the_deadline_holds_no_other_node(
     stage.renew()
     assert len(stage.goes_as_planned()) == len(stage.told("RotationCompleted")) == renewed
     assert len(stage.told("DrainCannotEnd")) == 2 - renewed
+
+
+@pytest.mark.parametrize(("strategy", "held"), [("Recreate", "notReady"), ("Surge", None)])
+def test_only_a_surge_tries_a_pool_whose_last_nodes_did_not_join(
+    stage: Pools, strategy: str, held: str | None
+) -> None:
+    world = stage.pool()
+    stage.app("a", "3")
+    world.register_after("24h")
+    stage.app("b", "3")
+    stage.pause(2400)
+    stage.api.delete("Deployment", "pa-b", NAMESPACE)
+    stage.pause(1000)
+    stage.renew(strategy=strategy)
+    stage.pause(60)
+    told = (len(stage.told("NodePoolNotReady")), len(stage.told("RotationStarted")))
+    assert told == ((1, 0) if held else (0, 1))
+    assert stage.api.get("RotationPolicy", "pa")["status"].get("heldBy") == held

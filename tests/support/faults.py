@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from hooks.cluster import errors
+from hooks.rotation.reader import TooMany, Unanswered
 from tests.support.live import Json, Live
 
 
@@ -15,8 +16,9 @@ class Trouble:
     """Something that happens when a call is made: an error, or a change to the cluster before it.
 
     ``verb`` and ``name`` select the calls (an empty name: all), ``nth`` the one of them that is
-    hit (0: each). ``error`` is a class of :mod:`hooks.cluster.errors`, or Lost (the call lands, its
-    answer does not); ``change`` replaces live objects by kind and name, None takes one away.
+    hit (0: each). ``error`` is a class of :mod:`hooks.cluster.errors`, TooMany, or Lost (the
+    call lands, its answer does not); ``change`` replaces live objects by kind and name,
+    None takes one away.
     """
 
     verb: str
@@ -58,7 +60,7 @@ def _raise(error: str) -> str | None:
     if error == "Lost":
         return "after"
     if error:
-        kind: type[errors.ClusterError] = getattr(errors, error)
+        kind: type[Unanswered] = TooMany if error == "TooMany" else getattr(errors, error)
         message = "as the case says"
         raise kind(message)
     return None

@@ -12,7 +12,7 @@ from datetime import datetime
 from typing import Final
 
 from hooks.rotation.durations import format_stamp
-from hooks.rotation.model import Malformed, Policy, Pool
+from hooks.rotation.model import BrokenPolicy, Malformed, Policy, Pool
 from hooks.rotation.policy.due import is_excluded
 
 SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
@@ -41,8 +41,8 @@ def policy_holds(policy: Policy, now: datetime, *, suspended: bool) -> Iterator[
         yield Hold("exclusion", why, exclusion.end)
 
 
-def pool_holds(pool: Pool, now: datetime) -> Iterator[Hold]:
-    """What holds one pool, whatever its policy says."""
+def pool_holds(pool: Pool, policy: Policy | BrokenPolicy, now: datetime) -> Iterator[Hold]:
+    """What holds one pool and isn't its policy's doing."""
     if pool.deleting:
         yield Hold("deletion", "it is being deleted")
     if isinstance(pool.freeze, datetime) and now < pool.freeze:
@@ -57,3 +57,5 @@ def pool_holds(pool: Pool, now: datetime) -> Iterator[Hold]:
             yield Hold(key, f"its {key} {stamp.text[:64]!r} can't be read ({advice})")
     if pool.not_ready is not None:
         yield Hold("notReady", f"it isn't Ready ({pool.not_ready[:200]!r})")
+    elif pool.not_registering and isinstance(policy, Policy) and policy.recreate:
+        yield Hold("notReady", "its last new nodes didn't join (NodeRegistrationHealthy is False)")

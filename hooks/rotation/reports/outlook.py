@@ -41,7 +41,7 @@ def outlook(obs: Observation, asked: Collection[str]) -> Outlook:
     schedule = derive(policy, obs.pool, obs.now)
     holds = (
         *policy_holds(policy, obs.now, suspended=obs.suspended),
-        *pool_holds(obs.pool, obs.now),
+        *pool_holds(obs.pool, policy, obs.now),
     )
     opted_out = {node.name for node in obs.nodes if node.opted_out}
     mine = [claim for claim in obs.claims if claim.name in asked]

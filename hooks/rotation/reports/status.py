@@ -88,7 +88,7 @@ def status_of(
     """
     stands = standing(policy, policies, pools)
     window_open, next_window, edge = None, None, None
-    holds = [hold for pool in stands.governed for hold in pool_holds(pool, now)]
+    holds = [hold for pool in stands.governed for hold in pool_holds(pool, policy, now)]
     if isinstance(policy, Policy):
         window_open = open_occurrence(policy.windows, now) is not None
         next_window = next_opening(policy.windows, now)

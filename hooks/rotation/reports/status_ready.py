@@ -181,7 +181,7 @@ def _held(standing: Standing, now: datetime, *, suspended: bool) -> Iterator[str
     held = tuple(
         f"NodePool {pool.name}: {hold.why}, so nothing starts there"
         for pool in standing.governed
-        for hold in pool_holds(pool, now)
+        for hold in pool_holds(pool, standing.policy, now)
     )
     if held:
         yield _joined(held)

@@ -36,16 +36,22 @@ def caveat(old: Node, pods: Sequence[Pod], cluster: Cluster) -> str | None:
 
     ``cluster`` is asked only about Pods that mind others beyond their host, and needn't answer.
     """
+    if named := pinned(pods):
+        return named
     with suppress(Unanswered):
         for pod, why in chain(_by_host(pods), _by_domain(old, moving(pods), cluster)):
             return f"Pod {pod.key} {why}"
     return None
 
 
+def pinned(pods: Sequence[Pod]) -> str | None:
+    """The first Pod that names its node, and so has no use for any other."""
+    why = "can run on this node only: take the node's name out of its spec"
+    found = (pod for pod in pods if why_skipped(pod) is Skipped.NODE_PINNED)
+    return next((f"Pod {pod.key} {why}" for pod in found), None)
+
+
 def _by_host(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
-    for pod in pods:
-        if why_skipped(pod) is Skipped.NODE_PINNED:
-            yield pod, "can run on this node only: take the node's name out of its spec"
     movers = moving(pods)
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
     for term, pod in {t: p for p in movers for t in by_host(p.spread)}.items():

@@ -13,6 +13,7 @@ from hooks.rotation.successor.requirements import (
     intersection,
     is_replicable,
     needs_the_label,
+    same_type,
 )
 from hooks.rotation.successor.taints import keeping_off
 
@@ -141,10 +142,7 @@ def demands(
 def _by_hardware(term: Term, offered: Term, old: Node) -> Term:
     """The old instance type, where the pool still allows it, in place of what an agent found on it."""
     rest = tuple(each for each in term if not _is_discovered(each, offered, old))
-    key = names.INSTANCE_TYPE_LABEL
-    allowed = (holds(each, old.labels) for each in offered if "instance" in each.key)
-    same = rest != term and key in old.labels and all(allowed)
-    return (*rest, Requirement(key, "In", (old.labels[key],))) if same else rest
+    return rest if rest == term else (*rest, *same_type(old.labels, offered))
 
 
 def _is_discovered(requirement: Requirement, offered: Term, old: Node) -> bool:

@@ -88,6 +88,11 @@ def _resized(pod: Pod, spec: Resources, granted: Resources | None) -> Resources:
     return granted if pod.resize_infeasible else larger(spec, granted)
 
 
+def is_extended(resource: str) -> bool:
+    """Whether it is a device or huge pages: what only some nodes have, and none overcommits."""
+    return "/" in resource or resource.startswith("hugepages-")
+
+
 def _add(left: Resources, right: Resources) -> dict[str, Quantity]:
     return _merge(left, right, lambda a, b: a + b)
 

@@ -18,7 +18,13 @@ from hooks.rotation.model import HostPort, Node, Pod, PodTerm, Resources
 from hooks.rotation.policy.governance import matches
 from hooks.rotation.quantity import format_quantity
 from hooks.rotation.successor.demands import needs
-from hooks.rotation.successor.effective import FINISHED, SLOTS, effective_requests, total
+from hooks.rotation.successor.effective import (
+    FINISHED,
+    SLOTS,
+    effective_requests,
+    is_extended,
+    total,
+)
 from hooks.rotation.successor.taints import keeping_off
 
 
@@ -150,7 +156,9 @@ def _neighbours(movers: Sequence[Pod], there: Sequence[Pod]) -> Iterator[Misfit]
         if not any(selects(term, other, doubt=True) for other in (*there, *movers)):
             yield Misfit(pod, Cause.UNPREPARED, "lacks the Pod that its affinity asks for")
     for term, pod in {t: p for p in movers for t in by_host(p.spread)}.items():
-        alike = sum(selects(term, other) for other in there if not other.deleting)
+        # A DaemonSet has its Pod on every host, and so skews nothing.
+        staying = (p for p in there if not p.deleting and p.controller_kind != "DaemonSet")
+        alike = sum(selects(term, other) for other in staying)
         if alike and alike + sum(selects(term, other) for other in movers) > term.max_skew:
             why = f"is spread by host (maxSkew {term.max_skew}), and {alike} like it run there"
             yield Misfit(pod, Cause.OCCUPIED, why)
@@ -187,4 +195,7 @@ def _room(
                 min(has + shortfall.get(name, nothing), free.get(name, nothing)), nothing
             ):
                 asked, rest = format_quantity(amount), format_quantity(max(has, nothing))
-                yield Misfit(pod, Cause.OCCUPIED, f"requests {asked} of {name}, and {rest} is left")
+                # A device plugin offers its resource some time after the node has come.
+                absent = is_extended(name) and not (host.allocatable or {}).get(name)
+                cause = Cause.UNPREPARED if absent else Cause.OCCUPIED
+                yield Misfit(pod, cause, f"requests {asked} of {name}, and {rest} is left")

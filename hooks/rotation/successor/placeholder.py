@@ -32,14 +32,15 @@ from hooks.rotation.successor.clamp import Clamp, ClampOutcome
 from hooks.rotation.successor.demands import demands
 from hooks.rotation.successor.effective import (
     Census,
+    is_extended,
     larger,
     moving,
 )
 from hooks.rotation.successor.fit import Cause, by_host, selects
 from hooks.rotation.successor.headroom import headroom, instance
 from hooks.rotation.successor.likeness import fruitless, likeness
-from hooks.rotation.successor.requirements import holds
-from hooks.rotation.successor.size import Size, size
+from hooks.rotation.successor.requirements import holds, same_type
+from hooks.rotation.successor.size import Size, size, unplanned
 from hooks.rotation.successor.taints import tolerated
 
 _LONGEST_NAME: Final = 253
@@ -125,6 +126,11 @@ def build(
     requests = room.requests
     if _asks_for_more(pool, claim, node, around.avoided):
         requests = larger(requests, _most_of_a_node(claim, room))
+    # Karpenter brings no node for what it doesn't know of, but the old instance type may have it.
+    unknown = unplanned(claim, requests) if fruitless(claim) > 0 else ()
+    if unknown and (same := same_type(node.labels, pool.requirements)):
+        requests = {name: amount for name, amount in requests.items() if name not in unknown}
+        needed = {**needed, names.INSTANCE_TYPE_LABEL: same}
     if Cause.SMALL in around.avoided and room.clamped.outcome is not ClampOutcome.REFUSED:
         policy = replace(policy, required=(*policy.required, names.INSTANCE_TYPE_LABEL))
     elif _are_many_and_small(claim, room):
@@ -241,7 +247,8 @@ def _container(image: str, requests: Resources) -> Manifest:
 
 def _resources(requests: Resources) -> Manifest:
     amounts = {name: format_quantity(requests[name]) for name in sorted(requests)}
-    limits = {name: amount for name, amount in amounts.items() if _needs_limit(name)}
+    # For what can't be overcommitted the API server asks an equal limit.
+    limits = {name: amount for name, amount in amounts.items() if is_extended(name)}
     if any(name.startswith("hugepages-") for name in amounts) and not {"cpu", "memory"} & {
         *amounts
     }:
@@ -251,11 +258,6 @@ def _resources(requests: Resources) -> Manifest:
         **({"requests": amounts} if amounts else {}),
         **({"limits": limits} if limits else {}),
     }
-
-
-def _needs_limit(resource: str) -> bool:
-    """Whether it can't be overcommitted: then the API server asks for an equal limit."""
-    return "/" in resource or resource.startswith("hugepages-")
 
 
 def _toleration(toleration: Toleration) -> Manifest:

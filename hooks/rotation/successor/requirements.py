@@ -117,7 +117,24 @@ def follows_from(key: str, given: str) -> bool:
     name = key.rpartition("/")[2]
     if given == names.INSTANCE_TYPE_LABEL:
         return key == names.ARCH_LABEL or name.startswith(("instance-", "sku-"))
-    return key == given or (given == names.ZONE_LABEL and name == "zone-id")
+    return key == given or all(
+        each == names.ZONE_LABEL or each.endswith("/zone-id") for each in (key, given)
+    )
+
+
+def ruling_out(
+    key: str, labels: Mapping[str, str], pool: Iterable[Requirement]
+) -> Requirement | None:
+    """The requirement of the pool, under whichever key, that leaves no node with this one's ``key``."""
+    known = (each for each in pool if key in labels and each.key in labels)
+    return next((e for e in known if follows_from(e.key, key) and not holds(e, labels)), None)
+
+
+def same_type(labels: Mapping[str, str], pool: Iterable[Requirement]) -> tuple[Requirement, ...]:
+    """What asks for this node's instance type; nothing where the pool no longer allows that."""
+    key = names.INSTANCE_TYPE_LABEL
+    allowed = key in labels and all(holds(e, labels) for e in pool if follows_from(e.key, key))
+    return (Requirement(key, "In", (labels[key],)),) if allowed else ()
 
 
 def needs_the_label(requirement: Requirement) -> bool:
@@ -181,7 +198,7 @@ def _resolved(
     allowed = _of_the_node(key, claim, node_labels)
     if allowed is None:
         return None
-    if not is_replicable(key):
+    if not is_replicable(key) or ruling_out(key, node_labels, pool):
         return ()
     for requirement in pool:
         if requirement.key == key:

@@ -16,6 +16,7 @@ from hooks.rotation.successor.effective import (
     daemon_overhead,
     daemon_requests,
     effective_requests,
+    is_extended,
     larger,
     moving,
     reschedulable,
@@ -61,6 +62,12 @@ def size(
         ):
             requests, clamped = wanted, replace(clamped, outcome=ClampOutcome.REFUSED)
     return Size(requests, daemons, clamped, census)
+
+
+def unplanned(claim: Claim, requests: Resources) -> list[str]:
+    """The devices and huge pages among these that Karpenter doesn't know the node's type to have."""
+    known = claim.allocatable
+    return [name for name in requests if known and is_extended(name) and name not in known]
 
 
 def coming(pool: Pool, old: Node, daemon_sets: Iterable[Pod]) -> list[Pod]:

@@ -12,12 +12,21 @@ from math import ceil
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model import Mode, Node, Pod, Pool, Requirement
+from hooks.rotation.model import Claim, Mode, Node, Pod, Pool, Requirement, Toleration
 from hooks.rotation.quantity import format_quantity
 from hooks.rotation.successor.demands import Demands, demands
-from hooks.rotation.successor.effective import daemon_overhead, effective_requests, moving
-from hooks.rotation.successor.requirements import bounds, follows_from, holds
-from hooks.rotation.successor.size import coming
+from hooks.rotation.successor.effective import (
+    Skipped,
+    daemon_overhead,
+    effective_requests,
+    is_extended,
+    moving,
+    total,
+    why_skipped,
+)
+from hooks.rotation.successor.fit import by_host, selects
+from hooks.rotation.successor.requirements import bounds, follows_from, holds, ruling_out
+from hooks.rotation.successor.size import coming, unplanned
 
 _OF_CORES: Final = ("/instance-cpu", "/sku-cpu")
 
@@ -36,8 +45,11 @@ def unfit_template(
     if isinstance(needed, str):
         return needed
     blind = pool.static and mode is Mode.RECREATE
-    why = _type_is_out(pool, old, needed) or (
-        _by_chance(pool, old, movers, needed) if blind else None
+    why = (
+        _bound_here(pool, old, pods)
+        or _is_out(pool, old, needed)
+        or (None if mode is Mode.SURGE else _in_doubt(pool, old, needed))
+        or (_by_chance(pool, old, movers, needed) if blind else None)
     )
     (_, most), had = cores(pool), ceil((old.allocatable or {}).get("cpu", 0))
     if why or most is None or most > had:
@@ -46,15 +58,54 @@ def unfit_template(
     return _too_small(movers, room, together=most < had and (blind or mode is Mode.SURGE))
 
 
-def _type_is_out(pool: Pool, old: Node, needed: Demands) -> str | None:
-    """Of one instance type all labels are known: the old node's."""
-    key = names.INSTANCE_TYPE_LABEL
-    same = Requirement(key, "In", (old.labels.get(key, ""),))
-    for each in pool.requirements if same in needed.get(key, ()) else ():
-        if follows_from(each.key, key) and each.key in old.labels and not holds(each, old.labels):
+def _bound_here(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | None:
+    """Pods that don't move, or not to a successor: a local volume, a neighbour that is elsewhere."""
+    for pod in (each for each in pods if why_skipped(each) is Skipped.NODE_PINNED):
+        of_volumes = Pod(pod.name, pod.namespace, tolerations=(Toleration(),), volumes=pod.volumes)
+        if isinstance(why := demands(pool, old, [of_volumes]), str):
+            return why
+    for term, pod in {t: p for p in moving(pods) for t in by_host(p.affinity)}.items():
+        if not any(selects(term, other, doubt=True) for other in pods):
             return (
-                f"its Pods need instance type {old.labels[key]}, whose {each.key} is"
-                f" {old.labels[each.key]}: allow that in the NodePool's template, or change the Pods"
+                f"Pod {pod.key} must share its node with a Pod that runs elsewhere: restart it, or"
+                " make its affinity a preferred one"
+            )
+    return None
+
+
+def _is_out(pool: Pool, old: Node, needed: Demands) -> str | None:
+    """Of one instance type and of one zone all labels are known: the old node's."""
+    for key in needed:
+        same = Requirement(key, "In", (old.labels.get(key, ""),))
+        rule = ruling_out(key, old.labels, pool.requirements) if same in needed[key] else None
+        if rule is not None:
+            return (
+                f"its Pods need {key} {old.labels[key]}, whose {rule.key} is"
+                f" {old.labels[rule.key]}: allow that in the NodePool's template, or change the Pods"
+            )
+    return None
+
+
+def _in_doubt(pool: Pool, old: Node, needed: Demands) -> str | None:
+    """The old instance type is out, and only a successor could show that another has a label."""
+    kind, named = names.INSTANCE_TYPE_LABEL, {each.key for each in pool.requirements}
+    for key in needed if ruling_out(kind, old.labels, pool.requirements) else ():
+        if follows_from(key, kind) and key not in named:
+            return (
+                f"its Pods depend on {key}, here {old.labels.get(key)}, and the NodePool allows only"
+                f" other instance types than {old.labels[kind]}: name that label in its template"
+            )
+    return None
+
+
+def unknown_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:
+    """A Pod for which Karpenter would bring no node; ``claim`` is asked only if one has a device."""
+    for pod in moving(pods):
+        requests = total((pod,))
+        for name in unplanned(claim(), requests) if any(map(is_extended, requests)) else ():
+            return (
+                f"Pod {pod.key} requests {name}, which the NodeClaim doesn't list, so Karpenter"
+                " would bring no node for it: let a surge renew this node"
             )
     return None
 

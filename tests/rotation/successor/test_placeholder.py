@@ -12,6 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hooks import names
 from hooks.rotation.model import (
     Claim,
     Container,
@@ -393,3 +394,16 @@ def test_names_and_labels_are_valid_whatever_the_claim_is_called(claim: str) -> 
     assert DNS_SUBDOMAIN.fullmatch(name)
     assert len(label) <= 63
     assert LABEL_VALUE.fullmatch(label)
+
+
+@pytest.mark.parametrize(("failures", "asked"), [(0, ["cpu", "example.com/fuse"]), (1, ["cpu"])])
+def test_the_old_type_stands_for_a_device_that_karpenter_brought_no_node_for(
+    failures: int, asked: list[str]
+) -> None:
+    node = replace(NODE, labels={**NODE.labels, names.INSTANCE_TYPE_LABEL: "m5.xlarge"})
+    pod = workload("mounter", {"cpu": "1", "example.com/fuse": "1"})
+    placeholder = make(pod, claim=replace(CLAIM, retry_count=failures), node=node)
+    required = placeholder.manifest["spec"]["affinity"]["nodeAffinity"][
+        "requiredDuringSchedulingIgnoredDuringExecution"
+    ]
+    assert (list(placeholder.requests), "m5.xlarge" in str(required)) == (asked, failures > 0)

@@ -3,16 +3,31 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import UTC, datetime
 from fractions import Fraction
 
 import pytest
 
 from hooks import names
-from hooks.rotation.model import Container, Mode, Node, Pod, PodTerm, Pool, Requirement, Selector
+from hooks.rotation.model import (
+    Claim,
+    Container,
+    Mode,
+    Node,
+    Pod,
+    PodTerm,
+    Pool,
+    Requirement,
+    Selector,
+    Volume,
+)
 from hooks.rotation.successor.demands import demands
+from hooks.rotation.successor.requirements import given_up
 from hooks.rotation.successor.template import cores, unfit_template
 
 CPU, ZONE, ARCH = "karpenter.k8s.aws/instance-cpu", names.ZONE_LABEL, names.ARCH_LABEL
+ZONE_ID = "topology.k8s.aws/zone-id"
+TYPE, GPU = names.INSTANCE_TYPE_LABEL, "karpenter.k8s.aws/instance-gpu-name"
 OLD = Node("old", labels={ZONE: "a", ARCH: "amd64"}, allocatable={"cpu": Fraction("7.9")})
 
 
@@ -127,3 +142,49 @@ def test_alternatives_are_asked_for_in_turn_where_all_agree(
 ) -> None:
     found = demands(pool(), OLD, [in_any_of("b", "a"), in_any_of(*others)], turn=turn)
     assert found == {ZONE: (Requirement(ZONE, "In", (zone,)),)}
+
+
+@pytest.mark.parametrize(("needed", "ruled"), [(ZONE, ZONE_ID), (ZONE_ID, ZONE)])
+def test_a_zone_has_one_id(needed: str, ruled: str) -> None:
+    old = replace(OLD, labels={ZONE: "a", ZONE_ID: "az1"})
+    pods = [Pod("db", node_selector={needed: old.labels[needed]})]
+    same, other = (pool(f"{ruled} In {value}") for value in (old.labels[ruled], "other"))
+    assert unfit_template(same, old, pods, Mode.SURGE, tuple) is None
+    assert f"whose {ruled} is" in str(unfit_template(other, old, pods, Mode.SURGE, tuple))
+    claim = Claim("old", "uid", datetime(2026, 1, 1, tzinfo=UTC))
+    assert given_up([needed], claim, old.labels, other.requirements) == (needed,)
+
+
+@pytest.mark.parametrize(
+    ("mode", "allowed", "refused"),
+    [
+        (Mode.RECREATE, [f"{TYPE} In g6.xlarge"], True),
+        (Mode.FALLBACK, [f"{TYPE} In g6.xlarge"], True),
+        (Mode.SURGE, [f"{TYPE} In g6.xlarge"], False),
+        (Mode.RECREATE, [f"{TYPE} In g5.xlarge g6.xlarge"], False),
+        (Mode.RECREATE, [f"{TYPE} In g5.2xlarge", f"{GPU} In a10g"], False),
+    ],
+)
+def test_only_a_successor_shows_the_labels_of_another_type(
+    mode: Mode, allowed: list[str], *, refused: bool
+) -> None:
+    old = replace(OLD, labels={TYPE: "g5.xlarge", GPU: "a10g"})
+    why = unfit_template(
+        pool(*allowed), old, [Pod("train", node_selector={GPU: "a10g"})], mode, tuple
+    )
+    assert (f"depend on {GPU}, here a10g" in str(why)) is refused
+
+
+@pytest.mark.parametrize("local", [True, False])
+def test_the_volume_of_a_pod_that_names_its_node_counts(*, local: bool) -> None:
+    here = ((Requirement(names.HOSTNAME_LABEL, "In", ("old",)),),)
+    volume = Volume("data", node_terms=here if local else ())
+    pods = [Pod("osd", node_selector={names.HOSTNAME_LABEL: "old"}, volumes=(volume,))]
+    assert ("volume data" in str(unfit_template(pool(), OLD, pods, Mode.SURGE, tuple))) is local
+
+
+def test_a_pod_needs_its_neighbour_to_move_with_it() -> None:
+    term = PodTerm(names.HOSTNAME_LABEL, Selector((("app", "cache"),)), ("shop",))
+    web, cache = Pod("web", "shop", affinity=(term,)), Pod("cache", "shop", labels={"app": "cache"})
+    assert unfit_template(pool(), OLD, [web, cache], Mode.SURGE, tuple) is None
+    assert "runs elsewhere" in str(unfit_template(pool(), OLD, [web], Mode.SURGE, tuple))

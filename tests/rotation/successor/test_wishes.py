@@ -190,3 +190,18 @@ def test_more_than_the_pods_need_is_asked_for_only_while_it_may_be_had() -> None
 
 def test_many_small_pods_prefer_the_old_instance_type() -> None:
     assert [TYPE in str(built(n).manifest["spec"]["affinity"]) for n in (8, 9)] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("spec", "driver"),
+    [
+        ({"csi": {"driver": "efs.csi.aws.com"}}, "efs.csi.aws.com"),
+        ({"awsElasticBlockStore": {"volumeID": "vol-1"}}, "ebs.csi.aws.com"),
+        ({"azureDisk": {"diskName": "data"}}, "disk.csi.azure.com"),
+        ({"nfs": {"server": "files"}}, ""),
+    ],
+)
+def test_an_in_tree_volume_counts_for_the_driver_that_attaches_it(
+    spec: object, driver: str
+) -> None:
+    assert parse_volume(Volume("data"), {"spec": spec}).driver == driver
