@@ -138,7 +138,8 @@ class Course:
             return Cause(causes.OVERDUE)
         gate = self._gate(self._pool)
         for_good = _cause(gate) if gate is not None and gate.until is None else None
-        return life.refusal or for_good or self._line.why_late(life, self._agenda.now)
+        refusal = life.refusal or life.no_fallback
+        return refusal or for_good or self._line.why_late(life, self._agenda.now)
 
     def _replace(self, life: Life) -> None:
         if not life.replaced:
@@ -205,6 +206,8 @@ class Course:
         held = set[str]().union(*(workloads for workloads, _ in holds))
         too_large: Life | None = None
         for life in self._line:
+            if life.no_fallback and mode_for(policy, life.claim, now) is Mode.FALLBACK:
+                continue
             if life.claim.state is ClaimState.FAILED and is_backing_off(policy, life.claim, now):
                 over = backoff_until(policy, life.claim)
                 self.look_at(over if isinstance(over, datetime) else None)

@@ -76,6 +76,8 @@ class Life:
     generation: int = 0
     refusal: Cause | None = None
     """Why it is passed over, however long it waits."""
+    no_fallback: Cause | None = None
+    """Why it is passed over once it is too late for a surge."""
     due: datetime | None = None
     trigger: Literal["Due", "Requested", "Drifted"] = "Due"
     attempts: list[Attempt] = field(default_factory=list)

@@ -51,7 +51,11 @@ def of_today(whole: Fleet, obs: Observation) -> tuple[Life, ...]:
         # A state that no anchor names is a stray, which the hooks take back.
         state = claim.state if claim.state is ClaimState.FAILED else None
         up = replace(claim, ready=True, node_name=claim.node_name or claim.name, state=state)
-        found.append(Life(up, claim.name, deadline(claim), load, refusal=refusal))
+        life = Life(up, claim.name, deadline(claim), load, refusal=refusal)
+        if policy is not None and policy.fallback and surging and refusal is None:
+            late = examine(fleet, obs.pool, claim, Mode.FALLBACK)
+            life.no_fallback = _refusal(obs, claim, Cause(late.why, late.detail), load)
+        found.append(life)
     return tuple(found)
 
 

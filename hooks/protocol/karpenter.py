@@ -205,10 +205,7 @@ def pool_from(shape: PoolShape) -> Pool:
         limits=amounts(spec.get("limits"), "spec.limits"),
         used=_used(status),
         not_ready=_not_ready(status),
-        not_registering=any(
-            (entry["type"], entry["status"]) == ("NodeRegistrationHealthy", "False")
-            for entry in status.get("conditions") or ()
-        ),
+        not_registering=_not_registering(status),
         drift_is_held=any(map(_holds_drift, (spec.get("disruption") or {}).get("budgets") or ())),
     )
     further = _further_lanes(meta.get("every_annotation") or {})
@@ -248,7 +245,9 @@ def _lane(
 
 
 def _holds_drift(budget: DisruptionBudget) -> bool:
-    always = not budget.get("schedule") and _DRIFTED in (budget.get("reasons") or (_DRIFTED,))
+    # To Karpenter a budget without reasons is for all, and one with an empty list for none.
+    reasons = budget.get("reasons")
+    always = not budget.get("schedule") and (reasons is None or _DRIFTED in reasons)
     return always and str(budget.get("nodes")) in {"0", "0%"}
 
 
@@ -290,6 +289,12 @@ def _not_ready(status: PoolStatus) -> str | None:
             edited = all(part.endswith(f"={HOLDS}") for part in why.split(", "))
             return None if edited and entry["status"] == "Unknown" else why
     return None
+
+
+def _not_registering(status: PoolStatus) -> str | None:
+    told = {entry["type"]: entry["status"] for entry in status.get("conditions") or ()}
+    why = "the pool's last new nodes didn't join (NodeRegistrationHealthy is False): mend the node class"
+    return why if told.get("NodeRegistrationHealthy") == "False" else None
 
 
 def _used(status: PoolStatus) -> Resources:

@@ -123,16 +123,8 @@ def _since(stamp: Stamp, pause: timedelta, now: datetime, reason: Reason, key: s
 
 def _not_ready(seen: Situation) -> Gate | None:
     """Karpenter makes no nodes for such a pool: no successor would come, nor a replacement."""
-    why = seen.pool.not_ready
-    if why is not None:
-        return Gate(Reason.NODE_POOL_NOT_READY, detail=why)
-    return not_registering(seen.pool) if seen.policy.recreate else None
-
-
-def not_registering(pool: Pool) -> Gate | None:
-    """Holds what has no successor first. A surge risks no Pod, and its node ends the condition."""
-    why = "NodeRegistrationHealthy is False: the last new nodes didn't join; mend the node class"
-    return Gate(Reason.NODE_POOL_NOT_READY, detail=why) if pool.not_registering else None
+    why = seen.pool.not_ready or (seen.pool.not_registering if seen.policy.recreate else None)
+    return None if why is None else Gate(Reason.NODE_POOL_NOT_READY, detail=why)
 
 
 def _dry_run(seen: Situation) -> Gate | None:

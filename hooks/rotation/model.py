@@ -323,8 +323,8 @@ class Pool:
     """status.resources, with the count of nodes under ``nodes``."""
     not_ready: str | None = None
     """What its condition Ready says against it; None when Karpenter makes nodes for it."""
-    not_registering: bool = False
-    """Its condition NodeRegistrationHealthy is False: its last new nodes didn't join the cluster."""
+    not_registering: str | None = None
+    """That its last new nodes didn't join. A surge may try: it risks no Pod, and its node ends this."""
     drift_is_held: bool = False
     """Its disruption budgets never let Karpenter replace a drifted node."""
     lane: int = 1

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from fractions import Fraction
 
-from hooks.rotation.gates import Gate, not_registering
+from hooks.rotation.gates import Gate
 from hooks.rotation.guards import is_overdue
 from hooks.rotation.lanes import in_flight, seeking
 from hooks.rotation.model import Claim, Mode, Observation
@@ -22,7 +22,7 @@ def obstacle(view: View, governed: Governed, claim: Claim) -> Gate | None:
     policy = governed.policy
     if mode_for(policy, claim, view.now) is Mode.SURGE:
         return _to_a_surge(view, governed, claim)
-    missing = not_registering(view.pool) or unreplaced(view.obs, policy, view.reader)
+    missing = unreplaced(view.obs, policy, view.reader)
     if missing is not None:
         return missing
     short = short_of(view.obs, view.reader, claim, in_its_place=True) if policy.recreate else ()

@@ -94,7 +94,8 @@ def _of_a_lane(obs: Observation, pool: Pool, policy: Policy, reader: Reader) -> 
         waits = not pod.node_name and (policy.recreate or (began <= made and not grows))
         if waits or began <= made <= settled:
             yield Missing(f"Pod {pod.key} doesn't run yet", max(ended, made))
-    for pod in _unready(reader, pool.last_workloads, since, ended):
+    # A fallback would only leave its node to expire, for a Pod that may never have been Ready.
+    for pod in _unready(reader, pool.last_workloads, since, ended) if policy.recreate else ():
         if began <= (made := _made(pod, ended)) <= settled:
             yield Missing(f"Pod {pod.key} isn't Ready yet", max(ended, made))
 

@@ -138,6 +138,9 @@ def examine(reader: Reader, pool: Pool, claim: Claim, mode: Mode) -> Examined:
         return Examined(IN_FLIGHT)
     pods = pods_with_volumes(reader, node.name)
     unfit = unfit_template(pool, node, pods, mode, reader.daemon_sets)
+    if unfit is None and mode is Mode.FALLBACK:
+        # Not a gate, as for Recreate: the nodes behind it may surge.
+        unfit = pool.not_registering
     if unfit is None and mode is not Mode.SURGE and not pool.static:
         unfit = unknown_device(pods, lambda: reader.claim(claim.name) or claim)
     if unfit is not None:

@@ -138,3 +138,17 @@ def test_windows_that_say_the_same_are_one_line() -> None:
     asked = pool(marks=ours(due_before=at("0s")))
     told = run("plan --for 10d", policy(suspend=True), asked, node("a", "300h")).stdout
     assert told.count("the same in 9 more, the last ") == 1
+
+
+def test_a_fallback_that_is_refused_is_not_planned_and_holds_no_surge() -> None:
+    sick = {"status": {"conditions": [{"type": "NodeRegistrationHealthy", "status": "False"}]}}
+    governing = policy("00:00-01:00", surge={"forcefulFallback": {"enabled": True}})
+    world = governing, pool() | sick, node("late", "70m"), node("next", "20h")
+    (now,) = json.loads(run("status --output json", *world).stdout)["pools"]
+    made = planned(*world)
+    assert (now["reason"], made["summary"]["missed"], made["summary"]["fallbacks"]) == (
+        "RotationStarted",
+        1,
+        0,
+    )
+    assert "NodeRegistrationHealthy" in json.dumps(made)

@@ -73,6 +73,7 @@ def test_parallelism_has_bounds(wrong: object) -> None:
     ({"nodes": "0"}, True),
     ({"nodes": "0%", "reasons": ["Empty", "Drifted"]}, True),
     ({"nodes": "0", "reasons": ["Empty"]}, False),
+    ({"nodes": "0", "reasons": []}, False),
     ({"nodes": "0", "schedule": "0 9 * * *", "duration": "8h"}, False),
     ({"nodes": "1", "reasons": ["Drifted"]}, False),
 ])  # fmt: skip

@@ -40,7 +40,8 @@ def unrotatable(policy: Policy, pool: Pool) -> Iterator[Finding]:
         yield warning(
             ObjectCode.DRIFT_OUTSIDE_WINDOWS,
             "its disruption budgets let Karpenter replace drifted nodes before a window opens: add the "
-            'budget {nodes: "0", reasons: [Drifted]}, without a schedule, and keep the others',
+            'budget {nodes: "0", reasons: [Drifted]}, without a schedule, and keep the others '
+            '(if there are none, add the default too: {nodes: "10%"})',
             "spec.disruption.budgets",
         )
     narrowed = [

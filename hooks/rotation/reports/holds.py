@@ -58,4 +58,4 @@ def pool_holds(pool: Pool, policy: Policy | BrokenPolicy, now: datetime) -> Iter
     if pool.not_ready is not None:
         yield Hold("notReady", f"it isn't Ready ({pool.not_ready[:200]!r})")
     elif pool.not_registering and isinstance(policy, Policy) and policy.recreate:
-        yield Hold("notReady", "its last new nodes didn't join (NodeRegistrationHealthy is False)")
+        yield Hold("notReady", pool.not_registering)

@@ -39,7 +39,11 @@ def caveat(old: Node, pods: Sequence[Pod], cluster: Cluster) -> str | None:
     if named := pinned(pods):
         return named
     with suppress(Unanswered):
-        for pod, why in chain(_by_host(pods), _by_domain(old, moving(pods), cluster)):
+        for pod, why in chain(
+            _by_host(pods),
+            _beside_daemons(old, pods, cluster),
+            _by_domain(old, moving(pods), cluster),
+        ):
             return f"Pod {pod.key} {why}"
     return None
 
@@ -62,6 +66,18 @@ def _by_host(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
     for term, pod in {t: p for p in movers for t in by_host(p.affinity)}.items():
         if not any(selects(term, other) for other in daemons):
             yield pod, _follows(term)
+
+
+def _beside_daemons(old: Node, pods: Sequence[Pod], cluster: Cluster) -> Iterator[tuple[Pod, str]]:
+    """A spread by host may count a DaemonSet's Pod, which the successor has and some node hasn't."""
+    movers = moving(pods)
+    for term, pod in {t: p for p in movers for t in by_host(p.spread)}.items():
+        daemons = sum(selects(term, each) for each in pods if each.controller_kind == "DaemonSet")
+        if daemons:
+            counts = _counts(term, pod, _eligible(term, pod, old, cluster.all_nodes()), cluster)
+            there = daemons + sum(selects(term, each) for each in movers)
+            if there - min(counts.values(), default=0) > term.max_skew:
+                yield pod, _skewed(term, "it counts Pods of a DaemonSet that not every node has")
 
 
 def _by_domain(old: Node, movers: Sequence[Pod], cluster: Cluster) -> Iterator[tuple[Pod, str]]:

@@ -11,6 +11,7 @@ from hooks.rotation.model import Node, Pod, Pool, Requirement
 from hooks.rotation.successor.requirements import (
     holds,
     intersection,
+    is_of_a_provider,
     is_replicable,
     needs_the_label,
     same_type,
@@ -32,14 +33,6 @@ _ALIASES: Final = {
     "topology.ebs.csi.aws.com/zone": names.ZONE_LABEL,
 }
 _WELL_KNOWN: Final = frozenset({*_ALIASES.values(), "node.kubernetes.io/windows-build"})
-_OF_PROVIDERS: Final = (
-    "karpenter",
-    "eks.amazonaws.com",
-    "k8s.aws",
-    "kubernetes.azure.com",
-    "cloud.google.com",
-)
-"""Parts of the domains under which Karpenter's providers label each node by its instance type."""
 _OF_NODE_GROUPS: Final = frozenset(
     {"eks.amazonaws.com/nodegroup", "eks.amazonaws.com/capacityType"}
 )
@@ -194,8 +187,7 @@ def _is_about_hosts(requirement: Requirement, old: Node) -> bool:
 
 def _is_given(key: str, offered: Term) -> bool:
     """Whether Karpenter knows that a new node gets the label; for any other it brings none."""
-    domain = key.rpartition("/")[0]
-    provided = any(part in domain for part in _OF_PROVIDERS) and key not in _OF_NODE_GROUPS
+    provided = is_of_a_provider(key) and key not in _OF_NODE_GROUPS
     return key in _WELL_KNOWN or provided or any(each.key == key for each in offered)
 
 

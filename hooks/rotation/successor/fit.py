@@ -156,7 +156,7 @@ def _neighbours(movers: Sequence[Pod], there: Sequence[Pod]) -> Iterator[Misfit]
         if not any(selects(term, other, doubt=True) for other in (*there, *movers)):
             yield Misfit(pod, Cause.UNPREPARED, "lacks the Pod that its affinity asks for")
     for term, pod in {t: p for p in movers for t in by_host(p.spread)}.items():
-        # A DaemonSet has its Pod on every host, and so skews nothing.
+        # No successor is without its DaemonSets; where they skew the spread, a caveat says so.
         staying = (p for p in there if not p.deleting and p.controller_kind != "DaemonSet")
         alike = sum(selects(term, other) for other in staying)
         if alike and alike + sum(selects(term, other) for other in movers) > term.max_skew:

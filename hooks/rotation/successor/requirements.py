@@ -22,6 +22,14 @@ _SAYS_NO_VALUE: Final = frozenset({"Exists", "DoesNotExist"})
 _MET_BY_ABSENCE: Final = frozenset({"NotIn", "DoesNotExist"})
 _KARPENTER_DOMAIN: Final = "karpenter.sh"
 _REPLICABLE_OF_KARPENTER: Final = frozenset({names.NODEPOOL_LABEL, names.CAPACITY_TYPE_LABEL})
+_OF_PROVIDERS: Final = (
+    "karpenter",
+    "eks.amazonaws.com",
+    "k8s.aws",
+    "kubernetes.azure.com",
+    "cloud.google.com",
+)
+"""Parts of the domains under which Karpenter's providers label each node by its instance type."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,11 +120,17 @@ def bounds(requirements: Iterable[Requirement]) -> tuple[int | None, int | None]
     return min(numbers, default=allowed.low), max(numbers, default=allowed.high)
 
 
+def is_of_a_provider(key: str) -> bool:
+    """Whether the label is in a domain of one of Karpenter's providers."""
+    return any(part in key.rpartition("/")[0] for part in _OF_PROVIDERS)
+
+
 def follows_from(key: str, given: str) -> bool:
     """Whether all nodes with one value of the label ``given`` have one value of ``key``."""
     name = key.rpartition("/")[2]
     if given == names.INSTANCE_TYPE_LABEL:
-        return key == names.ARCH_LABEL or name.startswith(("instance-", "sku-"))
+        of_its_type = is_of_a_provider(key) and name.startswith(("instance-", "sku-"))
+        return key == names.ARCH_LABEL or key.endswith("kubernetes.io/instance-type") or of_its_type
     return key == given or all(
         each == names.ZONE_LABEL or each.endswith("/zone-id") for each in (key, given)
     )

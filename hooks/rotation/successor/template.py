@@ -25,7 +25,13 @@ from hooks.rotation.successor.effective import (
     why_skipped,
 )
 from hooks.rotation.successor.fit import by_host, selects
-from hooks.rotation.successor.requirements import bounds, follows_from, holds, ruling_out
+from hooks.rotation.successor.requirements import (
+    bounds,
+    follows_from,
+    holds,
+    needs_the_label,
+    ruling_out,
+)
 from hooks.rotation.successor.size import coming, unplanned
 
 _OF_CORES: Final = ("/instance-cpu", "/sku-cpu")
@@ -90,12 +96,18 @@ def _in_doubt(pool: Pool, old: Node, needed: Demands) -> str | None:
     """The old instance type is out, and only a successor could show that another has a label."""
     kind, named = names.INSTANCE_TYPE_LABEL, {each.key for each in pool.requirements}
     for key in needed if ruling_out(kind, old.labels, pool.requirements) else ():
-        if follows_from(key, kind) and key not in named:
+        if follows_from(key, kind) and key not in named and _is_choosy(needed[key]):
             return (
                 f"its Pods depend on {key}, here {old.labels.get(key)}, and the NodePool allows only"
                 f" other instance types than {old.labels[kind]}: name that label in its template"
             )
     return None
+
+
+def _is_choosy(term: Sequence[Requirement]) -> bool:
+    """Not if it only rules some values out, or takes each architecture that there is."""
+    each_arch = all(holds(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64"))
+    return any(map(needs_the_label, term)) and not each_arch
 
 
 def unknown_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:

@@ -121,6 +121,6 @@ def test_the_status_is_made_anew_when_a_freeze_ends() -> None:
 
 
 def test_nodes_that_did_not_join_hold_only_what_has_no_successor() -> None:
-    pools, recreate = (replace(POOL, not_registering=True),), replace(POLICY, recreate=True)
+    pools, recreate = (replace(POOL, not_registering="none joins"),), replace(POLICY, recreate=True)
     assert status_of(POLICY, (POLICY,), pools, None, NOW).held_by == ()
     assert status_of(recreate, (recreate,), pools, None, NOW).held_by == ("notReady",)

@@ -28,6 +28,7 @@ from hooks.rotation.successor.template import cores, unfit_template
 CPU, ZONE, ARCH = "karpenter.k8s.aws/instance-cpu", names.ZONE_LABEL, names.ARCH_LABEL
 ZONE_ID = "topology.k8s.aws/zone-id"
 TYPE, GPU = names.INSTANCE_TYPE_LABEL, "karpenter.k8s.aws/instance-gpu-name"
+FAMILY = "karpenter.k8s.aws/instance-family"
 OLD = Node("old", labels={ZONE: "a", ARCH: "amd64"}, allocatable={"cpu": Fraction("7.9")})
 
 
@@ -121,9 +122,9 @@ def test_a_new_daemon_set_takes_its_share_first(mode: Mode) -> None:
 
 @pytest.mark.parametrize(("families", "fits"), [("c5 m5", True), ("m5", False)])
 def test_an_instance_type_is_of_one_family(families: str, *, fits: bool) -> None:
-    family, wish = "karpenter.k8s.aws/instance-family", {names.INSTANCE_TYPE_LABEL: "c5.large"}
-    old, pods = replace(OLD, labels={**wish, family: "c5"}), [Pod("db", node_selector=wish)]
-    why = unfit_template(pool(f"{family} In {families}"), old, pods, Mode.SURGE, tuple)
+    wish = {TYPE: "c5.large"}
+    old, pods = replace(OLD, labels={**wish, FAMILY: "c5"}), [Pod("db", node_selector=wish)]
+    why = unfit_template(pool(f"{FAMILY} In {families}"), old, pods, Mode.SURGE, tuple)
     assert (why is None) is fits
 
 
@@ -188,3 +189,25 @@ def test_a_pod_needs_its_neighbour_to_move_with_it() -> None:
     web, cache = Pod("web", "shop", affinity=(term,)), Pod("cache", "shop", labels={"app": "cache"})
     assert unfit_template(pool(), OLD, [web, cache], Mode.SURGE, tuple) is None
     assert "runs elsewhere" in str(unfit_template(pool(), OLD, [web], Mode.SURGE, tuple))
+
+
+@pytest.mark.parametrize(
+    ("wish", "refused"),
+    [
+        (f"{ARCH} In amd64", True),
+        (f"{ARCH} In amd64 arm64", False),
+        (f"{TYPE} NotIn t3.micro", False),
+    ],
+)
+def test_a_pod_that_takes_nearly_any_type_keeps_no_node(wish: str, *, refused: bool) -> None:
+    old = replace(OLD, labels={TYPE: "m5.large", ARCH: "amd64", FAMILY: "m5"})
+    pods = [Pod("dns", required_node_terms=(pool(wish).requirements,))]
+    why = unfit_template(pool(f"{FAMILY} In m6i"), old, pods, Mode.RECREATE, tuple)
+    assert (why is not None) is refused
+
+
+def test_a_label_of_the_user_is_no_property_of_an_instance_type() -> None:
+    group = "example.com/instance-group"
+    old = replace(OLD, labels={TYPE: "m5.large", group: "blue"})
+    pods = [Pod("db", node_selector={TYPE: "m5.large"})]
+    assert unfit_template(pool(f"{group} In green"), old, pods, Mode.SURGE, tuple) is None

@@ -160,6 +160,13 @@ def test_what_no_successor_can_promise_is_told(spec: Object, other: Pod, words: 
     assert told is None if words is None else words in str(told) and "shop/web-1" in str(told)
 
 
+@pytest.mark.parametrize("nodes", [("old", "near"), ("old", "near", "far")])
+def test_a_daemon_set_skews_a_spread_only_where_a_node_lacks_it(nodes: tuple[str, ...]) -> None:
+    daemons = [replace(pod({}, f"web-on-{n}", n), controller_kind="DaemonSet") for n in nodes]
+    told = caveat(OLD, [pod(spread(WEB)), daemons[0]], Around((pod(spread(WEB)), *daemons)))
+    assert told is None if "far" in nodes else "DaemonSet that not every node has" in str(told)
+
+
 def test_a_cluster_that_doesnt_answer_holds_no_placeholder_up() -> None:
     assert caveat(OLD, [pod(beside(CACHE, ZONE))], Around(None)) is None
 

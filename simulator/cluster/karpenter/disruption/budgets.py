@@ -55,7 +55,7 @@ def allowed(pool: Obj, nodes: int, reason: str, now: datetime) -> int:
         (
             _allowed_by(budget, nodes, now)
             for budget in _budgets(pool)
-            if not budget.get("reasons") or reason in budget["reasons"]
+            if budget.get("reasons") is None or reason in budget["reasons"]
         ),
         default=UNBOUNDED,
     )
