@@ -17,6 +17,15 @@ LONGEST_TRICKLE: Final = 400
 """Tenths of a second after which a peer ends it, however long the server would take it."""
 
 
+def is_refused(connect: Callable[[], socket.socket]) -> bool:
+    """Whether nobody listens any more. Who comes just as the listener closes is reset instead."""
+    try:
+        connect().close()
+    except (ConnectionRefusedError, ConnectionResetError):
+        return True
+    return False
+
+
 def answer_of(peer: socket.socket) -> tuple[int, Any]:
     """Read one answer, and nothing of the next one, which may be there already."""
     head = b""

@@ -16,7 +16,7 @@ from typing import Any
 import requests
 
 from tests.e2e.processes import free_ports
-from tests.server.peers import answer_of
+from tests.server.peers import answer_of, is_refused
 from tests.server.times import PLACES, SOON, stretched, wait_until
 
 THREADS = 2
@@ -55,11 +55,7 @@ class Server:
             return False
 
     def refuses(self) -> bool:
-        try:
-            self.connect().close()
-        except ConnectionRefusedError:
-            return True
-        return False
+        return is_refused(self.connect)
 
     def lines(self) -> list[dict[str, Any]]:
         return [json.loads(line) for line in self.log.read_text().splitlines()]

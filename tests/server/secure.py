@@ -18,7 +18,7 @@ import pytest
 import trustme
 
 from tests.e2e.processes import free_ports
-from tests.server.peers import answer_of
+from tests.server.peers import answer_of, is_refused
 from tests.server.times import PLACES, SOON, stretched, wait_until
 from tests.server.tls_files import HOST, Pair, Volume, client, issued
 
@@ -58,11 +58,7 @@ class Server:
         return bool(self.told("the first address of those speaks TLS only"))
 
     def refuses(self) -> bool:
-        try:
-            self.connect_plain().close()
-        except ConnectionRefusedError:
-            return True
-        return False
+        return is_refused(self.connect_plain)
 
     def ask(self, target: str = "/", body: bytes = b"") -> Any:
         with closing(self.connect()) as peer:
