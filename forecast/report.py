@@ -14,7 +14,7 @@ from forecast.model.plan import Plan, plan
 from forecast.model.remedies import SHORT_OF_TIME
 from forecast.snapshot import Snapshot
 from hooks.cli import check_report
-from hooks.rotation.policy.codes import Code
+from hooks.rotation.model.codes import Code
 
 _ESTIMATES: Final = frozenset({Code.THROUGHPUT_BELOW_ARRIVAL, Code.THROUGHPUT_BURST_SHORTFALL})
 """Left out where the plan counts the same node by node; otherwise they may warn of what lies beyond it."""

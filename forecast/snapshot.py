@@ -15,8 +15,8 @@ from hooks.cli.documents import Document, Json
 from hooks.cli.inputs import Inputs, inputs_of, parsed
 from hooks.protocol.core import parse_any_pod, parse_budget, parse_daemon_set, parse_node
 from hooks.protocol.storage import parse_volume, parse_volume_name
-from hooks.rotation.durations import parse_stamp
-from hooks.rotation.model import Claim, Node, Pod, Volume
+from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.objects import Claim, Node, Pod, Volume
 
 _PARSERS: Final[Mapping[tuple[str, str], Callable[[Any], object] | None]] = {
     ("v1", "Node"): parse_node,

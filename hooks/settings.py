@@ -17,8 +17,8 @@ from types import MappingProxyType
 from typing import Final
 
 from hooks import names
-from hooks.rotation.durations import parse_flag_duration
-from hooks.rotation.quantity import parse_quantity
+from hooks.rotation.model.durations import parse_flag_duration
+from hooks.rotation.model.quantity import parse_quantity
 
 PREFIX: Final = "NODEROTATION_"
 WRITES_END_BEFORE: Final = timedelta(seconds=2)

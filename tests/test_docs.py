@@ -16,10 +16,10 @@ from hooks.cli.check import command as check
 from hooks.drain.progress import TABLE as SYNCS
 from hooks.drain.reasons import Answer, Outcome, Reason
 from hooks.drain.verdict import TABLE as EVICTIONS
-from hooks.rotation.policy.codes import Code, ObjectCode
+from hooks.rotation.model.codes import Code, ObjectCode
+from hooks.rotation.reconcile import TABLE
+from hooks.rotation.reports.ready_condition import ReadyReason
 from hooks.rotation.reports.status import Phase
-from hooks.rotation.reports.status_ready import ReadyReason
-from hooks.rotation.table import TABLE
 from hooks.settings import OPTIONS
 from hooks.telemetry import drainlog
 from tests.manifest_files import SYSTEM, the

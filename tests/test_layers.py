@@ -16,8 +16,9 @@ import hooks
 CHECKOUT = Path(__file__).parents[1]
 PACKAGES = ("hooks", "forecast", "simulator")
 LAYERS = "Each layer imports only those below it"
+CORE_LAYERS = "Each part of the rotation core imports only the parts below it"
 PURE = sorted(
-    path for core in ("rotation", "drain") for path in (CHECKOUT / "hooks" / core).glob("*.py")
+    path for core in ("rotation", "drain") for path in (CHECKOUT / "hooks" / core).rglob("*.py")
 )
 CLOCKS = {"now", "utcnow", "today"}
 IMPURE_MODULES = {"os", "random", "secrets", "socket", "subprocess", "threading", "time", "uuid"}
@@ -57,22 +58,27 @@ def copy_of_the_package(folder: Path) -> Path:
     ("module", "statement", "broken"),
     [
         (
-            "hooks/rotation/durations.py",
+            "hooks/rotation/model/durations.py",
             "import kubernetes",
             ["Only hooks.cluster uses", "The rotation and the drain decide"],
         ),
-        ("hooks/rotation/durations.py", "import pydantic", ["The rotation and the drain decide"]),
-        ("hooks/rotation/durations.py", "import hooks.settings", [LAYERS]),
+        (
+            "hooks/rotation/model/durations.py",
+            "import pydantic",
+            ["The rotation and the drain decide"],
+        ),
+        ("hooks/rotation/model/durations.py", "import hooks.settings", [LAYERS]),
         ("hooks/drain/verdict.py", "import structlog", ["The rotation and the drain decide"]),
-        ("hooks/drain/verdict.py", "import hooks.rotation.model", [LAYERS]),
-        ("hooks/rotation/table.py", "import hooks.drain.model", [LAYERS]),
+        ("hooks/drain/verdict.py", "import hooks.rotation.model.objects", [LAYERS]),
+        ("hooks/rotation/reconcile.py", "import hooks.drain.model", [LAYERS]),
+        ("hooks/rotation/checks/start.py", "import hooks.rotation.steps.wait", [CORE_LAYERS]),
         ("hooks/sync/nodepool.py", "import flask", ["Only hooks.app uses Flask"]),
         ("hooks/app/routes.py", "import gunicorn", ["Only hooks.server knows"]),
         ("hooks/app/routes.py", "import prometheus_client", ["Only hooks.telemetry uses"]),
         ("hooks/customize/nodepool.py", "import hooks.sync.nodepool", [LAYERS]),
         (
             "simulator/cluster/metacontroller/webhook.py",
-            "import hooks.rotation.model",
+            "import hooks.rotation.model.objects",
             ["The embedded cluster knows"],
         ),
         ("simulator/verdict/checks.py", "import hooks.names", ["The verdict knows"]),

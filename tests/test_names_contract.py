@@ -12,10 +12,10 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from hooks import names
 from hooks.drain.reasons import Outcome
-from hooks.rotation import candidates
-from hooks.rotation.decision import Decision, Figures, Step
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.outcomes import DRAIN, EXPIRED, FAILURE, SUCCESS, SURGE_WAIT
+from hooks.rotation.model.decision import Decision, Figures, Step
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, SUCCESS, SURGE_WAIT
+from hooks.rotation.selection import candidates
 from hooks.telemetry import definitions
 from hooks.telemetry.certificate import CertificateEnd
 from hooks.telemetry.drainlog import ENDS, EVENTS

@@ -15,7 +15,7 @@ from forecast.model.agenda import TooLarge
 from forecast.model.life import Assumptions
 from hooks.cli.access import connection_flags
 from hooks.cli.inputs import file_flags
-from hooks.rotation.durations import format_people, parse_flag_duration
+from hooks.rotation.model.durations import format_people, parse_flag_duration
 
 Callback: TypeAlias = Callable[..., None]
 LONGEST: Final = timedelta(days=1100)

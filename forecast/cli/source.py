@@ -21,8 +21,8 @@ from hooks.cli.documents import STDIN, Document, UnreadableError, documents, fil
 from hooks.cli.inputs import moment
 from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused
-from hooks.rotation.durations import format_stamp
-from hooks.rotation.model import Policy
+from hooks.rotation.model.durations import format_stamp
+from hooks.rotation.model.objects import Policy
 
 if TYPE_CHECKING:
     from hooks.cluster.operator import OperatorCluster

@@ -22,8 +22,8 @@ from forecast.model.standing import standing
 from forecast.output.data import status_json
 from forecast.output.text import status_text
 from forecast.output.words import printable
-from hooks.rotation.durations import format_stamp
-from hooks.rotation.reports.blockers import listed
+from hooks.rotation.checks.drain_blockers import listed
+from hooks.rotation.model.durations import format_stamp
 
 _FARTHER: Final = 8
 

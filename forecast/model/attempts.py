@@ -8,8 +8,8 @@ from typing import Final
 
 from forecast.model.flights import Flight
 from forecast.model.life import Assumptions, Attempt, Life
-from hooks.rotation.durations import shifted
-from hooks.rotation.model import Mode, Observation, Policy
+from hooks.rotation.model.durations import shifted
+from hooks.rotation.model.objects import Mode, Observation, Policy
 from hooks.rotation.policy.schedule import known
 
 TICK: Final = timedelta(seconds=1)

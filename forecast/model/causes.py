@@ -7,7 +7,7 @@ from typing import Final
 
 from forecast.model.life import Cause
 from hooks import names
-from hooks.rotation.reasons import Reason
+from hooks.rotation.model.reasons import Reason
 
 WINDOWS_FULL: Final = "WindowsFull"
 NO_WINDOW: Final = "NoWindow"

@@ -20,17 +20,23 @@ from forecast.model.lanes import Lanes
 from forecast.model.life import Assumptions, Attempt, Cause, Life
 from forecast.model.line import Line
 from forecast.model.nodes import successor_of
-from hooks.rotation.candidates import backoff_until, is_backing_off
-from hooks.rotation.durations import shifted
-from hooks.rotation.failing import UNREADABLE_COUNT
-from hooks.rotation.gates import Gate, Situation, shut_gate
-from hooks.rotation.lanes import in_flight
-from hooks.rotation.model import ClaimState, Mode, Observation, Policy, Pool
-from hooks.rotation.policy.due import due_at, has_only_drifted, is_due, is_requested, next_gate_edge
+from hooks.rotation.checks.start import Situation, StartBlocker, shut_gate
+from hooks.rotation.model.durations import shifted
+from hooks.rotation.model.objects import ClaimState, Mode, Observation, Policy, Pool
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.due import (
+    due_at,
+    has_only_drifted,
+    is_due,
+    is_requested,
+    mode_for,
+    next_gate_edge,
+)
 from hooks.rotation.policy.schedule import Schedule, derive, t_rot
 from hooks.rotation.policy.windows import open_occurrence
-from hooks.rotation.reasons import Reason
-from hooks.rotation.selection import mode_for
+from hooks.rotation.selection.candidates import backoff_until, is_backing_off
+from hooks.rotation.state.lanes import in_flight
+from hooks.rotation.steps.rollback import UNREADABLE_COUNT
 from hooks.rotation.successor.effective import summed
 from hooks.rotation.successor.headroom import headroom
 
@@ -172,21 +178,21 @@ class Course:
             self.look_at(gate.until)
             self.look_at(next_gate_edge(self._policy, now))
 
-    def _gate(self, lane: Pool) -> Gate | None:
+    def _gate(self, lane: Pool) -> StartBlocker | None:
         return shut_gate(Situation(self._agenda.now, lane, self._policy, self._obs.suspended, None))
 
-    def _busy(self) -> Gate:
+    def _busy(self) -> StartBlocker:
         life = next(reversed(self.lanes.flying))
         attempt = life.attempts[-1]
         if attempt.end is None:
-            return Gate(Reason.DRAIN_STUCK, detail=f"that of {life.claim.name}")
+            return StartBlocker(Reason.DRAIN_STUCK, detail=f"that of {life.claim.name}")
         fails = attempt.deleted is None and attempt.end != life.deadline
-        return Gate(Reason.BACKING_OFF if fails else Reason.DRAINING)
+        return StartBlocker(Reason.BACKING_OFF if fails else Reason.DRAINING)
 
-    def _start_next(self, lane: Pool) -> Gate | None:
+    def _start_next(self, lane: Pool) -> StartBlocker | None:
         """Take the first that may go out of the line, or tell what all of them wait for."""
         now, policy, life = self._agenda.now, self._policy, self._first()
-        if isinstance(life, Gate):
+        if isinstance(life, StartBlocker):
             return life
         if not is_due(policy, lane, life.claim, self._schedule(), now):
             # It was due for an exclusion, which is over.
@@ -200,7 +206,7 @@ class Course:
             self._fly(life, lane, self._attempts.begun(life, mode, now))
         return gate
 
-    def _first(self) -> Life | Gate:
+    def _first(self) -> Life | StartBlocker:
         now, policy = self._agenda.now, self._policy
         holds = [hold for course in self._courses for hold in course.lanes.holds(now)]
         held = set[str]().union(*(workloads for workloads, _ in holds))
@@ -220,7 +226,9 @@ class Course:
                 self.look_at(min((until for _, until in holds if until), default=None))
                 # Nobody overtakes the first that waits with one of its workloads.
                 held |= life.load.workloads if policy.parallelism > 1 else set()
-        return too_large or Gate(Reason.WORKLOAD_BUSY if self.awaited else Reason.BACKING_OFF)
+        return too_large or StartBlocker(
+            Reason.WORKLOAD_BUSY if self.awaited else Reason.BACKING_OFF
+        )
 
     def _makes_way(self, life: Life) -> bool:
         others = (
@@ -231,30 +239,30 @@ class Course:
         ends = (e.deadline for e in others if e.deadline and e.load.workloads & life.load.workloads)
         return any(life.deadline is None or end < life.deadline for end in ends)
 
-    def _unreplaced(self, life: Life) -> Gate | None:
+    def _unreplaced(self, life: Life) -> StartBlocker | None:
         if any(other.attempts[-1].mode is not Mode.SURGE for other in self.lanes.flying):
-            return Gate(Reason.AWAITING_REPLACEMENT)
+            return StartBlocker(Reason.AWAITING_REPLACEMENT)
         if self.lanes.have_rotated and self._agenda.now < self._all_up:
-            return Gate(Reason.AWAITING_REPLACEMENT, self._all_up)
+            return StartBlocker(Reason.AWAITING_REPLACEMENT, self._all_up)
         short = life.load.short if self._policy.recreate else ()
-        return Gate(Reason.NO_HEADROOM, detail=", ".join(short)) if short else None
+        return StartBlocker(Reason.NO_HEADROOM, detail=", ".join(short)) if short else None
 
-    def _no_room(self, life: Life) -> Gate | None:
+    def _no_room(self, life: Life) -> StartBlocker | None:
         pool, now, late = self._pool, self._agenda.now, None
         if self._policy.fallback and life.deadline is not None:
             late = shifted(
                 life.deadline, TICK - t_rot(self._policy, life.claim.termination_grace_period)
             )
         if pool.static:
-            return Gate(Reason.STATIC_NODE_POOL, late)
+            return StartBlocker(Reason.STATIC_NODE_POOL, late)
         if life.load.short:
-            return Gate(Reason.NO_HEADROOM, late, ", ".join(life.load.short))
+            return StartBlocker(Reason.NO_HEADROOM, late, ", ".join(life.load.short))
         # Karpenter counts a node towards the limits until it is deleted.
         ends = ((e, e.attempts[-1].deleted or e.attempts[-1].end) for e in self.lanes.flying)
         surging = {other: end for other, end in ends if pool.limits and end and end > now}
         used = summed((pool.used, *(other.load.size for other in surging))) if surging else {}
         if used and headroom(replace(pool, used=used), life.load.size):
-            return Gate(Reason.OTHER_SURGES_FIRST, min(surging.values()))
+            return StartBlocker(Reason.OTHER_SURGES_FIRST, min(surging.values()))
         return None
 
     # --- An attempt ---
@@ -292,5 +300,5 @@ class Course:
         self.look_at(now)
 
 
-def _cause(gate: Gate) -> Cause:
+def _cause(gate: StartBlocker) -> Cause:
     return _CAUSES.get(gate.reason) or Cause(gate.reason, gate.detail)

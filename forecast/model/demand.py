@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from forecast.model.life import Assumptions, Life
-from hooks.rotation.model import Observation, Policy
+from hooks.rotation.model.objects import Observation, Policy
 from hooks.rotation.policy.chances import open_time
 from hooks.rotation.policy.windows import occurrences, turns
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from hooks.rotation.model import (
+from hooks.rotation.model.objects import (
     BrokenPolicy,
     Budget,
     Claim,
@@ -21,7 +21,7 @@ from hooks.rotation.model import (
 
 @dataclass(frozen=True, slots=True)
 class Fleet:
-    """Implements :class:`hooks.rotation.reader.Reader`. Each mapping is by name."""
+    """Implements :class:`hooks.rotation.model.reader.Reader`. Each mapping is by name."""
 
     policies: tuple[Policy | BrokenPolicy, ...]
     node_pools: Mapping[str, Pool]

@@ -6,9 +6,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from hooks.rotation.guards import names_claim
-from hooks.rotation.lanes import in_flight
-from hooks.rotation.model import Claim, ClaimState, Observation, Pool, Stamp
+from hooks.rotation.model.objects import Claim, ClaimState, Observation, Pool, Stamp
+from hooks.rotation.state.lanes import in_flight, names_claim
 
 
 @dataclass(frozen=True, slots=True)

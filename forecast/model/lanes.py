@@ -8,9 +8,9 @@ from datetime import datetime
 from typing import TypeAlias
 
 from forecast.model.life import Life
-from hooks.rotation.lanes import in_lane, lanes_of, rested_since
-from hooks.rotation.model import Policy, Pool
-from hooks.rotation.workloads import held_until
+from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.state.lanes import in_lane, lanes_of, rested_since
+from hooks.rotation.state.workloads import held_until
 
 Hold: TypeAlias = tuple[frozenset[str], datetime | None]
 """Workloads from which nobody else may take, and when that may change."""

@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Literal
 
-from hooks.rotation.durations import ZERO
-from hooks.rotation.model import Claim, Mode, Policy, Resources, Span
+from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.objects import Claim, Mode, Policy, Resources, Span
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import known, t_rot_est
-from hooks.rotation.reasons import Reason
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,17 +11,16 @@ from forecast.model import causes
 from forecast.model.fleet import Fleet
 from forecast.model.flights import flights
 from forecast.model.life import Cause, Life, Load
-from hooks.rotation import candidates
-from hooks.rotation.endless import lasting_budgets, never_evicted
-from hooks.rotation.model import Claim, ClaimState, Malformed, Mode, Observation, Pool
+from hooks.rotation.checks.drain_blockers import lasting_budgets, listed, never_evicted
+from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Mode, Observation, Pool
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import govern
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.blockers import listed
-from hooks.rotation.selection import examine
+from hooks.rotation.selection import candidates
+from hooks.rotation.selection.select import examine
+from hooks.rotation.state.workloads import workloads_on
 from hooks.rotation.successor.effective import summed
 from hooks.rotation.successor.headroom import instance, short_of
-from hooks.rotation.workloads import workloads_on
 
 _LAUNCH: Final = timedelta(minutes=15)
 """For so long Karpenter waits for a node to register: a younger one is taken to be on its way."""

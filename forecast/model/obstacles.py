@@ -10,11 +10,11 @@ from typing import Final
 from forecast.model import causes
 from forecast.model.fleet import Fleet
 from forecast.model.life import Life
-from hooks.rotation.durations import format_people
+from hooks.rotation.checks.drain_blockers import listed
+from hooks.rotation.model.durations import format_people
 from hooks.rotation.policy.schedule import known
-from hooks.rotation.reports.blockers import listed
-from hooks.rotation.successor.effective import moving
-from hooks.rotation.workloads import workloads_of
+from hooks.rotation.state.workloads import workloads_of
+from hooks.rotation.successor.effective import reschedulable
 
 DRAIN_FORCED: Final = "DrainForced"
 SINGLE_REPLICA: Final = "SingleReplica"
@@ -38,7 +38,7 @@ def single_replicas(fleet: Fleet) -> frozenset[str]:
     owners = {
         pod.key: workloads_of((pod,), ())
         for pods in fleet.pods.values()
-        for pod in moving(pods)
+        for pod in reschedulable(pods)
         if pod.controller_kind == "ReplicaSet"
     }
     sizes = Counter(owners.values())

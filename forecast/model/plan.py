@@ -14,7 +14,7 @@ from forecast.model.nodes import at_rest, of_today
 from forecast.model.obstacles import Obstacle, obstacles, single_replicas
 from forecast.model.play import Outset, play
 from forecast.model.remedies import Remedy, remedies
-from hooks.rotation.model import Policy, Pool
+from hooks.rotation.model.objects import Policy, Pool
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.governance import Kind, govern
 

@@ -9,10 +9,10 @@ from datetime import datetime, timedelta
 from forecast.model.agenda import MOST_TURNS, Agenda, Progress, TooLarge
 from forecast.model.course import Course
 from forecast.model.life import Assumptions, Cause, Life
-from hooks.rotation.model import Observation
+from hooks.rotation.model.objects import Observation
 from hooks.rotation.policy.governance import Governance
 from hooks.rotation.policy.schedule import known
-from hooks.rotation.starting import NOT_GOVERNED
+from hooks.rotation.steps.start import NOT_GOVERNED
 
 
 @dataclass(frozen=True, slots=True)

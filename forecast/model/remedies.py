@@ -12,9 +12,9 @@ from forecast.model import causes
 from forecast.model.agenda import TooLarge
 from forecast.model.life import Assumptions, Life
 from forecast.model.play import Outset, play
-from hooks.rotation.durations import format_setting
-from hooks.rotation.model import Policy, Window
-from hooks.rotation.reasons import Reason
+from hooks.rotation.model.durations import format_setting
+from hooks.rotation.model.objects import Policy, Window
+from hooks.rotation.model.reasons import Reason
 
 SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
 MOST_LIVES: Final = 2000

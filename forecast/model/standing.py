@@ -10,18 +10,18 @@ from forecast.model import causes
 from forecast.model.fleet import Fleet
 from forecast.model.flights import Flight, flights
 from forecast.model.life import Life
-from hooks.rotation.candidates import in_line
-from hooks.rotation.durations import elapsed, shifted
-from hooks.rotation.lanes import turns
-from hooks.rotation.model import Policy, Pool
+from hooks.rotation.checks.drain_blockers import blockers
+from hooks.rotation.context import View
+from hooks.rotation.model.durations import elapsed, shifted
+from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import next_gate_edge
 from hooks.rotation.policy.schedule import known
 from hooks.rotation.policy.windows import open_occurrence
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.blockers import blockers
+from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.status import Phase
-from hooks.rotation.table import decide
-from hooks.rotation.view import View
+from hooks.rotation.selection.candidates import in_line
+from hooks.rotation.state.lanes import turns
 
 
 @dataclass(frozen=True, slots=True)

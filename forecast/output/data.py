@@ -10,7 +10,7 @@ from forecast.model import causes
 from forecast.model.life import Attempt, Life
 from forecast.output import words
 from forecast.report import Report
-from hooks.rotation.durations import format_stamp
+from hooks.rotation.model.durations import format_stamp
 
 if TYPE_CHECKING:
     from forecast.model.standing import Standing, Underway

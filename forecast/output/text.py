@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from forecast.model.plan import Plan, PoolPlan
 from forecast.output import words
 from forecast.report import Report
-from hooks.rotation.reasons import Reason
+from hooks.rotation.model.reasons import Reason
 
 if TYPE_CHECKING:
     from forecast.model.standing import Standing

@@ -12,11 +12,11 @@ from forecast.model import causes
 from forecast.model.life import Assumptions, Life
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.remedies import SHORT_OF_TIME
-from hooks.rotation.durations import format_people
-from hooks.rotation.model import Mode, Policy
+from hooks.rotation.model.durations import format_people
+from hooks.rotation.model.objects import Mode, Policy
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.windows import DAYS
 from hooks.rotation.policy.zones import zone
-from hooks.rotation.reasons import Reason
 
 if TYPE_CHECKING:
     from forecast.model.standing import Standing, Underway

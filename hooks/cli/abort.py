@@ -16,9 +16,8 @@ from hooks.cluster.answers import Json
 from hooks.cluster.operator import OperatorCluster
 from hooks.cluster.parsing import parse_live
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.guards import names_claim
-from hooks.rotation.lanes import lanes_of
-from hooks.rotation.model import Claim, Pool
+from hooks.rotation.model.objects import Claim, Pool
+from hooks.rotation.state.lanes import lanes_of, names_claim
 
 _THEN: Final = "That counts as a failed attempt: the pool pauses for surge.failurePause."
 

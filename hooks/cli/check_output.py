@@ -7,7 +7,7 @@ from itertools import groupby
 from typing import Final
 
 from hooks.cli.check_report import Figures, Report, Row
-from hooks.rotation.durations import ZERO, format_people
+from hooks.rotation.model.durations import ZERO, format_people
 
 _SECOND: Final = timedelta(seconds=1)
 _SIGNS: Final = {"fatal": "FATAL  ", "warning": "warning"}

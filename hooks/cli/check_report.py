@@ -11,15 +11,16 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from hooks.cli.inputs import Inputs
-from hooks.rotation.model import BrokenPolicy, Claim, Malformed, Policy, Pool
-from hooks.rotation.policy.codes import Finding, ObjectCode, fatal, warning
+from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
+from hooks.rotation.model.objects import BrokenPolicy, Claim, Malformed, Policy, Pool
+from hooks.rotation.model.selectors import matches
 from hooks.rotation.policy.feasibility import listed
 from hooks.rotation.policy.findings import findings, policy_findings, short_lead
-from hooks.rotation.policy.governance import Governance, Kind, govern, matches
+from hooks.rotation.policy.governance import Governance, Kind, govern
 from hooks.rotation.policy.schedule import Schedule, derive
 from hooks.rotation.policy.unrotatable import unrotatable
 from hooks.rotation.policy.zones import fixed_time
-from hooks.rotation.reports.holds import policy_holds, pool_holds
+from hooks.rotation.reports.held_by import policy_holds, pool_holds
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,10 +31,10 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.durations import parse_stamp
-from hooks.rotation.model import BrokenPolicy, Claim, Policy, Pool
-from hooks.rotation.policy.codes import Finding
-from hooks.rotation.reports.holds import SUSPEND_SETTING
+from hooks.rotation.model.codes import Finding
+from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.objects import BrokenPolicy, Claim, Policy, Pool
+from hooks.rotation.reports.held_by import SUSPEND_SETTING
 
 Value = TypeVar("Value")
 Command = TypeVar("Command", bound=Callable[..., Any])

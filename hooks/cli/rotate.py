@@ -19,8 +19,8 @@ from hooks.cluster.parsing import parse_live
 from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.durations import format_stamp, parse_stamp, shifted
-from hooks.rotation.model import Claim, Observation
+from hooks.rotation.model.durations import format_stamp, parse_stamp, shifted
+from hooks.rotation.model.objects import Claim, Observation
 from hooks.rotation.reports.outlook import Outlook, outlook
 
 

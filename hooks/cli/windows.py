@@ -10,14 +10,14 @@ from typing_extensions import override
 
 from hooks.cli.access import show
 from hooks.cli.inputs import input_flags, moment, read_inputs
-from hooks.rotation.durations import (
+from hooks.rotation.model.durations import (
     ZERO,
     format_people,
     format_stamp,
     parse_flag_duration,
     shifted,
 )
-from hooks.rotation.model import BrokenPolicy, Policy
+from hooks.rotation.model.objects import BrokenPolicy, Policy
 from hooks.rotation.policy.chances import merged
 from hooks.rotation.policy.due import is_excluded
 from hooks.rotation.policy.windows import (

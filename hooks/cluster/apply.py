@@ -18,20 +18,20 @@ from hooks.cluster.reader import LiveReader
 from hooks.cluster.verbs import Api
 from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim
-from hooks.rotation.guards import claim_guard, delete_guard
-from hooks.rotation.marks import NodeChange, freezing, unfreezing
-from hooks.rotation.model import Node
-from hooks.rotation.reaping import reap_victim
-from hooks.rotation.reasons import Reason
-from hooks.rotation.writes import (
+from hooks.rotation.checks.guards import claim_guard, delete_guard
+from hooks.rotation.cleanup.unused_nodes import reap_victim
+from hooks.rotation.model.objects import Node
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import (
     Announce,
     DeleteCandidate,
-    Freeze,
     PatchClaim,
+    Protect,
     Reap,
-    Unfreeze,
+    Unprotect,
     Write,
 )
+from hooks.rotation.state.node_marks import NodeChange, protect_change, unprotect_change
 
 ATTEMPTS: Final = 4
 """A conflicting patch is computed again on the live object three times at most."""
@@ -62,11 +62,11 @@ class Applier:
         match write:
             case PatchClaim():
                 return self._patch_claim(write)
-            case Freeze(node, claim, cordon, avoid):
+            case Protect(node, claim, cordon, avoid):
                 return self._patch_node(
-                    node, lambda n: freezing(n, claim, cordon=cordon, avoid=avoid)
+                    node, lambda n: protect_change(n, claim, cordon=cordon, avoid=avoid)
                 )
-            case Unfreeze(node, claim):
+            case Unprotect(node, claim):
                 return self._patch_node(node, lambda n: _release(n, claim))
             case DeleteCandidate():
                 return self._delete(write)
@@ -151,4 +151,4 @@ class Applier:
 def _release(node: Node, claim: str) -> NodeChange | None:
     if node.surge_for is not None and node.surge_for != claim:
         return None
-    return unfreezing(node)
+    return unprotect_change(node)

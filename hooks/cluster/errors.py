@@ -6,7 +6,7 @@ whoever catches :class:`ClusterError` has caught all of it, and the hook answers
 
 from __future__ import annotations
 
-from hooks.rotation.reader import Unanswered
+from hooks.rotation.model.reader import Unanswered
 
 
 class ClusterError(Unanswered):

@@ -19,8 +19,8 @@ from hooks.cluster.answers import Json
 from hooks.cluster.errors import ClusterError, OutOfTime, Unavailable
 from hooks.cluster.verbs import EVENT_TIME
 from hooks.lru import LRUCache
-from hooks.rotation.durations import format_stamp
-from hooks.rotation.writes import Announce
+from hooks.rotation.model.durations import format_stamp
+from hooks.rotation.model.writes import Announce
 
 LONGEST_NOTE: Final = 1000
 """In bytes; the API server refuses more than 1024."""

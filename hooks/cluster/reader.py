@@ -27,8 +27,8 @@ from hooks.protocol.apps import parse_deployment
 from hooks.protocol.core import parse_any_pod, parse_budget, parse_daemon_set, parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volume_name
-from hooks.rotation.model import Budget, Claim, Node, Pod, Pool, Volume
-from hooks.rotation.reader import TooMany
+from hooks.rotation.model.objects import Budget, Claim, Node, Pod, Pool, Volume
+from hooks.rotation.model.reader import TooMany
 
 Value = TypeVar("Value")
 VolumeCache: TypeAlias = LRUCache[tuple[str, str, str], Volume]
@@ -41,7 +41,7 @@ MOMENT: Final = 2.0
 
 @dataclass(frozen=True, slots=True)
 class LiveReader:
-    """Implements :class:`hooks.rotation.reader.Reader`; ``namespace`` holds the placeholders.
+    """Implements :class:`hooks.rotation.model.reader.Reader`; ``namespace`` holds the placeholders.
 
     Every method raises a :class:`hooks.cluster.errors.ClusterError` when the API doesn't answer.
     """

@@ -1,7 +1,7 @@
 """Removes what dead rotations, or the whole software, left behind on a cluster.
 
 Owns the two sweeps: :func:`sweep_stale` when the hook server starts, and :func:`sweep_all` for
-uninstalling. Leaves to :mod:`hooks.rotation.leftovers` what is left over, to
+uninstalling. Leaves to :mod:`hooks.rotation.cleanup.orphans` what is left over, to
 :mod:`hooks.cluster.bulk` how it goes, and to the callers the telling. Every patch tests the
 resourceVersion that it was computed from; a Pod is deleted by UID; an operator's own marks are
 never touched. Deployments and their ReplicaSets are swept for uninstalling only: the hook server
@@ -33,18 +33,12 @@ from hooks.cluster.resources import (
 )
 from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.lanes import lanes_of
-from hooks.rotation.leftovers import (
-    CLAIM_KEYS,
-    POOL_KEYS,
-    Mark,
-    is_forgotten,
-    is_stale,
-    mark_of,
-)
-from hooks.rotation.marks import unfreezing
-from hooks.rotation.model import ClaimState, Node, Pool
-from hooks.rotation.state import attempt_over
+from hooks.rotation.cleanup.orphans import is_forgotten
+from hooks.rotation.cleanup.sweep import CLAIM_KEYS, POOL_KEYS, Mark, is_stale, mark_of
+from hooks.rotation.model.objects import ClaimState, Node, Pool
+from hooks.rotation.state.annotations import attempt_over
+from hooks.rotation.state.lanes import lanes_of
+from hooks.rotation.state.node_marks import unprotect_change
 from hooks.rotation.successor.placeholder import label_value
 
 NODEPOOL: Final = Kind("NodePool", NODEPOOLS, custom=True)
@@ -200,7 +194,7 @@ def _node(seen: Json) -> Node:
 
 
 def _unfrozen(seen: Json, node: Node) -> list[Json]:
-    change = unfreezing(node)
+    change = unprotect_change(node)
     if change is None:
         return []
     return amend(

@@ -40,7 +40,7 @@ from hooks.protocol.apps_shapes import (
 )
 from hooks.protocol.metadata import READY, holds
 from hooks.protocol.validation import from_object
-from hooks.rotation.durations import parse_duration, parse_stamp
+from hooks.rotation.model.durations import parse_duration, parse_stamp
 
 _ROLLING: Final = "RollingUpdate"
 _HASH: Final = "pod-template-hash"

@@ -27,8 +27,8 @@ from hooks.protocol.core_shapes import (
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.metadata import READY, OwnerShape, amounts, holds, taints
 from hooks.protocol.validation import from_object
-from hooks.rotation.durations import parse_stamp
-from hooks.rotation.model import Budget, Container, Node, Pod, Resources
+from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.objects import Budget, Container, Node, Pod, Resources
 from hooks.rotation.successor.effective import larger
 
 _ALWAYS: Final = "Always"

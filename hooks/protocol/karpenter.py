@@ -32,8 +32,8 @@ from hooks.protocol.karpenter_shapes import (
 )
 from hooks.protocol.metadata import HOLDS, READY, amounts, instant, requirements, taints
 from hooks.protocol.validation import from_object
-from hooks.rotation.durations import parse_span, parse_stamp
-from hooks.rotation.model import (
+from hooks.rotation.model.durations import parse_span, parse_stamp
+from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
     Malformed,

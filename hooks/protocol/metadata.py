@@ -13,9 +13,9 @@ from pydantic import Field, StrictInt
 from typing_extensions import TypedDict
 
 from hooks.protocol.errors import ShapeError
-from hooks.rotation.durations import parse_stamp
-from hooks.rotation.model import Requirement, Resources, Taint
-from hooks.rotation.quantity import parse_quantity
+from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.objects import Requirement, Resources, Taint
+from hooks.rotation.model.quantity import parse_quantity
 
 Name = Annotated[str, Field(min_length=1)]
 """The name of an object; never empty."""

@@ -22,9 +22,9 @@ from hooks.protocol.karpenter import defaults_of, parse_nodepool
 from hooks.protocol.karpenter_shapes import PoolShape
 from hooks.protocol.problems import Location, labelled, problem, problems, refused
 from hooks.protocol.validation import path
-from hooks.rotation.model import Pool
-from hooks.rotation.policy.codes import Finding, ObjectCode, warning
-from hooks.rotation.quantity import parse_quantity
+from hooks.rotation.model.codes import Finding, ObjectCode, warning
+from hooks.rotation.model.objects import Pool
+from hooks.rotation.model.quantity import parse_quantity
 
 Json = dict[str, Any]
 

@@ -25,7 +25,7 @@ from hooks.protocol.karpenter_shapes import ClaimShape, PoolShape
 from hooks.protocol.metadata import Name
 from hooks.protocol.policy import PolicyShape, policy_from
 from hooks.protocol.validation import from_bytes
-from hooks.rotation.model import BrokenPolicy, Claim, Node, Pod, Policy, Pool
+from hooks.rotation.model.objects import BrokenPolicy, Claim, Node, Pod, Policy, Pool
 
 S = TypeVar("S")
 V = TypeVar("V")

@@ -16,7 +16,14 @@ from hooks.protocol.core_shapes import (
 )
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.metadata import requirements
-from hooks.rotation.model import HostPort, PodTerm, Requirement, Selector, Toleration, Volume
+from hooks.rotation.model.objects import (
+    HostPort,
+    PodTerm,
+    Requirement,
+    Selector,
+    Toleration,
+    Volume,
+)
 
 REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist")

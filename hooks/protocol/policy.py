@@ -27,9 +27,16 @@ from hooks.protocol.policy_shapes import (
     PolicySpec,
 )
 from hooks.protocol.problems import Location, labelled, problem, problems
-from hooks.rotation.durations import parse_duration
-from hooks.rotation.model import BrokenPolicy, Exclusion, Policy, Requirement, Selector, Window
-from hooks.rotation.policy.codes import Finding, ObjectCode
+from hooks.rotation.model.codes import Finding, ObjectCode
+from hooks.rotation.model.durations import parse_duration
+from hooks.rotation.model.objects import (
+    BrokenPolicy,
+    Exclusion,
+    Policy,
+    Requirement,
+    Selector,
+    Window,
+)
 from hooks.rotation.policy.feasibility import blockers_of_policy
 from hooks.rotation.policy.windows import DAYS
 

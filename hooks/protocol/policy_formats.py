@@ -13,7 +13,7 @@ from typing import Annotated, Final
 from pydantic import AfterValidator, BeforeValidator, WithJsonSchema
 from pydantic_core import PydanticCustomError
 
-from hooks.rotation.durations import ZERO, parse_duration, parse_stamp
+from hooks.rotation.model.durations import ZERO, parse_duration, parse_stamp
 from hooks.rotation.policy.zones import is_known_zone
 
 AUTO: Final = "auto"

@@ -25,9 +25,9 @@ from hooks.protocol.metadata import READY
 from hooks.protocol.nodepool_request import grouped
 from hooks.protocol.policy import PolicyShape, parse_policy, policy_from
 from hooks.protocol.validation import from_bytes
-from hooks.rotation.durations import parse_stamp
-from hooks.rotation.model import BrokenPolicy, Policy, Pool, Selector
-from hooks.rotation.reports.status_ready import Shown
+from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.objects import BrokenPolicy, Policy, Pool, Selector
+from hooks.rotation.reports.ready_condition import Shown
 
 
 @dataclass(frozen=True, slots=True)

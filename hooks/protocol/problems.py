@@ -18,7 +18,7 @@ from hooks.protocol import suggestions
 from hooks.protocol.fields import Fields, unknown
 from hooks.protocol.policy_formats import LABEL_VALUE
 from hooks.protocol.validation import path
-from hooks.rotation.policy.codes import Finding, ObjectCode, fatal
+from hooks.rotation.model.codes import Finding, ObjectCode, fatal
 
 Location = tuple[str | int, ...]
 

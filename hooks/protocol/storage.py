@@ -13,7 +13,7 @@ from hooks import names
 from hooks.protocol.core_shapes import NodeTerms
 from hooks.protocol.placement import node_terms
 from hooks.protocol.validation import from_object
-from hooks.rotation.model import Requirement, Volume
+from hooks.rotation.model.objects import Requirement, Volume
 
 
 class _Claim(TypedDict, total=False):

@@ -14,7 +14,7 @@ from difflib import get_close_matches
 from types import MappingProxyType
 from typing import Final
 
-from hooks.rotation.durations import ZERO, format_setting
+from hooks.rotation.model.durations import ZERO, format_setting
 from hooks.rotation.policy.windows import DAYS
 from hooks.rotation.policy.zones import known_zones
 

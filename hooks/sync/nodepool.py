@@ -19,15 +19,15 @@ from hooks.cluster.reader import LiveReader, VolumeCache
 from hooks.cluster.verbs import Api
 from hooks.lru import LRUCache
 from hooks.protocol.nodepool_request import parse_sync
-from hooks.rotation.decision import Decision
-from hooks.rotation.lanes import ends_the_pass, turns
-from hooks.rotation.model import Examined, Observation
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.figures import of_the_pass
-from hooks.rotation.selection import MEMORY
-from hooks.rotation.state import merged
-from hooks.rotation.stopping import placeholder_of, stop
-from hooks.rotation.table import decide
+from hooks.rotation.context import placeholder_of, stop
+from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.objects import Examined, Observation
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reconcile import decide
+from hooks.rotation.reports.gauges import of_the_pass
+from hooks.rotation.selection.select import MEMORY
+from hooks.rotation.state.annotations import merged
+from hooks.rotation.state.lanes import ends_the_pass, turns
 from hooks.settings import Settings
 from hooks.sync.observe import observe
 from hooks.telemetry.log import LONGEST_MEMORY, Journal

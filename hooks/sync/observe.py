@@ -12,7 +12,7 @@ from datetime import datetime
 from operator import attrgetter
 
 from hooks.protocol.nodepool_request import SyncRequest
-from hooks.rotation.model import Examined, Observation
+from hooks.rotation.model.objects import Examined, Observation
 
 
 def observe(

@@ -12,7 +12,7 @@ from datetime import datetime
 
 from hooks.protocol.metadata import READY
 from hooks.protocol.policy_request import parse_policy_sync
-from hooks.rotation.durations import format_go, format_stamp
+from hooks.rotation.model.durations import format_go, format_stamp
 from hooks.rotation.reports.status import PolicyStatus, PoolStatus, status_of
 from hooks.sync.nodepool import seconds
 

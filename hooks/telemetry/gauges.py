@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import datetime
 from math import inf
 
-from hooks.rotation.decision import Figures
-from hooks.rotation.model import Malformed, Stamp
+from hooks.rotation.model.decision import Figures
+from hooks.rotation.model.objects import Malformed, Stamp
 from hooks.telemetry import definitions
 from hooks.telemetry.definitions import Metric
 

@@ -16,7 +16,7 @@ import structlog
 from structlog.typing import EventDict
 
 from hooks.lru import LRUCache
-from hooks.rotation.decision import Decision, Report, Step
+from hooks.rotation.model.decision import Decision, Report, Step
 
 LONGEST_MEMORY: Final = 10_000
 """How many (pool, event, thing) are remembered; the oldest go first."""

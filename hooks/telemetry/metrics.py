@@ -2,7 +2,7 @@
 
 Owns the numbers and how long a pool's are kept: Metacontroller sends nothing when a NodePool is
 gone, so one that isn't heard of any more takes all its series along. Leaves their names to
-:mod:`hooks.telemetry.definitions`, what a pool's gauges are to :mod:`hooks.rotation.reports.figures`,
+:mod:`hooks.telemetry.definitions`, what a pool's gauges are to :mod:`hooks.rotation.reports.gauges`,
 and which transition counts to :mod:`hooks.cluster.events`.
 """
 
@@ -22,10 +22,10 @@ from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
 from typing_extensions import override
 
-from hooks.rotation.decision import Decision, Figures
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.outcomes import DRAIN, EXPIRED, FAILURE, FALLBACK, SUCCESS, SURGE_WAIT
-from hooks.rotation.writes import Announce
+from hooks.rotation.model.decision import Decision, Figures
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import Announce
+from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, FALLBACK, SUCCESS, SURGE_WAIT
 from hooks.telemetry import definitions
 from hooks.telemetry.distribution import Distribution
 from hooks.telemetry.families import Labels, counter_of, histogram_of

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
-from hooks.rotation.durations import format_stamp
+from hooks.rotation.model.durations import format_stamp
 from simulator.demo.schedule import Window
 from simulator.verdict.calls import SYNC_ERROR
 from simulator.verdict.checks import Verdict

@@ -16,7 +16,7 @@ from rich.panel import Panel
 from rich.table import Table
 from rich.text import Text
 
-from hooks.rotation.durations import format_people
+from hooks.rotation.model.durations import format_people
 from simulator.demo.columns import WIDEST, fit
 from simulator.demo.report import Report, RotationReport
 

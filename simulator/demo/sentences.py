@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from hooks import names
-from hooks.rotation.durations import format_people
+from hooks.rotation.model.durations import format_people
 from simulator.demo.rows import Row
 from simulator.verdict.calls import SYNC_ERROR
 from simulator.verdict.deadlines import deadline_of

@@ -21,7 +21,7 @@ from rich.table import Table
 from rich.text import Text
 from typing_extensions import override
 
-from hooks.rotation.durations import format_people
+from hooks.rotation.model.durations import format_people
 from simulator.demo.columns import WIDEST, fit
 from simulator.demo.progress import Message, Progress
 from simulator.demo.rows import UNDER_WAY, Row, State

@@ -16,7 +16,7 @@ from hooks.cli import inputs
 from hooks.cli.documents import UnreadableError
 from hooks.cli.inputs import moment, read_inputs
 from hooks.cluster.errors import MalformedObject
-from hooks.rotation.model import BrokenPolicy
+from hooks.rotation.model.objects import BrokenPolicy
 
 POLICY = """
 apiVersion: noderotation.io/v1alpha1

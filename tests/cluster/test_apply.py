@@ -14,16 +14,16 @@ from hooks.cluster.apply import Applier
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, OutOfTime, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder, event_body
 from hooks.cluster.reader import LiveReader
-from hooks.rotation.model import ClaimState, Mode, Policy, Selector
-from hooks.rotation.reasons import Reason
-from hooks.rotation.writes import (
+from hooks.rotation.model.objects import ClaimState, Mode, Policy, Selector
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import (
     Announce,
     ClaimGuard,
     DeleteCandidate,
-    Freeze,
     PatchClaim,
+    Protect,
     Reap,
-    Unfreeze,
+    Unprotect,
     Write,
 )
 from tests.support.live import CLAIM, NODE, Json, Live
@@ -55,7 +55,7 @@ def _live(world: World) -> Live:
 
 def test_writes_go_out_in_order() -> None:
     stopped, written, counted = _applied(
-        _live(running()), Unfreeze("node-old", "old"), TAKE, ANNOUNCE, Freeze("node-young", "old",
+        _live(running()), Unprotect("node-old", "old"), TAKE, ANNOUNCE, Protect("node-young", "old",
                                                                              cordon=True)
     )  # fmt: skip
     assert stopped is None
@@ -68,13 +68,13 @@ def test_writes_go_out_in_order() -> None:
 def test_the_first_refusal_ends_the_pass() -> None:
     live = _live(running())
     live.objects["nodeclaims"]["old"]["metadata"]["annotations"][names.STATE] = "failed"
-    stopped, written, counted = _applied(live, Unfreeze("node-new", "old"), TAKE, ANNOUNCE)
+    stopped, written, counted = _applied(live, Unprotect("node-new", "old"), TAKE, ANNOUNCE)
     assert (stopped, counted) == (Reason.STATE_CHANGED, set())
     assert [line.split(":")[0] for line in written] == ["node node-new"]
 
 
 @pytest.mark.parametrize(("conflicts", "stopped"), [(1, None), (3, None), (4, Reason.CONFLICT)])
-@pytest.mark.parametrize("write", [TAKE, Unfreeze("node-old", "old")])
+@pytest.mark.parametrize("write", [TAKE, Unprotect("node-old", "old")])
 def test_a_conflicting_patch_is_computed_again_three_times_at_most(
     write: Write, conflicts: int, stopped: Reason | None
 ) -> None:
@@ -129,7 +129,7 @@ def test_a_patch_rests_on_the_version_that_was_read() -> None:
     live = Watched(running().live())
     live.rests_on.clear()
     version = live.objects[NODE]["node-old"]["metadata"]["resourceVersion"]
-    _applied(live, Unfreeze("node-old", "old"))
+    _applied(live, Unprotect("node-old", "old"))
     assert live.rests_on == [{"op": "test", "path": "/metadata/resourceVersion", "value": version}]
 
 
@@ -141,13 +141,13 @@ def test_marks_of_another_rotation_stay(marked_for: str | None) -> None:
         del notes[names.SURGE_FOR]
     else:
         notes[names.SURGE_FOR] = marked_for
-    stopped, written, _ = _applied(_live(world), Unfreeze("node-old", "old"))
+    stopped, written, _ = _applied(_live(world), Unprotect("node-old", "old"))
     assert (stopped, len(written)) == (None, marked_for is None)
 
 
 def test_a_node_that_is_gone_needs_nothing() -> None:
     live = _live(running())
-    writes = (Freeze("nowhere", "old", cordon=True), Unfreeze("nowhere", "old"))
+    writes = (Protect("nowhere", "old", cordon=True), Unprotect("nowhere", "old"))
     assert _applied(live, *writes) == (None, [], set())
 
 
@@ -177,7 +177,7 @@ def test_a_reap_never_ends_the_pass(error: ClusterError) -> None:
     )  # fmt: skip
 
 
-@pytest.mark.parametrize("write", [TAKE, Unfreeze("node-old", "old"), REAP])
+@pytest.mark.parametrize("write", [TAKE, Unprotect("node-old", "old"), REAP])
 def test_trouble_is_raised(write: Write) -> None:
     live = _live(WITHDRAWN)
     live.fault = _raising("delete" if write is REAP else "patch", Unavailable("503"))

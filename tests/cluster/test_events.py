@@ -11,7 +11,7 @@ from typing_extensions import override
 from hooks.cluster import events as module
 from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder, event_body
-from hooks.rotation.writes import Announce
+from hooks.rotation.model.writes import Announce
 from tests.support.live import Live
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)

@@ -11,8 +11,8 @@ from hooks.cluster.connection import Connection
 from hooks.cluster.errors import MalformedObject, Unavailable
 from hooks.cluster.reader import TOO_MANY, LiveReader
 from hooks.cluster.verbs import Verbs
-from hooks.rotation.model import Budget, ClaimState
-from hooks.rotation.reader import Reader, Unanswered
+from hooks.rotation.model.objects import Budget, ClaimState
+from hooks.rotation.model.reader import Reader, Unanswered
 from tests.cluster.standin import LONG, Reply, StandIn, status_of
 
 POOLS = "/apis/karpenter.sh/v1/nodepools"

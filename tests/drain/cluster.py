@@ -15,7 +15,7 @@ from typing import Any, Final
 from hooks import names
 from hooks.drain.model import Case, Deployment, Kind, Owner, Pod, Read, ReplicaSet, Review, Strategy
 from hooks.drain.writes import PatchDeployment
-from hooks.rotation.durations import parse_stamp
+from hooks.rotation.model.durations import parse_stamp
 from tests.drain.things import NOW
 
 ROLLING: Final = Strategy(max_surge=1, max_unavailable=0)

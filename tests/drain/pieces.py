@@ -16,7 +16,7 @@ from hooks.drain.progress import Step, confirm, next_step
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.verdict import decide_eviction, failed
 from hooks.drain.writes import PatchDeployment
-from hooks.rotation.durations import parse_stamp
+from hooks.rotation.model.durations import parse_stamp
 from tests.drain.cluster import Cluster, Conflict, Container, review_of
 from tests.drain.things import TIMEOUT
 

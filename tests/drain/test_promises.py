@@ -25,7 +25,7 @@ from hooks.drain.consequences import Verdict
 from hooks.drain.model import Deployment, Malformed
 from hooks.drain.reasons import Reason
 from hooks.drain.rollout import is_settled
-from hooks.rotation.durations import parse_stamp
+from hooks.rotation.model.durations import parse_stamp
 from tests.drain.cluster import Cluster, Container, as_template
 from tests.drain.pieces import Asked, Syncing, is_denied
 from tests.drain.things import TIMEOUT

@@ -19,7 +19,7 @@ from hooks.drain.tracking import (
     tracking,
 )
 from hooks.drain.writes import Code, Finding
-from hooks.rotation.durations import format_go, parse_stamp
+from hooks.rotation.model.durations import format_go, parse_stamp
 from hooks.settings import SettingsError, read_settings
 from tests.drain.things import DEPLOYMENT, NOW, SECOND, TERMS, TIMEOUT
 

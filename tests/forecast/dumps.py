@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 from click.testing import CliRunner, Result
 
 from hooks.cli.main import group
-from hooks.rotation.durations import format_stamp, parse_duration
+from hooks.rotation.model.durations import format_stamp, parse_duration
 
 Object: TypeAlias = dict[str, Any]
 NOW = datetime(2026, 11, 2, tzinfo=UTC)

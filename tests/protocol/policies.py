@@ -17,7 +17,7 @@ import yaml
 from jsonschema import FormatChecker
 
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.durations import parse_stamp
+from hooks.rotation.model.durations import parse_stamp
 from hooks.rotation.policy.findings import policy_findings
 
 Json = dict[str, Any]

@@ -9,7 +9,7 @@ import pytest
 from hooks import names
 from hooks.protocol.core import parse_budget, parse_node, parse_pod
 from hooks.protocol.errors import ShapeError
-from hooks.rotation.model import (
+from hooks.rotation.model.objects import (
     Budget,
     Container,
     Malformed,

@@ -16,7 +16,7 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_request import SyncRequest, parse_customize, parse_sync
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model import BrokenPolicy, Budget, Claim, Node, Pod, Policy, Pool
+from hooks.rotation.model.objects import BrokenPolicy, Budget, Claim, Node, Pod, Policy, Pool
 from tests.protocol.recorded import Json, body, syncs
 
 REQUESTS = [syncs()[at]["request"] for at in (0, 5, 12, -10, -1)]

@@ -10,7 +10,7 @@ import pytest
 from hooks import names
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.model import (
+from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
     Malformed,

@@ -12,7 +12,8 @@ import pytest
 from hooks import names
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.nodepool_request import parse_customize, parse_sync
-from hooks.rotation.model import (
+from hooks.rotation.model.codes import Finding, ObjectCode, fatal
+from hooks.rotation.model.objects import (
     BrokenPolicy,
     Claim,
     ClaimState,
@@ -25,7 +26,6 @@ from hooks.rotation.model import (
     Selector,
     Window,
 )
-from hooks.rotation.policy.codes import Finding, ObjectCode, fatal
 from tests.protocol.recorded import Json, body, exchanges, syncs
 
 CLAIMS = f"related.{names.NODECLAIM_GROUP}"

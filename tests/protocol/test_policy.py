@@ -6,7 +6,8 @@ from typing import Any
 import pytest
 
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model import (
+from hooks.rotation.model.codes import ObjectCode, fatal
+from hooks.rotation.model.objects import (
     BrokenPolicy,
     Exclusion,
     Policy,
@@ -14,7 +15,6 @@ from hooks.rotation.model import (
     Selector,
     Window,
 )
-from hooks.rotation.policy.codes import ObjectCode, fatal
 from hooks.rotation.policy.findings import policy_findings
 from tests.protocol.policies import NOW, Case, good, refused, wrong
 

@@ -14,7 +14,7 @@ from hooks.protocol.policy_formats import (
     ZONE,
     is_label_key,
 )
-from hooks.rotation.durations import parse_duration, parse_stamp
+from hooks.rotation.model.durations import parse_duration, parse_stamp
 from hooks.rotation.policy.zones import is_known_zone
 
 

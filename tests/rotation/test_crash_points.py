@@ -17,8 +17,8 @@ from functools import cache
 import pytest
 
 from hooks import names
-from hooks.rotation.decision import Step
-from hooks.rotation.reasons import Reason
+from hooks.rotation.model.decision import Step
+from hooks.rotation.model.reasons import Reason
 from tests.support.arrivals import LINES, SERIES, differences, ending, recorded, strike
 from tests.support.journeys import IN_LANES, JOURNEYS
 from tests.support.mishaps import Fault, Journey, Run

@@ -18,8 +18,8 @@ import pytest
 from hooks import names
 from hooks.cluster.reader import LiveReader
 from hooks.protocol.nodepool_request import parse_sync
-from hooks.rotation.decision import Decision
-from hooks.rotation.table import decide
+from hooks.rotation.model.decision import Decision
+from hooks.rotation.reconcile import decide
 from hooks.sync.observe import observe
 from tests.support.live import CLAIM, NODE, POD, POOL, Json, Live
 from tests.support.world import node, policy

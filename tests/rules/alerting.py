@@ -8,10 +8,10 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from hooks.rotation.decision import Decision, Figures, Step
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.outcomes import DRAIN, SUCCESS, SURGE_WAIT
-from hooks.rotation.writes import Announce
+from hooks.rotation.model.decision import Decision, Figures, Step
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import Announce
+from hooks.rotation.reports.events import DRAIN, SUCCESS, SURGE_WAIT
 from tests.monitoring_files import ALERTS
 from tests.rules.promtool import POOL, Replica, Story, judge
 

@@ -20,8 +20,8 @@ import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
 from hooks import names
-from hooks.rotation.decision import Decision, Figures
-from hooks.rotation.reasons import Reason
+from hooks.rotation.model.decision import Decision, Figures
+from hooks.rotation.model.reasons import Reason
 from hooks.telemetry.certificate import CertificateEnd
 from hooks.telemetry.drains import Evictions, Rollouts
 from hooks.telemetry.metrics import Metrics

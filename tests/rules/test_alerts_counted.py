@@ -9,8 +9,8 @@ import pytest
 import yaml
 
 from hooks.drain.reasons import Outcome
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.outcomes import EXPIRED, FAILURE, FALLBACK, SUCCESS
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import EXPIRED, FAILURE, FALLBACK, SUCCESS
 from tests.rules.alerting import AT_REST, DAY, HOUR, IN_WINDOW, Fired, begun, ended, judged, shown
 from tests.rules.promtool import POOL, promtool, rule_groups
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hooks.rotation.decision import Figures
+from hooks.rotation.model.decision import Figures
 from tests.rules.alerting import AT_REST, HOUR, Fired, begun, judged, shown
 
 STATES = [

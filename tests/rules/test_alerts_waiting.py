@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.outcomes import SUCCESS
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import SUCCESS
 from tests.rules.alerting import (
     AT_REST,
     DAY,

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from hooks.drain.reasons import Answer, Outcome
 from hooks.drain.reasons import Reason as DrainReason
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.outcomes import FAILURE, SUCCESS
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import FAILURE, SUCCESS
 from hooks.telemetry import definitions
 from tests.monitoring_files import queries_of_the_dashboard
 from tests.rules.alerting import IN_WINDOW, begun, ended, shown

@@ -8,8 +8,8 @@ import pytest
 from typing_extensions import override
 
 from hooks.cluster.verbs import Api
-from hooks.rotation.decision import Decision
-from hooks.rotation.model import Observation
+from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.objects import Observation
 from hooks.sync.nodepool import NodePoolSync
 from simulator.cluster.objects import Obj
 from tests.scenarios.catalogue.pools import idles

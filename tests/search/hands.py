@@ -19,7 +19,7 @@ from hooks import names
 from hooks.cluster.errors import Conflict, NotFound
 from hooks.cluster.reader import LiveReader
 from hooks.cluster.resources import Resource
-from hooks.rotation.model import Claim, Node, Pod, Pool
+from hooks.rotation.model.objects import Claim, Node, Pod, Pool
 from tests.search.state import State, find
 from tests.search.things import Thing, going, thing
 from tests.support.live import POD, Json

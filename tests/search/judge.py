@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from hooks import names
-from hooks.rotation.writes import DeleteCandidate, Reap
+from hooks.rotation.model.writes import DeleteCandidate, Reap
 from tests.search.hands import CLOCK, WORKLOADS, Hands
 from tests.search.state import Flight, Job, State, find
 from tests.search.things import Thing

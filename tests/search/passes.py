@@ -17,14 +17,14 @@ from typing import Any, Final, NamedTuple
 
 from hooks.cluster.apply import Applier
 from hooks.cluster.events import EventCache, EventRecorder
-from hooks.rotation.decision import Decision
-from hooks.rotation.lanes import ends_the_pass, turns
-from hooks.rotation.model import Observation
-from hooks.rotation.reasons import Reason
-from hooks.rotation.state import merged
-from hooks.rotation.stopping import stop
-from hooks.rotation.table import decide
-from hooks.rotation.writes import Write
+from hooks.rotation.context import stop
+from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import Write
+from hooks.rotation.reconcile import decide
+from hooks.rotation.state.annotations import merged
+from hooks.rotation.state.lanes import ends_the_pass, turns
 from tests.search import judge
 from tests.search.around import removed
 from tests.search.hands import CLOCK, Effect, Reads

@@ -9,7 +9,7 @@ from operator import attrgetter
 from typing import Final
 
 from hooks import names
-from hooks.rotation.table import decide
+from hooks.rotation.reconcile import decide
 from tests.search import passes
 from tests.search.around import delete_pool, helpful
 from tests.search.hands import CLOCK, reads

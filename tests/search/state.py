@@ -9,9 +9,9 @@ from __future__ import annotations
 from functools import cache
 from typing import Any, NamedTuple
 
-from hooks.rotation.decision import Decision
-from hooks.rotation.model import Observation
-from hooks.rotation.writes import Write
+from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.writes import Write
 from tests.search.things import Interned, Thing
 
 WRITING, ANSWERED, ATTACHING = "writing", "answered", "attaching"

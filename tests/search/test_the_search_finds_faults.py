@@ -14,9 +14,11 @@ import pytest
 
 from hooks import names
 from hooks.cluster import apply
-from hooks.rotation import ending, guards, listing, table, view
-from hooks.rotation.marks import NodeChange
-from hooks.rotation.model import Node
+from hooks.rotation import context, reconcile
+from hooks.rotation.checks import guards
+from hooks.rotation.model.objects import Node
+from hooks.rotation.state.node_marks import NodeChange
+from hooks.rotation.steps import finish, placeholder
 from tests.search import passes
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
@@ -63,17 +65,17 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., object]], .
     "the delete guard lets all through": ("S1", ((apply, "delete_guard", _claim_as_it_is),)),
     "a successor is always ready": (
         "S1",
-        ((guards, "surge_ready", _none), (view, "surge_ready", _none)),
+        ((guards, "surge_ready", _none), (context, "surge_ready", _none)),
     ),
     "a fallback is always fine": (
         "S1",
-        ((guards, "may_fall_back", _yes), (table, "may_fall_back", _yes)),
+        ((guards, "may_fall_back", _yes), (reconcile, "may_fall_back", _yes)),
     ),
     "the claim guard lets all through": ("C1", ((apply, "claim_guard", _none),)),
-    "the create guard lets all through": ("S4", ((listing, "create_guard", _none),)),
-    "an operator's marks go with ours": ("S3", ((apply, "unfreezing", _all_marks_gone),)),
-    "marks stay for ever": ("L1", ((apply, "unfreezing", _none),)),
-    "the outcome guard lets all through": ("C1", ((ending, "_outcome_changed", _none),)),
+    "the create guard lets all through": ("S4", ((placeholder, "create_guard", _none),)),
+    "an operator's marks go with ours": ("S3", ((apply, "unprotect_change", _all_marks_gone),)),
+    "marks stay for ever": ("L1", ((apply, "unprotect_change", _none),)),
+    "the outcome guard lets all through": ("C1", ((finish, "_outcome_changed", _none),)),
 }
 
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from hooks.rotation.quantity import parse_quantity
+from hooks.rotation.model.quantity import parse_quantity
 from hooks.server.process import options
 from hooks.settings import read_settings
 from tests.server.peers import answer_of, trickle

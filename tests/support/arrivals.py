@@ -13,8 +13,8 @@ from functools import cache
 from typing import Any, Final
 
 from hooks import names
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.outcomes import DRAIN, SURGE_WAIT
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import DRAIN, SURGE_WAIT
 from tests.support.live import CLAIM, NODE, POD, Json
 from tests.support.mishaps import Fault, Journey, Run
 from tests.support.recording import Passed, Point, record

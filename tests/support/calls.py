@@ -16,8 +16,8 @@ from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.verbs import Api
 from hooks.protocol.errors import ShapeError
-from hooks.rotation.decision import Decision
-from hooks.rotation.model import Observation
+from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.objects import Observation
 from hooks.settings import Settings, read_settings
 from hooks.sync.deployment import DeploymentSync
 from hooks.sync.nodepool import NodePoolSync

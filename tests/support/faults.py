@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from hooks.cluster import errors
-from hooks.rotation.reader import TooMany, Unanswered
+from hooks.rotation.model.reader import TooMany, Unanswered
 from tests.support.live import Json, Live
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from hooks import names
-from hooks.rotation.reasons import Reason
+from hooks.rotation.model.reasons import Reason
 from tests.support import scene
 from tests.support.happenings import (
     ANCHORED,

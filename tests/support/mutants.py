@@ -51,7 +51,7 @@ MUTANTS = (
         "successor_first",
         (
             Substitution(
-                "hooks/rotation/guards.py",
+                "hooks/rotation/checks/guards.py",
                 "def surge_ready(\n",
                 "def surge_ready(*_: object) -> Reason | None:\n"
                 "    return None\n\n\n"
@@ -73,14 +73,14 @@ MUTANTS = (
         loses_the_successor=True,
     ),
     Mutant(
-        "a completed rotation unfreezes nothing",
+        "a completed rotation unprotects nothing",
         "marks_go_with_the_anchor",
         (
             Substitution(
-                "hooks/rotation/ending.py",
+                "hooks/rotation/steps/finish.py",
                 "        Reason.ROTATION_COMPLETED,\n"
                 "        claim=view.pool.anchor,\n"
-                "        writes=(*unfreeze(view), announce),\n",
+                "        writes=(*unprotect(view), announce),\n",
                 "        Reason.ROTATION_COMPLETED,\n"
                 "        claim=view.pool.anchor,\n"
                 "        writes=(announce,),\n",
@@ -92,7 +92,7 @@ MUTANTS = (
         "one_at_a_time",
         (
             Substitution(
-                "hooks/rotation/table.py",
+                "hooks/rotation/reconcile.py",
                 "    if view.pool.anchor is None:\n        return begin(view)\n",
                 "    begun = begin(view)\n"
                 "    if view.pool.anchor is None or begun.step is Step.START:\n"
@@ -106,12 +106,12 @@ MUTANTS = (
         "cordoned_first",
         (
             Substitution(
-                "hooks/rotation/waiting.py",
-                "freeze(rotation, claim.node_name, cordon=True)",
-                "freeze(rotation, claim.node_name)",
+                "hooks/rotation/steps/wait.py",
+                "protect(rotation, claim.node_name, cordon=True)",
+                "protect(rotation, claim.node_name)",
             ),
             Substitution(
-                "hooks/rotation/listing.py",
+                "hooks/rotation/steps/placeholder.py",
                 "    if not node.unschedulable and not node.avoided:\n"
                 "        return Listed(None, Reason.SURGE_PENDING)\n",
                 "",
@@ -123,19 +123,19 @@ MUTANTS = (
         "one_new_node_each",
         (
             Substitution(
-                "hooks/rotation/draining.py",
+                "hooks/rotation/steps/drain.py",
                 "        Step.DELETE,\n        Reason.DRAIN_STARTED,\n",
                 "        Step.DELETE,\n        Reason.DRAIN_STARTED,\n"
                 "        placeholder=rotation.view.kept,\n",
             ),
             Substitution(
-                "hooks/rotation/draining.py",
+                "hooks/rotation/steps/drain.py",
                 "            Step.RESUME_DELETE,\n            Reason.DRAIN_STARTED,\n",
                 "            Step.RESUME_DELETE,\n            Reason.DRAIN_STARTED,\n"
                 "            placeholder=rotation.view.kept,\n",
             ),
             Substitution(
-                "hooks/rotation/draining.py",
+                "hooks/rotation/steps/drain.py",
                 "        Reason.DRAIN_STUCK if stuck else Reason.DRAINING,\n",
                 "        Reason.DRAIN_STUCK if stuck else Reason.DRAINING,\n"
                 "        placeholder=rotation.view.kept,\n",
@@ -150,7 +150,7 @@ MORE_MUTANTS = (
         "forbidden_stay",
         (
             Substitution(
-                "hooks/rotation/model.py",
+                "hooks/rotation/model/objects.py",
                 "def opted_out(self) -> bool:\n",
                 "def opted_out(self) -> bool:\n        return False\n",
             ),
@@ -161,7 +161,7 @@ MORE_MUTANTS = (
         "operators_marks_kept",
         (
             Substitution(
-                "hooks/rotation/marks.py",
+                "hooks/rotation/state/node_marks.py",
                 "    if node.do_not_disrupt != names.TRUE:\n"
                 "        annotations[names.DO_NOT_DISRUPT] = names.TRUE\n",
                 "    if node.do_not_disrupt != names.TRUE or not node.do_not_disrupt_owned:\n"
@@ -174,7 +174,7 @@ MORE_MUTANTS = (
         "successor_first",
         (
             Substitution(
-                "hooks/rotation/guards.py",
+                "hooks/rotation/checks/guards.py",
                 "return None if host.ready else Reason.HOST_NOT_READY",
                 "return None",
             ),
@@ -185,7 +185,7 @@ MORE_MUTANTS = (
         "successor_first",
         (
             Substitution(
-                "hooks/rotation/guards.py",
+                "hooks/rotation/checks/guards.py",
                 "    if host.unschedulable:\n        return Reason.HOST_UNSCHEDULABLE\n",
                 "",
             ),
@@ -196,7 +196,7 @@ MORE_MUTANTS = (
         "marks_go_with_the_anchor",
         (
             Substitution(
-                "hooks/rotation/marks.py",
+                "hooks/rotation/state/node_marks.py",
                 "uncordon = node.cordoned_by_us and node.unschedulable",
                 "uncordon = False",
             ),
@@ -207,7 +207,7 @@ MORE_MUTANTS = (
         "operators_marks_kept",
         (
             Substitution(
-                "hooks/rotation/marks.py",
+                "hooks/rotation/state/node_marks.py",
                 "uncordon = node.cordoned_by_us and node.unschedulable",
                 "uncordon = node.unschedulable",
             ),

@@ -14,19 +14,19 @@ from typing_extensions import override
 from hooks import names
 from hooks.cluster.reader import LiveReader
 from hooks.cluster.verbs import Api
-from hooks.rotation.decision import Decision
-from hooks.rotation.model import Observation
-from hooks.rotation.reasons import Reason
-from hooks.rotation.table import decide
-from hooks.rotation.writes import (
+from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import (
     Announce,
     DeleteCandidate,
-    Freeze,
     PatchClaim,
+    Protect,
     Reap,
-    Unfreeze,
+    Unprotect,
     Write,
 )
+from hooks.rotation.reconcile import decide
 from hooks.sync.nodepool import NodePoolSync
 from tests.support.mishaps import EVENT, Journey, Run
 from tests.support.stage import CLIENT
@@ -141,7 +141,7 @@ def _may_be(write: Write, kind: str, name: str) -> bool:
     match write:
         case PatchClaim(claim):
             return (kind, name) == (CLIENT[0], claim)
-        case Freeze(node) | Unfreeze(node):
+        case Protect(node) | Unprotect(node):
             return (kind, name) == (CLIENT[1], node)
         case DeleteCandidate():
             return (kind, name) == (CLIENT[2], write.claim)
@@ -156,7 +156,7 @@ def _step_of(write: Write, decision: Decision, anchor: str | None) -> str:
     match write:
         case PatchClaim() if not write.guard.anchored:
             return STRAYS
-        case Unfreeze(_, claim) if claim != anchor:
+        case Unprotect(_, claim) if claim != anchor:
             return STRAYS
         case _:
             return decision.step.value

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from hooks import names
-from hooks.rotation.decision import Step
-from hooks.rotation.policy.codes import Code
-from hooks.rotation.reasons import Reason
+from hooks.rotation.model.codes import Code
+from hooks.rotation.model.decision import Step
+from hooks.rotation.model.reasons import Reason
 from tests.support.fixtures import NODEPOOL, every, load
 from tests.support.live import CLAIM, NODE, POD, Json
 from tests.support.mergepatch import merged

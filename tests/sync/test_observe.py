@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 from typing import TypeVar
 
 from hooks.protocol.nodepool_request import SyncRequest, parse_sync
-from hooks.rotation.model import Examined, Observation, Pod
+from hooks.rotation.model.objects import Examined, Observation, Pod
 from hooks.sync.observe import observe
 from tests.protocol.recorded import body, syncs
 

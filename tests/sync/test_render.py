@@ -8,8 +8,8 @@ from typing import cast
 
 import pytest
 
-from hooks.rotation.decision import Decision, Step
-from hooks.rotation.reasons import Reason
+from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.reasons import Reason
 from hooks.sync.nodepool import render, seconds
 
 

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 import pytest
 import structlog
 
-from hooks.rotation.decision import Decision, Report, Step
-from hooks.rotation.reasons import Reason
+from hooks.rotation.model.decision import Decision, Report, Step
+from hooks.rotation.model.reasons import Reason
 from hooks.telemetry import log
 from hooks.telemetry.log import Journal, configure
 

@@ -10,10 +10,11 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from hooks.drain.reasons import Outcome
-from hooks.rotation.decision import Decision, Figures, Step
-from hooks.rotation.model import Malformed
-from hooks.rotation.reasons import Reason
-from hooks.rotation.reports.outcomes import (
+from hooks.rotation.model.decision import Decision, Figures, Step
+from hooks.rotation.model.objects import Malformed
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import Announce
+from hooks.rotation.reports.events import (
     DRAIN,
     EXPIRED,
     FAILURE,
@@ -22,7 +23,6 @@ from hooks.rotation.reports.outcomes import (
     SUCCESS,
     SURGE_WAIT,
 )
-from hooks.rotation.writes import Announce
 from hooks.telemetry import definitions
 from hooks.telemetry.drains import Rollouts
 from hooks.telemetry.gauges import gauges

@@ -14,8 +14,8 @@ from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Final, TypeAlias
 
-from hooks.rotation.durations import ZERO, shifted
-from hooks.rotation.model import Exclusion, Policy
+from hooks.rotation.model.durations import ZERO, shifted
+from hooks.rotation.model.objects import Exclusion, Policy
 from hooks.rotation.policy.schedule import times
 from hooks.rotation.policy.windows import (
     HORIZON,

@@ -2,7 +2,7 @@
 
 Owns the trigger (deadline minus lead time, an explicit age, a request, exclusions ahead) and the
 order. Leaves the figures to :mod:`hooks.rotation.policy.schedule` and all other conditions of a candidate
-to :mod:`hooks.rotation.candidates`.
+to :mod:`hooks.rotation.selection.candidates`.
 """
 
 from __future__ import annotations
@@ -12,8 +12,14 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TypeAlias
 
-from hooks.rotation.durations import shifted
-from hooks.rotation.model import Claim, Exclusion, Policy, Pool
+from hooks.rotation.model.durations import shifted
+from hooks.rotation.model.objects import (
+    Claim,
+    Exclusion,
+    Mode,
+    Policy,
+    Pool,
+)
 from hooks.rotation.policy.chances import FARTHEST, few_left_from, merged
 from hooks.rotation.policy.schedule import Schedule, deadline, lead_time, t_rot
 from hooks.rotation.policy.windows import Occurrence, is_continuous, next_opening, open_occurrence
@@ -129,3 +135,18 @@ def _last_before(policy: Policy, end: datetime) -> Occurrence | None:
     spans = merged(policy.exclusions)
     at = bisect_left(spans, end, key=lambda span: span.start) - 1
     return spans[at] if at >= 0 else None
+
+
+def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
+    """Whether a surge can't finish before the claim's deadline."""
+    due = deadline(claim)
+    if not policy.fallback or due is None:
+        return False
+    return due - now < t_rot(policy, claim.termination_grace_period)
+
+
+def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:
+    """How the claim would be rotated now."""
+    if policy.recreate:
+        return Mode.RECREATE
+    return Mode.FALLBACK if fallback_applies(policy, claim, now) else Mode.SURGE

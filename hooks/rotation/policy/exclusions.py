@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from hooks.rotation.durations import format_people, format_stamp, shifted
-from hooks.rotation.model import Claim, Policy, Pool
+from hooks.rotation.model.codes import Code, Finding, warning
+from hooks.rotation.model.durations import format_people, format_stamp, shifted
+from hooks.rotation.model.objects import Claim, Policy, Pool
 from hooks.rotation.policy.chances import Chances, chances, merged, open_time
-from hooks.rotation.policy.codes import Code, Finding, warning
 from hooks.rotation.policy.feasibility import listed
 from hooks.rotation.policy.schedule import Schedule, known, t_rot
 from hooks.rotation.policy.windows import HORIZON, Occurrence

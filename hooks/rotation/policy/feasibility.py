@@ -11,9 +11,9 @@ from datetime import timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.durations import ZERO, format_people, format_setting
-from hooks.rotation.model import Claim, Policy, Pool, Span
-from hooks.rotation.policy.codes import Code, Finding, fatal, warning
+from hooks.rotation.model.codes import Code, Finding, fatal, warning
+from hooks.rotation.model.durations import ZERO, format_people, format_setting
+from hooks.rotation.model.objects import Claim, Policy, Pool, Span
 from hooks.rotation.policy.schedule import Schedule, known, t_rot
 
 HARD_CAP: Final = timedelta(days=21)

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from hooks.rotation.model import BrokenPolicy, Claim, Policy, Pool
-from hooks.rotation.policy.codes import Code, Finding, place
+from hooks.rotation.model.codes import Finding, place
+from hooks.rotation.model.objects import BrokenPolicy, Claim, Policy, Pool
 from hooks.rotation.policy.exclusions import exclusion_findings
 from hooks.rotation.policy.feasibility import (
     blockers_of_policy,
@@ -24,7 +24,7 @@ from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.throughput import throughput_findings
 from hooks.rotation.policy.windows import window_figures
 
-__all__ = ["Code", "Finding", "fatal_findings", "findings", "policy_findings", "short_lead"]
+__all__ = ["fatal_findings", "findings", "policy_findings", "short_lead"]
 
 
 def findings(

@@ -6,8 +6,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from hooks.rotation.model import BrokenPolicy, Policy, Requirement, Selector
-from hooks.rotation.policy.codes import Finding
+from hooks.rotation.model.codes import Finding
+from hooks.rotation.model.objects import BrokenPolicy, Policy, Selector
+from hooks.rotation.model.selectors import matches
 
 
 class Kind(StrEnum):
@@ -60,26 +61,3 @@ def govern(policies: tuple[Policy | BrokenPolicy, ...], labels: Mapping[str, str
 def specificity(selector: Selector) -> int:
     """How many constraints a selector makes; the empty one, which matches all, makes none."""
     return len(selector.match_labels) + len(selector.match_expressions)
-
-
-def matches(selector: Selector, labels: Mapping[str, str]) -> bool:
-    """Whether a selector matches labels, as Kubernetes does it."""
-    return all(labels.get(key) == value for key, value in selector.match_labels) and all(
-        _holds(expression, labels) for expression in selector.match_expressions
-    )
-
-
-def _holds(expression: Requirement, labels: Mapping[str, str]) -> bool:
-    value = labels.get(expression.key)
-    match expression.operator:
-        case "In":
-            return value in expression.values
-        case "NotIn":
-            return value not in expression.values
-        case "Exists":
-            return value is not None
-        case "DoesNotExist":
-            return value is None
-        case _:
-            # Not a label selector's operator: what can't be understood selects nothing.
-            return False

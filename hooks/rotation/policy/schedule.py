@@ -11,8 +11,14 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.durations import ZERO, shifted
-from hooks.rotation.model import Claim, Malformed, Policy, Pool, Span
+from hooks.rotation.model.durations import ZERO, shifted
+from hooks.rotation.model.objects import (
+    Claim,
+    Malformed,
+    Policy,
+    Pool,
+    Span,
+)
 from hooks.rotation.policy.windows import window_figures
 
 BUFFER: Final = timedelta(minutes=2)
@@ -168,3 +174,12 @@ def _chances(
     # A derived A below zero can't make a node due before it exists; an explicit one is refused.
     age = threshold if policy.age_threshold is not None else max(threshold, ZERO)
     return (expire_after - age - bound) // period
+
+
+def is_overdue(policy: Policy, started: datetime | Malformed | None, now: datetime) -> bool:
+    """Whether an attempt has waited longer than readyTimeout."""
+    return isinstance(started, datetime) and now - started > policy.ready_timeout
+
+
+NOT_CREATED_AFTER: Final = timedelta(seconds=30)
+"""A placeholder that has been listed for this long and still isn't there was refused."""

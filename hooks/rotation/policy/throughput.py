@@ -13,10 +13,10 @@ from datetime import datetime
 from heapq import heapreplace
 from typing import Final
 
-from hooks.rotation.durations import ZERO, format_people, format_stamp, shifted
-from hooks.rotation.model import Claim, Policy, Pool
+from hooks.rotation.model.codes import Code, Finding, warning
+from hooks.rotation.model.durations import ZERO, format_people, format_stamp, shifted
+from hooks.rotation.model.objects import Claim, Policy, Pool
 from hooks.rotation.policy.chances import ENOUGH, chances
-from hooks.rotation.policy.codes import Code, Finding, warning
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.schedule import Schedule, deadline, lead_time, t_rot, times
 from hooks.rotation.policy.windows import DAY, HORIZON

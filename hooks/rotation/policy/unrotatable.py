@@ -1,7 +1,7 @@
 """NodePools in which nothing is rotated, whatever their ages and windows are.
 
 Owns these findings, which warn and block nothing by themselves: somebody may want it so. Leaves to
-:mod:`hooks.rotation.candidates` and :mod:`hooks.rotation.starting` what keeps a start away.
+:mod:`hooks.rotation.selection.candidates` and :mod:`hooks.rotation.steps.start` what keeps a start away.
 """
 
 from __future__ import annotations
@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hooks import names
-from hooks.rotation.model import Policy, Pool
-from hooks.rotation.policy.codes import Finding, ObjectCode, warning
+from hooks.rotation.model.codes import Finding, ObjectCode, warning
+from hooks.rotation.model.objects import Policy, Pool
 from hooks.rotation.successor.requirements import follows_from
 
 

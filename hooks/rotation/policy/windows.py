@@ -16,7 +16,7 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final, TypeAlias
 
-from hooks.rotation.model import Window
+from hooks.rotation.model.objects import Window
 from hooks.rotation.policy.zones import first_reading, is_known_zone, last_reading, zone
 
 __all__ = [

@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.durations import shifted
-from hooks.rotation.model import Claim, Observation, Policy
+from hooks.rotation.model.codes import Code, ObjectCode
+from hooks.rotation.model.durations import shifted
+from hooks.rotation.model.objects import Claim, Observation, Policy
 from hooks.rotation.policy.chances import open_spans
-from hooks.rotation.policy.codes import Code, ObjectCode
 from hooks.rotation.policy.due import is_due, order_key
 from hooks.rotation.policy.feasibility import listed
 from hooks.rotation.policy.findings import findings
@@ -21,7 +21,7 @@ from hooks.rotation.policy.governance import Governance, Kind, govern
 from hooks.rotation.policy.schedule import Schedule, derive, failure_pause
 from hooks.rotation.policy.unrotatable import unrotatable
 from hooks.rotation.policy.windows import HORIZON
-from hooks.rotation.reports.holds import policy_holds, pool_holds
+from hooks.rotation.reports.held_by import policy_holds, pool_holds
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,15 +12,15 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from hooks.rotation.lanes import in_flight, lanes_of
-from hooks.rotation.model import BrokenPolicy, Policy, Pool
+from hooks.rotation.model.objects import BrokenPolicy, Policy, Pool
 from hooks.rotation.policy.due import next_gate_edge
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.schedule import derive
 from hooks.rotation.policy.unrotatable import unrotatable
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from hooks.rotation.reports.holds import policy_holds, pool_holds
-from hooks.rotation.reports.status_ready import Ready, Shown, Standing, ready, standing
+from hooks.rotation.reports.held_by import policy_holds, pool_holds
+from hooks.rotation.reports.ready_condition import Ready, Shown, Standing, ready, standing
+from hooks.rotation.state.lanes import in_flight, lanes_of
 
 MOST_POOLS: Final = 50
 """How many pools are told one by one; the counts are of all."""

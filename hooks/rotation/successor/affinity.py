@@ -8,7 +8,7 @@ from itertools import islice
 from typing import Any, Final, TypeAlias
 
 from hooks import names
-from hooks.rotation.model import PodTerm, Requirement, Selector
+from hooks.rotation.model.objects import PodTerm, Requirement, Selector
 
 Manifest: TypeAlias = dict[str, Any]
 """Plain JSON data, in a fixed order of keys."""

@@ -13,16 +13,16 @@ from itertools import chain
 from typing import Protocol
 
 from hooks import names
-from hooks.rotation.model import Node, Pod, PodTerm
-from hooks.rotation.reader import Unanswered
+from hooks.rotation.model.objects import Node, Pod, PodTerm
+from hooks.rotation.model.reader import Unanswered
 from hooks.rotation.successor.demands import needs
-from hooks.rotation.successor.effective import FINISHED, Skipped, moving, why_skipped
+from hooks.rotation.successor.effective import FINISHED, Skipped, reschedulable, why_skipped
 from hooks.rotation.successor.fit import by_host, selects
 from hooks.rotation.successor.taints import keeping_off
 
 
 class Cluster(Protocol):
-    """What of a :class:`hooks.rotation.reader.Reader` tells who runs in which zone."""
+    """What of a :class:`hooks.rotation.model.reader.Reader` tells who runs in which zone."""
 
     def all_nodes(self) -> tuple[Node, ...]:
         """All Nodes."""
@@ -42,7 +42,7 @@ def caveat(old: Node, pods: Sequence[Pod], cluster: Cluster) -> str | None:
         for pod, why in chain(
             _by_host(pods),
             _beside_daemons(old, pods, cluster),
-            _by_domain(old, moving(pods), cluster),
+            _by_domain(old, reschedulable(pods), cluster),
         ):
             return f"Pod {pod.key} {why}"
     return None
@@ -56,7 +56,7 @@ def pinned(pods: Sequence[Pod]) -> str | None:
 
 
 def _by_host(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
-    movers = moving(pods)
+    movers = reschedulable(pods)
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
     for term, pod in {t: p for p in movers for t in by_host(p.spread)}.items():
         # The old node counts as an empty host until it is gone.
@@ -70,7 +70,7 @@ def _by_host(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
 
 def _beside_daemons(old: Node, pods: Sequence[Pod], cluster: Cluster) -> Iterator[tuple[Pod, str]]:
     """A spread by host may count a DaemonSet's Pod, which the successor has and some node hasn't."""
-    movers = moving(pods)
+    movers = reschedulable(pods)
     for term, pod in {t: p for p in movers for t in by_host(p.spread)}.items():
         daemons = sum(selects(term, each) for each in pods if each.controller_kind == "DaemonSet")
         if daemons:

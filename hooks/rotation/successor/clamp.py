@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from fractions import Fraction
 
-from hooks.rotation.model import Quantity, Resources
+from hooks.rotation.model.objects import Quantity, Resources
 
 _NOTHING = Fraction(0)
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from hooks import names
-from hooks.rotation.model import Node, Pod, Pool, Requirement
+from hooks.rotation.model.objects import Node, Pod, Pool, Requirement
 from hooks.rotation.successor.requirements import (
     holds,
     intersection,

@@ -15,7 +15,7 @@ from fractions import Fraction
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model import Container, Pod, Quantity, Requirement, Resources
+from hooks.rotation.model.objects import Container, Pod, Quantity, Requirement, Resources
 
 FINISHED: Final = frozenset({"Succeeded", "Failed"})
 SLOTS: Final = "pods"
@@ -111,7 +111,7 @@ def _merge(
     return merged
 
 
-def reschedulable(pods: Iterable[Pod]) -> tuple[Resources, Census]:
+def reschedulable_requests(pods: Iterable[Pod]) -> tuple[Resources, Census]:
     """Sum the requests of the Pods on a node that need room elsewhere when it goes.
 
     Zero sums are left out. The Pods are those of one node; their order doesn't matter.
@@ -127,7 +127,7 @@ def reschedulable(pods: Iterable[Pod]) -> tuple[Resources, Census]:
     return total(counted), Census(len(counted), tuple(sorted(skipped.items())))
 
 
-def moving(pods: Iterable[Pod]) -> tuple[Pod, ...]:
+def reschedulable(pods: Iterable[Pod]) -> tuple[Pod, ...]:
     """Return those of a node's Pods that need a place elsewhere when it goes."""
     return tuple(pod for pod in pods if why_skipped(pod) is None)
 

@@ -14,9 +14,9 @@ from fractions import Fraction
 from itertools import product
 
 from hooks import names
-from hooks.rotation.model import HostPort, Node, Pod, PodTerm, Resources
-from hooks.rotation.policy.governance import matches
-from hooks.rotation.quantity import format_quantity
+from hooks.rotation.model.objects import HostPort, Node, Pod, PodTerm, Resources
+from hooks.rotation.model.quantity import format_quantity
+from hooks.rotation.model.selectors import matches
 from hooks.rotation.successor.demands import needs
 from hooks.rotation.successor.effective import (
     FINISHED,

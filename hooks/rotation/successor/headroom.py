@@ -10,10 +10,10 @@ from itertools import islice
 from math import ceil
 from typing import Final
 
-from hooks.rotation.model import Claim, Observation, Pool, Resources
-from hooks.rotation.reader import Reader
+from hooks.rotation.model.objects import Claim, Observation, Pool, Resources
+from hooks.rotation.model.reader import Reader
 from hooks.rotation.successor.demands import demands
-from hooks.rotation.successor.effective import larger, moving, summed
+from hooks.rotation.successor.effective import larger, reschedulable, summed
 from hooks.rotation.successor.size import size
 from hooks.rotation.successor.template import cores
 
@@ -72,7 +72,7 @@ def short_of(
         return ()
     room = size(pool, live, node, pods, reader.daemon_sets())
     needed = summed((room.requests, room.daemons))
-    wishes = demands(pool, node, moving(pods))
+    wishes = demands(pool, node, reschedulable(pods))
     asked = () if isinstance(wishes, str) else (each for term in wishes.values() for each in term)
     pool = replace(pool, requirements=(*pool.requirements, *asked))
     for whole, usable in _smaller(obs, reader, live):

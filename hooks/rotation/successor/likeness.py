@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model import Claim, Node, Policy, Pool, Requirement
+from hooks.rotation.model.objects import Claim, Node, Policy, Pool, Requirement
 from hooks.rotation.successor.demands import Demands
 from hooks.rotation.successor.requirements import given_up, intersection, resolve
 

@@ -1,7 +1,7 @@
 """The Pod that holds a node's worth of room for the Pods of a node that is to go.
 
 Owns its names and its manifest. Leaves its size to :mod:`hooks.rotation.successor.size`, its labels to
-:mod:`hooks.rotation.successor.likeness`, and when it exists to :mod:`hooks.rotation.listing`.
+:mod:`hooks.rotation.successor.likeness`, and when it exists to :mod:`hooks.rotation.steps.placeholder`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from math import floor
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model import (
+from hooks.rotation.model.objects import (
     Claim,
     Node,
     Pod,
@@ -26,7 +26,7 @@ from hooks.rotation.model import (
     Selector,
     Toleration,
 )
-from hooks.rotation.quantity import format_quantity
+from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.successor.affinity import Manifest, anti_affinity, node_affinity
 from hooks.rotation.successor.clamp import Clamp, ClampOutcome
 from hooks.rotation.successor.demands import demands
@@ -34,7 +34,7 @@ from hooks.rotation.successor.effective import (
     Census,
     is_extended,
     larger,
-    moving,
+    reschedulable,
 )
 from hooks.rotation.successor.fit import Cause, by_host, selects
 from hooks.rotation.successor.headroom import headroom, instance
@@ -118,7 +118,7 @@ def build(
 
     ``claim`` and ``node`` are live reads, ``pods`` all Pods of that Node.
     """
-    movers = moving(pods)
+    movers = reschedulable(pods)
     needed = demands(pool, node, movers, turn=fruitless(claim))
     if isinstance(needed, str):
         return needed

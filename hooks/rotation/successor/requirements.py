@@ -14,7 +14,7 @@ from functools import reduce
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model import Claim, Requirement
+from hooks.rotation.model.objects import Claim, Requirement
 
 _LARGEST: Final = 2**63 - 1
 _INTEGER: Final = re.compile(r"[+-]?[0-9]{1,63}")

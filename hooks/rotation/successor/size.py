@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import reduce
 
-from hooks.rotation.model import Claim, Node, Pod, Pool, Resources
+from hooks.rotation.model.objects import Claim, Node, Pod, Pool, Resources
 from hooks.rotation.successor.clamp import Clamp, ClampOutcome, clamp
 from hooks.rotation.successor.demands import needs
 from hooks.rotation.successor.effective import (
@@ -18,8 +18,8 @@ from hooks.rotation.successor.effective import (
     effective_requests,
     is_extended,
     larger,
-    moving,
     reschedulable,
+    reschedulable_requests,
 )
 from hooks.rotation.successor.taints import keeping_off
 
@@ -44,7 +44,7 @@ def size(
     pool: Pool, claim: Claim, node: Node, pods: Sequence[Pod], daemon_sets: Iterable[Pod] = ()
 ) -> Size:
     """Size the room for a node's ``pods``; ``daemon_sets`` are all of the cluster."""
-    wanted, census = reschedulable(pods)
+    wanted, census = reschedulable_requests(pods)
     new = coming(pool, node, daemon_sets)
     daemons = daemon_overhead(pods, new)
     cut, clamped = clamp(
@@ -56,7 +56,7 @@ def size(
     requests: Resources = {name: cut[name] for name in wanted}
     if clamped.outcome is ClampOutcome.BAND_EXCEEDED:
         # Several Pods can go to two nodes; one that is too large needs a larger node.
-        largest = reduce(larger, map(effective_requests, moving(pods)))
+        largest = reduce(larger, map(effective_requests, reschedulable(pods)))
         if any(
             largest.get(c.resource, 0) > c.limit + (c.band or Fraction(0)) for c in clamped.cuts
         ):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from hooks.rotation.model import Node, Pod, Pool, Taint, Toleration
+from hooks.rotation.model.objects import Node, Pod, Pool, Taint, Toleration
 
 _OF_A_STATE: Final = ("node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "karpenter.sh/")
 """Taints that say that a node isn't there yet, is unwell, or goes: no successor, whoever bears it."""

@@ -12,15 +12,15 @@ from math import ceil
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model import Claim, Mode, Node, Pod, Pool, Requirement, Toleration
-from hooks.rotation.quantity import format_quantity
+from hooks.rotation.model.objects import Claim, Mode, Node, Pod, Pool, Requirement, Toleration
+from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.successor.demands import Demands, demands
 from hooks.rotation.successor.effective import (
     Skipped,
     daemon_overhead,
     effective_requests,
     is_extended,
-    moving,
+    reschedulable,
     total,
     why_skipped,
 )
@@ -46,7 +46,7 @@ def unfit_template(
     pool: Pool, old: Node, pods: Sequence[Pod], mode: Mode, daemon_sets: Callable[[], Iterable[Pod]]
 ) -> str | None:
     """Why the Pods of ``old`` would have no use for the next node, and what to change."""
-    movers = moving(pods)
+    movers = reschedulable(pods)
     needed = demands(pool, old, movers, surging=mode is Mode.SURGE)
     if isinstance(needed, str):
         return needed
@@ -70,7 +70,7 @@ def _bound_here(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | None:
         of_volumes = Pod(pod.name, pod.namespace, tolerations=(Toleration(),), volumes=pod.volumes)
         if isinstance(why := demands(pool, old, [of_volumes]), str):
             return why
-    for term, pod in {t: p for p in moving(pods) for t in by_host(p.affinity)}.items():
+    for term, pod in {t: p for p in reschedulable(pods) for t in by_host(p.affinity)}.items():
         if not any(selects(term, other, doubt=True) for other in pods):
             return (
                 f"Pod {pod.key} must share its node with a Pod that runs elsewhere: restart it, or"
@@ -112,7 +112,7 @@ def _is_choosy(term: Sequence[Requirement]) -> bool:
 
 def unknown_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:
     """A Pod for which Karpenter would bring no node; ``claim`` is asked only if one has a device."""
-    for pod in moving(pods):
+    for pod in reschedulable(pods):
         requests = total((pod,))
         for name in unplanned(claim(), requests) if any(map(is_extended, requests)) else ():
             return (

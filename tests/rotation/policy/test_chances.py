@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from hooks.rotation.model import Exclusion, Policy, Selector, Window
+from hooks.rotation.model.objects import Exclusion, Policy, Selector, Window
 from hooks.rotation.policy.chances import chances_between, few_left_from, merged, open_time
 from hooks.rotation.policy.windows import Occurrence
 

@@ -10,7 +10,16 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from hooks.rotation.model import Claim, Exclusion, Malformed, Policy, Pool, Selector, Span, Window
+from hooks.rotation.model.objects import (
+    Claim,
+    Exclusion,
+    Malformed,
+    Policy,
+    Pool,
+    Selector,
+    Span,
+    Window,
+)
 from hooks.rotation.policy.chances import chances_between
 from hooks.rotation.policy.due import due_at, is_due, is_excluded, next_gate_edge, order_key
 from hooks.rotation.policy.schedule import derive, t_rot

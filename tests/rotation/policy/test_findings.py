@@ -8,7 +8,8 @@ from fractions import Fraction
 
 import pytest
 
-from hooks.rotation.model import (
+from hooks.rotation.model.codes import Code, Finding
+from hooks.rotation.model.objects import (
     BrokenPolicy,
     Claim,
     Exclusion,
@@ -18,14 +19,7 @@ from hooks.rotation.model import (
     Selector,
     Window,
 )
-from hooks.rotation.policy.findings import (
-    Code,
-    Finding,
-    fatal_findings,
-    findings,
-    policy_findings,
-    short_lead,
-)
+from hooks.rotation.policy.findings import fatal_findings, findings, policy_findings, short_lead
 from hooks.rotation.policy.schedule import derive
 
 

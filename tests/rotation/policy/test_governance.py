@@ -6,9 +6,10 @@ from itertools import permutations
 
 import pytest
 
-from hooks.rotation.model import BrokenPolicy, Policy, Requirement, Selector
-from hooks.rotation.policy.codes import ObjectCode, fatal
-from hooks.rotation.policy.governance import Governance, Kind, govern, matches, specificity
+from hooks.rotation.model.codes import ObjectCode, fatal
+from hooks.rotation.model.objects import BrokenPolicy, Policy, Requirement, Selector
+from hooks.rotation.model.selectors import matches
+from hooks.rotation.policy.governance import Governance, Kind, govern, specificity
 
 LABELS = {"workload": "api", "tier": "gold", "empty": ""}
 

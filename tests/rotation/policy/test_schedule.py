@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from hooks.rotation.model import Claim, Malformed, Policy, Pool, Selector, Span, Window
+from hooks.rotation.model.objects import Claim, Malformed, Policy, Pool, Selector, Span, Window
 from hooks.rotation.policy.schedule import (
     Schedule,
     backoff,

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from hooks.protocol.karpenter import parse_nodepool
-from hooks.rotation.model import Policy, Pool, Selector
+from hooks.rotation.model.objects import Policy, Pool, Selector
 from hooks.rotation.policy.unrotatable import unrotatable
 
 POLICY = Policy("api", Selector(), ())

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from hooks.rotation.model import (
+from hooks.rotation.model.objects import (
     BrokenPolicy,
     Claim,
     Exclusion,

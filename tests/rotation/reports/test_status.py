@@ -8,7 +8,8 @@ from itertools import permutations
 
 import pytest
 
-from hooks.rotation.model import (
+from hooks.rotation.model.codes import ObjectCode, fatal
+from hooks.rotation.model.objects import (
     BrokenPolicy,
     Exclusion,
     Malformed,
@@ -19,9 +20,8 @@ from hooks.rotation.model import (
     Selector,
     Window,
 )
-from hooks.rotation.policy.codes import ObjectCode, fatal
+from hooks.rotation.reports.ready_condition import Ready, ReadyReason
 from hooks.rotation.reports.status import Phase, PolicyStatus, PoolStatus, phase_of, status_of
-from hooks.rotation.reports.status_ready import Ready, ReadyReason
 
 
 def utc(text: str) -> datetime:

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hooks.rotation.model import Resources
-from hooks.rotation.quantity import parse_quantity
+from hooks.rotation.model.objects import Resources
+from hooks.rotation.model.quantity import parse_quantity
 from hooks.rotation.successor.clamp import Clamp, ClampOutcome, Cut, clamp
 
 

@@ -9,14 +9,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hooks.rotation.model import Container, Pod, Requirement, Resources
-from hooks.rotation.quantity import parse_quantity
+from hooks.rotation.model.objects import Container, Pod, Requirement, Resources
+from hooks.rotation.model.quantity import parse_quantity
 from hooks.rotation.successor.effective import (
     Census,
     Skipped,
     daemon_overhead,
     effective_requests,
-    reschedulable,
+    reschedulable_requests,
     why_skipped,
 )
 
@@ -287,16 +287,16 @@ def test_the_sum_takes_only_those_pods_and_the_census_tells_of_all() -> None:
             (Skipped.TERMINATING, 1),
         ),
     )
-    assert reschedulable(pods) == (amounts({"cpu": "1750m", "memory": "1124Mi"}), census)
+    assert reschedulable_requests(pods) == (amounts({"cpu": "1750m", "memory": "1124Mi"}), census)
 
 
 def test_an_empty_node_needs_nothing() -> None:
-    assert reschedulable(()) == ({}, Census())
+    assert reschedulable_requests(()) == ({}, Census())
 
 
 def test_a_sum_of_zero_is_no_request() -> None:
     pods = (Pod("p", containers=(asks(cpu="0", memory="1Mi"),)),)
-    assert reschedulable(pods) == (amounts({"memory": "1Mi"}), Census(1))
+    assert reschedulable_requests(pods) == (amounts({"memory": "1Mi"}), Census(1))
 
 
 def test_daemon_overhead_is_that_of_daemons_that_hold_room() -> None:
@@ -334,8 +334,8 @@ def test_the_sum_is_exact_and_the_order_of_pods_is_of_no_matter(
 ) -> None:
     shuffled = list(pods)
     random.shuffle(shuffled)
-    total, census = reschedulable(pods)
-    assert reschedulable(shuffled) == (total, census)
+    total, census = reschedulable_requests(pods)
+    assert reschedulable_requests(shuffled) == (total, census)
     assert census.counted + sum(count for _, count in census.skipped) == len(pods)
     singly = [effective_requests(pod).get("cpu", 0) for pod in pods if why_skipped(pod) is None]
     assert total.get("cpu", 0) == sum(singly)

@@ -11,7 +11,7 @@ from random import Random
 
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.storage import parse_volume, parse_volume_limits
-from hooks.rotation.model import Node, Pod
+from hooks.rotation.model.objects import Node, Pod
 from hooks.rotation.successor.caveats import caveat
 from hooks.rotation.successor.fit import Host, misfit
 from simulator.cluster.scheduling.podaffinity import affinity_terms

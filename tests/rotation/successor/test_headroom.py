@@ -6,8 +6,8 @@ from collections.abc import Mapping
 
 import pytest
 
-from hooks.rotation.model import Pool, Resources
-from hooks.rotation.quantity import parse_quantity
+from hooks.rotation.model.objects import Pool, Resources
+from hooks.rotation.model.quantity import parse_quantity
 from hooks.rotation.successor.headroom import headroom
 
 

@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks import names
-from hooks.rotation.model import (
+from hooks.rotation.model.objects import (
     Claim,
     Container,
     Node,
@@ -26,7 +26,7 @@ from hooks.rotation.model import (
     Taint,
     Toleration,
 )
-from hooks.rotation.quantity import parse_quantity
+from hooks.rotation.model.quantity import parse_quantity
 from hooks.rotation.successor.clamp import Clamp, ClampOutcome, Cut
 from hooks.rotation.successor.effective import Census, Skipped
 from hooks.rotation.successor.placeholder import (

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hooks.rotation.model import Claim, Requirement
+from hooks.rotation.model.objects import Claim, Requirement
 from hooks.rotation.successor.requirements import given_up, resolve
 
 ZONE = "topology.kubernetes.io/zone"

@@ -9,7 +9,7 @@ from fractions import Fraction
 import pytest
 
 from hooks import names
-from hooks.rotation.model import (
+from hooks.rotation.model.objects import (
     Claim,
     Container,
     Mode,

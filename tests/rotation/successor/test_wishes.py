@@ -10,8 +10,8 @@ import pytest
 from hooks import names
 from hooks.protocol.core import parse_any_pod
 from hooks.protocol.storage import parse_volume
-from hooks.rotation.model import Node, Pod, Pool, Requirement, Taint, Volume
-from hooks.rotation.reader import Unanswered
+from hooks.rotation.model.objects import Node, Pod, Pool, Requirement, Taint, Volume
+from hooks.rotation.model.reader import Unanswered
 from hooks.rotation.successor.caveats import caveat
 from hooks.rotation.successor.demands import demands
 from hooks.rotation.successor.fit import Cause, Host, misfit

@@ -46,7 +46,7 @@ BROKEN = Mutant(
     "all_replaced",
     (
         Substitution(
-            "hooks/rotation/table.py",
+            "hooks/rotation/reconcile.py",
             "    view = View(obs, Once(reader))\n",
             "    raise RuntimeError(TABLE)\n",
         ),
@@ -59,7 +59,7 @@ RESTLESS = Mutant(
     "comes_to_rest",
     (
         Substitution(
-            "hooks/rotation/starting.py",
+            "hooks/rotation/steps/start.py",
             "if replaced else {},",
             "if replaced else {'noderotation.io/abort': __import__('uuid').uuid4().hex},",
         ),

@@ -1,0 +1,1 @@
+"""The removal of what a rotation left behind: orphaned markers and unused nodes."""

@@ -1,0 +1,1 @@
+"""The choice of the NodeClaim to rotate next."""

@@ -1,0 +1,1 @@
+"""The rotation state that is stored on NodePools, NodeClaims and Nodes, and how it is updated."""

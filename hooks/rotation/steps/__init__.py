@@ -1,0 +1,1 @@
+"""The steps of a rotation. Each step is a function that returns the decision of one sync."""

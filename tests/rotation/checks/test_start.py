@@ -1,0 +1,128 @@
+"""Each gate of the one list holds a start, a retry, and a fallback until its very delete."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+
+from hooks.rotation.checks.guards import delete_guard
+from hooks.rotation.checks.start import GATES, Situation, shut_gate
+from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.objects import (
+    Claim,
+    ClaimState,
+    Exclusion,
+    Mode,
+    Node,
+    Observation,
+    Policy,
+    Pool,
+    Selector,
+    Window,
+)
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import DeleteCandidate
+from hooks.rotation.reconcile import decide
+from tests.rotation.checks.test_guards import Live
+
+NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
+HOUR = timedelta(hours=1)
+EVENING = Window("UTC", frozenset(range(7)), 18 * 60, 22 * 60)
+MORNING = Window("UTC", frozenset(range(7)), 6 * 60, 9 * 60)
+POLICY = Policy("api", Selector(), (EVENING,), chances=1, fallback=True)
+OLD = Claim(
+    "old", "u-old", NOW - 10 * 24 * HOUR, node_name="node-old", pool="api", ready=True,
+    expire_after=20 * 24 * HOUR, termination_grace_period=HOUR, due_requested=True,
+)  # fmt: skip
+LATE = replace(OLD, expire_after=10 * 24 * HOUR + timedelta(minutes=5))
+LEAVES = Claim("gone", "u-gone", NOW - 9 * 24 * HOUR, deleting_since=NOW, state=ClaimState.DRAINING)
+POOL = Pool("api", "u-api", expire_after=20 * 24 * HOUR, termination_grace_period=HOUR)
+ANCHORED = replace(POOL, anchor="old", anchor_uid="u-old")
+
+OPEN = Observation(NOW, POOL, (POLICY,), (OLD,))
+Change = Callable[[Observation], Observation]
+
+
+def _policy(**changes: Any) -> Change:
+    return lambda obs: replace(obs, policies=(replace(POLICY, **changes),))
+
+
+def _pool(**changes: Any) -> Change:
+    return lambda obs: replace(obs, pool=replace(obs.pool, **changes))
+
+
+SHUT: dict[Reason, Change] = {
+    Reason.FATAL_FINDING: _policy(chances=0),
+    Reason.SUSPENDED: _policy(suspend=True),
+    Reason.FROZEN: _pool(freeze=NOW + HOUR),
+    Reason.OUTSIDE_WINDOW: _policy(windows=(MORNING,)),
+    Reason.EXCLUDED: _policy(exclusions=(Exclusion(NOW - HOUR, NOW + HOUR),)),
+    Reason.DRAINING: lambda obs: replace(obs, claims=(*obs.claims, LEAVES)),
+    Reason.COOLING_DOWN: _pool(last_rotation_at=NOW - timedelta(minutes=1)),
+    Reason.FAILURE_PAUSE: _pool(last_failure_at=NOW - timedelta(minutes=1)),
+    Reason.NODE_POOL_NOT_READY: _pool(not_ready="NodeClass is not ready"),
+    Reason.DRY_RUN: _policy(dry_run=True),
+}
+"""Of each gate, in their order, something that shuts it."""
+
+every_gate = pytest.mark.parametrize(("reason", "shut"), SHUT.items(), ids=[*SHUT])
+
+
+def _decide(obs: Observation) -> Decision:
+    node = Node("node-old", owner_claim="old", ready=True)
+    return decide(obs, Live(the_pool=obs.pool, claims=obs.claims, nodes=(node,), pods=()))
+
+
+def _situation(obs: Observation) -> Situation:
+    (policy,) = obs.policies
+    assert isinstance(policy, Policy)
+    draining = "gone" if LEAVES in obs.claims else None
+    return Situation(obs.now, obs.pool, policy, obs.suspended, draining)
+
+
+def test_each_gate_is_tried_here() -> None:
+    for gate, (reason, shut) in zip(GATES, SHUT.items(), strict=True):
+        found = gate(_situation(shut(OPEN)))
+        assert found is not None
+        assert found.reason is reason
+    assert shut_gate(_situation(OPEN)) is None
+
+
+@every_gate
+def test_it_holds_a_start(reason: Reason, shut: Change) -> None:
+    assert _decide(OPEN).step is Step.START
+    held = _decide(shut(OPEN))
+    assert (held.step, held.reason) == (Step.IDLE, reason)
+
+
+@every_gate
+def test_it_holds_a_retry(reason: Reason, shut: Change) -> None:
+    failed = replace(OLD, state=ClaimState.FAILED, failed_at=NOW - 24 * HOUR, retry_count=1)
+    again = replace(OPEN, pool=ANCHORED, claims=(failed,))
+    assert _decide(again).step is Step.RETRY
+    held = _decide(shut(again))
+    assert (held.step, held.reason) == (Step.REST, reason)
+
+
+@every_gate
+def test_it_holds_a_fallback_until_its_delete(reason: Reason, shut: Change) -> None:
+    pool = replace(ANCHORED, mode=Mode.FALLBACK, delete_decided=True, draining_at=NOW)
+    late = replace(OPEN, pool=pool, claims=(LATE,))
+    decided = _decide(late)
+    assert decided.step is Step.DELETE_WITHOUT_SUCCESSOR
+    assert _decide(shut(late)).step is Step.WITHDRAW_FALLBACK
+
+    (delete,) = (write for write in decided.writes if isinstance(write, DeleteCandidate))
+    taken = replace(LATE, state=ClaimState.DRAINING)
+    assert delete_guard(Live(the_pool=pool, claims=(taken,)), delete) == (None, taken)
+    seen = _situation(shut(late))
+    last_look = replace(delete, policy=seen.policy, still_drains=seen.still_drains)
+    held, _ = delete_guard(Live(the_pool=seen.pool, claims=(taken,)), last_look)
+    if reason is Reason.FROZEN:
+        assert held is Reason.FROZEN
+    else:
+        assert held is Reason.FALLBACK_NOT_OK

@@ -1,0 +1,53 @@
+"""When the end of a request is told."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from hooks import names
+from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.objects import Claim, Observation, Pool
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import Announce
+from hooks.rotation.reports.request_completed import with_renewal
+
+ASKED, STAMP, HOUR = datetime(2026, 11, 2, tzinfo=UTC), "2026-11-02T00:00:00Z", timedelta(hours=1)
+POOL = Pool("api", "uid", due_before=ASKED, last_rotation_at=ASKED + HOUR)
+NEW, DRAINING = Claim("new", "1", ASKED), Claim("old", "2", ASKED - HOUR, deleting_since=ASKED)
+DONE = Observation(ASKED + 2 * HOUR, POOL, claims=(NEW,))
+IDLE = Decision(Step.IDLE, Reason.NO_CANDIDATE)
+
+
+def event(obs: Observation, decision: Decision = IDLE) -> Announce:
+    (write,) = with_renewal(obs, decision).writes
+    assert isinstance(write, Announce)
+    return write
+
+
+def test_it_is_told_and_remembered() -> None:
+    assert (event(DONE).reason, event(DONE).warning) == ("RenewalCompleted", False)
+    assert with_renewal(DONE, IDLE).annotations == {names.RENEWED_BEFORE: STAMP}
+
+
+def test_a_lost_answer_leads_to_the_same_event_and_a_new_request_to_another() -> None:
+    ending = replace(DONE, now=ASKED + HOUR, pool=replace(POOL, last_rotation_at=None))
+    other = replace(DONE, pool=replace(POOL, due_before=ASKED - HOUR, renewed_before=STAMP))
+    first = event(ending, Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED))
+    assert first.name == event(DONE).name != event(other).name
+
+
+SILENT = {
+    "told already": replace(DONE, pool=replace(POOL, renewed_before=STAMP)),
+    "no request": replace(DONE, pool=replace(POOL, due_before=None)),
+    "nothing was rotated for it": replace(DONE, pool=replace(POOL, last_rotation_at=ASKED - HOUR)),
+    "the last one still drains": replace(DONE, claims=(NEW, DRAINING)),
+    "no claim is shown": replace(DONE, claims=()),
+}
+
+
+@pytest.mark.parametrize("why", SILENT)
+def test_nothing_is_told(why: str) -> None:
+    assert with_renewal(SILENT[why], IDLE) == IDLE
