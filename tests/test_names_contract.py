@@ -13,9 +13,8 @@ from prometheus_client.parser import text_string_to_metric_families
 from hooks import names
 from hooks.drain.reasons import Outcome
 from hooks.rotation.model.decision import Decision, Figures, Step
-from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, SUCCESS, SURGE_WAIT
-from hooks.rotation.selection import candidates
 from hooks.telemetry import definitions
 from hooks.telemetry.certificate import CertificateEnd
 from hooks.telemetry.drainlog import ENDS, EVENTS
@@ -257,8 +256,6 @@ def test_names_are_unique() -> None:
 
 
 def test_the_runbook_tells_why_a_node_is_passed_over() -> None:
-    keys = {
-        key for name, key in vars(candidates).items() if name.isupper() and isinstance(key, str)
-    }
+    keys = set(SkipReason)
     assert "tooYoung" in keys
     assert {key for key in keys if f"`{key}`" not in RUNBOOK} == set()

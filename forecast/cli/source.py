@@ -63,8 +63,7 @@ class Source:
     def read(self) -> tuple[Snapshot, datetime]:
         """Raise a ClickException: exit status 2 for files, 1 for a cluster."""
         now, notes = moment(self.at).replace(microsecond=0), list[str]()
-        with _uncollected():
-            read = self._from_files(notes) if self.files else self._from_cluster(notes)
+        read = self._from_files(notes) if self.files else self._from_cluster(notes)
         newest = read.newest if self.files and self.at is None else None
         if newest is not None and abs(now - newest) > _STALE and newest.year in _YEARS:
             age = "old" if newest < now else "ahead"
@@ -90,11 +89,12 @@ class Source:
             number += 1
 
     def _from_files(self, notes: list[str]) -> Snapshot:
-        read = snapshot(
-            document
-            for path, listed in files_of(self.files, recursive=self.recursive)
-            for document in documents(path, listed=listed, limited=True)
-        )
+        with _uncollected():
+            read = snapshot(
+                document
+                for path, listed in files_of(self.files, recursive=self.recursive)
+                for document in documents(path, listed=listed, limited=True)
+            )
         for kind, found in (
             ("NodePool", read.inputs.pools),
             (names.POLICY_KIND, read.inputs.policies),
@@ -113,9 +113,15 @@ class Source:
             raise click.UsageError("-R is for folders: name one")
         with reached(self.kubeconfig, self.context) as cluster:
             try:
-                return snapshot(_listed(cluster, notes))
+                return read_cluster(cluster, notes)
             except UnreadableError as error:
                 raise click.ClickException(error.message) from error
+
+
+def read_cluster(cluster: OperatorCluster, notes: list[str]) -> Snapshot:
+    """Read everything that a forecast needs, and add a note for each kind that the user may not list."""
+    with _uncollected():
+        return snapshot(_listed(cluster, notes))
 
 
 def _listed(cluster: OperatorCluster, notes: list[str]) -> Iterator[Document]:

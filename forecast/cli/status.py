@@ -5,27 +5,20 @@ from __future__ import annotations
 import json
 import sys
 from contextlib import suppress
-from dataclasses import replace
-from datetime import datetime, timedelta
-from typing import Final
 
 import click
 
 from forecast.cli.flags import forecast_flags
 from forecast.cli.source import Source
-from forecast.model.agenda import TooLarge
-from forecast.model.fleet import Fleet
-from forecast.model.life import Assumptions, Life
+from forecast.model.life import Assumptions
 from forecast.model.plan import outsets_of
-from forecast.model.play import play
+from forecast.model.play import play_until
 from forecast.model.standing import standing
 from forecast.output.data import status_json
 from forecast.output.text import status_text
 from forecast.output.words import printable
 from hooks.rotation.checks.drain_blockers import listed
 from hooks.rotation.model.durations import format_stamp
-
-_FARTHER: Final = 8
 
 
 @click.command(name="status")
@@ -72,7 +65,9 @@ def _status(
     if only is not None and only not in fleet.node_pools:
         there = printable(listed(list(fleet.node_pools))) or "none"
         raise click.ClickException(f"there is no NodePool {only!r}; there are: {there}")
-    played = _until_done(fleet, now, assumed)
+    played = play_until(
+        outsets_of(fleet, now), now, assumed, lambda life: life.due is not None and life.due <= now
+    )
     pools = [
         standing(fleet, pool, now, played.get(pool.name, ()))
         for pool in fleet.pools()
@@ -82,19 +77,3 @@ def _status(
         return json.dumps(status_json(pools, now, notes), indent=None if watching else 2)
     text = status_text(pools, now, notes)
     return f"{format_stamp(now)}\n{text}\n" if watching else text
-
-
-def _until_done(fleet: Fleet, now: datetime, assumed: Assumptions) -> dict[str, list[Life]]:
-    """Look no farther ahead than it takes for all that are due now."""
-    outsets, span = outsets_of(fleet, now), timedelta(minutes=1)
-    played: dict[str, list[Life]] = {}
-    with suppress(TooLarge):
-        while True:
-            played = play(outsets, now, replace(assumed, span=min(span, assumed.span)))
-            due = (
-                life for lives in played.values() for life in lives if life.due and life.due <= now
-            )
-            if span >= assumed.span or all(life.turn for life in due):
-                break
-            span *= _FARTHER
-    return played

@@ -20,25 +20,28 @@ from forecast.model.lanes import Lanes
 from forecast.model.life import Assumptions, Attempt, Cause, Life
 from forecast.model.line import Line
 from forecast.model.nodes import successor_of
-from hooks.rotation.checks.start import Situation, StartBlocker, shut_gate
-from hooks.rotation.model.durations import shifted
-from hooks.rotation.model.objects import ClaimState, Mode, Observation, Policy, Pool
-from hooks.rotation.model.reasons import Reason
+from forecast.model.start_checks import (
+    CAPACITY_MODELS,
+    CLAIM_CHECKS,
+    POOL_CHECKS,
+    WORKLOAD_MODELS,
+    SimulatedSync,
+    modelled_blocker,
+)
+from hooks.rotation.checks.start import Situation, claim_blocker, pool_blocker
+from hooks.rotation.model.objects import ClaimState, Mode, Observation, Policy, Pool, StartBlocker
+from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.due import (
     due_at,
     has_only_drifted,
     is_due,
     is_requested,
-    mode_for,
     next_gate_edge,
 )
-from hooks.rotation.policy.schedule import Schedule, derive, t_rot
+from hooks.rotation.policy.schedule import Schedule, derive
 from hooks.rotation.policy.windows import open_occurrence
-from hooks.rotation.selection.candidates import backoff_until, is_backing_off
 from hooks.rotation.state.lanes import in_flight
 from hooks.rotation.steps.rollback import UNREADABLE_COUNT
-from hooks.rotation.successor.effective import summed
-from hooks.rotation.successor.headroom import headroom
 
 _FAR: Final = timedelta(days=90)
 """When a node comes due is asked again after this: the core looks only so far ahead."""
@@ -142,7 +145,7 @@ class Course:
     def _why_late(self, life: Life) -> Cause:
         if life.deadline is not None and life.deadline < self._obs.now:
             return Cause(causes.OVERDUE)
-        gate = self._gate(self._pool)
+        gate = pool_blocker(self._situation(self._pool), POOL_CHECKS)
         for_good = _cause(gate) if gate is not None and gate.until is None else None
         refusal = life.refusal or life.no_fallback
         return refusal or for_good or self._line.why_late(life, self._agenda.now)
@@ -169,7 +172,7 @@ class Course:
         while self._line and gate is None:
             self.awaited = None
             lane = self.lanes.free()
-            gate = self._busy() if lane is None else self._gate(lane) or self._start_next(lane)
+            gate = self._busy() if lane is None else self._start_next(lane)
         for course in self._courses if before not in {None, self.awaited} else ():
             course.look_at(now)
         is_open = open_occurrence(self._policy.windows, now) is not None
@@ -178,8 +181,8 @@ class Course:
             self.look_at(gate.until)
             self.look_at(next_gate_edge(self._policy, now))
 
-    def _gate(self, lane: Pool) -> StartBlocker | None:
-        return shut_gate(Situation(self._agenda.now, lane, self._policy, self._obs.suspended, None))
+    def _situation(self, lane: Pool) -> Situation:
+        return Situation(self._agenda.now, lane, self._policy, self._obs.suspended, None)
 
     def _busy(self) -> StartBlocker:
         life = next(reversed(self.lanes.flying))
@@ -190,80 +193,67 @@ class Course:
         return StartBlocker(Reason.BACKING_OFF if fails else Reason.DRAINING)
 
     def _start_next(self, lane: Pool) -> StartBlocker | None:
-        """Take the first that may go out of the line, or tell what all of them wait for."""
-        now, policy, life = self._agenda.now, self._policy, self._first()
-        if isinstance(life, StartBlocker):
+        """Start the first node that passes the start checks, or return what all nodes wait for."""
+        situation = self._situation(lane)
+        blocker = pool_blocker(situation, POOL_CHECKS)
+        if blocker is not None:
+            return blocker
+        now = situation.now
+        holds = [hold for course in self._courses for hold in course.lanes.holds(now)]
+        waiting = (course.awaited for course in self._courses if course is not self)
+        sync = SimulatedSync(
+            now,
+            self._pool,
+            self._policy,
+            self.lanes,
+            self._all_up,
+            reserved=set[str]().union(*(workloads for workloads, _ in holds)),
+            waiting_elsewhere=[life for life in waiting if life and not life.load.short],
+        )
+        life = self._select(situation, sync)
+        if self.awaited is not None:
+            self.look_at(min((until for _, until in holds if until), default=None))
+        if not isinstance(life, Life):
             return life
-        if not is_due(policy, lane, life.claim, self._schedule(), now):
-            # It was due for an exclusion, which is over.
-            self._line.leave(life)
-            self._ripen(life)
-            return None
-        mode = mode_for(policy, life.claim, now)
-        gate = self._no_room(life) if mode is Mode.SURGE else self._unreplaced(life)
-        if gate is None:
+        blocker = modelled_blocker(sync, life, CAPACITY_MODELS)
+        if blocker is None:
+            mode = sync.mode(life)
             life.cause = self._line.why_late(life, now) if mode is Mode.FALLBACK else None
             self._fly(life, lane, self._attempts.begun(life, mode, now))
-        return gate
+        return blocker
 
-    def _first(self) -> Life | StartBlocker:
-        now, policy = self._agenda.now, self._policy
-        holds = [hold for course in self._courses for hold in course.lanes.holds(now)]
-        held = set[str]().union(*(workloads for workloads, _ in holds))
+    def _select(self, situation: Situation, sync: SimulatedSync) -> Life | StartBlocker | None:
+        """Return the next node to rotate, or the reason why there is none.
+
+        None means that the queue has changed, and that the caller must select again.
+        """
         too_large: Life | None = None
+        skipped: StartBlocker | None = None
         for life in self._line:
-            if life.no_fallback and mode_for(policy, life.claim, now) is Mode.FALLBACK:
+            if life.no_fallback and sync.mode(life) is Mode.FALLBACK:
                 continue
-            if life.claim.state is ClaimState.FAILED and is_backing_off(policy, life.claim, now):
-                over = backoff_until(policy, life.claim)
-                self.look_at(over if isinstance(over, datetime) else None)
-            elif held.isdisjoint(life.load.workloads) and not self._makes_way(life):
-                if not life.load.short or mode_for(policy, life.claim, now) is Mode.FALLBACK:
-                    return too_large if too_large and self.lanes.flying else life
-                too_large = too_large or life
-            elif self.awaited is None:
+            busy = modelled_blocker(sync, life, WORKLOAD_MODELS) is not None
+            if busy and self.awaited is not None:
+                continue
+            blocker = claim_blocker(situation, life.claim, CLAIM_CHECKS)
+            if blocker is not None and blocker.skip is SkipReason.TOO_YOUNG:
+                # The node was due because of an exclusion, which is over.
+                self._line.leave(life)
+                self._ripen(life)
+                return None
+            if blocker is not None:
+                skipped = skipped or blocker
+                self.look_at(blocker.until)
+            elif busy:
                 self.awaited = life
-                self.look_at(min((until for _, until in holds if until), default=None))
-                # Nobody overtakes the first that waits with one of its workloads.
-                held |= life.load.workloads if policy.parallelism > 1 else set()
-        return too_large or StartBlocker(
-            Reason.WORKLOAD_BUSY if self.awaited else Reason.BACKING_OFF
-        )
-
-    def _makes_way(self, life: Life) -> bool:
-        others = (
-            c.awaited
-            for c in self._courses
-            if c is not self and c.awaited and not c.awaited.load.short
-        )
-        ends = (e.deadline for e in others if e.deadline and e.load.workloads & life.load.workloads)
-        return any(life.deadline is None or end < life.deadline for end in ends)
-
-    def _unreplaced(self, life: Life) -> StartBlocker | None:
-        if any(other.attempts[-1].mode is not Mode.SURGE for other in self.lanes.flying):
-            return StartBlocker(Reason.AWAITING_REPLACEMENT)
-        if self.lanes.have_rotated and self._agenda.now < self._all_up:
-            return StartBlocker(Reason.AWAITING_REPLACEMENT, self._all_up)
-        short = life.load.short if self._policy.recreate else ()
-        return StartBlocker(Reason.NO_HEADROOM, detail=", ".join(short)) if short else None
-
-    def _no_room(self, life: Life) -> StartBlocker | None:
-        pool, now, late = self._pool, self._agenda.now, None
-        if self._policy.fallback and life.deadline is not None:
-            late = shifted(
-                life.deadline, TICK - t_rot(self._policy, life.claim.termination_grace_period)
-            )
-        if pool.static:
-            return StartBlocker(Reason.STATIC_NODE_POOL, late)
-        if life.load.short:
-            return StartBlocker(Reason.NO_HEADROOM, late, ", ".join(life.load.short))
-        # Karpenter counts a node towards the limits until it is deleted.
-        ends = ((e, e.attempts[-1].deleted or e.attempts[-1].end) for e in self.lanes.flying)
-        surging = {other: end for other, end in ends if pool.limits and end and end > now}
-        used = summed((pool.used, *(other.load.size for other in surging))) if surging else {}
-        if used and headroom(replace(pool, used=used), life.load.size):
-            return StartBlocker(Reason.OTHER_SURGES_FIRST, min(surging.values()))
-        return None
+                # Later nodes must leave the workloads of the first waiting node alone.
+                sync.reserved.update(life.load.workloads if sync.policy.parallelism > 1 else ())
+            elif not life.load.short or sync.mode(life) is Mode.FALLBACK:
+                return too_large if too_large and self.lanes.flying else life
+            else:
+                too_large = too_large or life
+        waiting = StartBlocker(Reason.WORKLOAD_BUSY) if self.awaited else skipped
+        return too_large or waiting or StartBlocker(Reason.BACKING_OFF)
 
     # --- An attempt ---
 

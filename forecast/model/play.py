@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import Final
 
 from forecast.model.agenda import MOST_TURNS, Agenda, Progress, TooLarge
 from forecast.model.course import Course
@@ -13,6 +15,8 @@ from hooks.rotation.model.objects import Observation
 from hooks.rotation.policy.governance import Governance
 from hooks.rotation.policy.schedule import known
 from hooks.rotation.steps.start import NOT_GOVERNED
+
+_SPAN_GROWTH: Final = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +49,25 @@ def play(
         found[outset.obs.pool.name] = lives
     agenda.run(until, progress)
     return found
+
+
+def play_until(
+    outsets: Sequence[Outset], now: datetime, assumed: Assumptions, watched: Callable[[Life], bool]
+) -> dict[str, list[Life]]:
+    """Simulate only until every ``watched`` node has started or expired, and return the nodes by NodePool.
+
+    The simulation also ends after ``assumed.span``, and before it would become too large.
+    """
+    span = timedelta(minutes=1)
+    played: dict[str, list[Life]] = {}
+    with suppress(TooLarge):
+        while True:
+            played = play(outsets, now, replace(assumed, span=min(span, assumed.span)))
+            lives = (life for lives in played.values() for life in lives if watched(life))
+            if span >= assumed.span or all(life.turn for life in lives):
+                break
+            span *= _SPAN_GROWTH
+    return played
 
 
 def _fewest_turns(outset: Outset, span: timedelta) -> int:

@@ -20,7 +20,7 @@ from hooks.rotation.policy.schedule import known
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.status import Phase
-from hooks.rotation.selection.candidates import in_line
+from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.state.lanes import turns
 
 
@@ -76,9 +76,9 @@ def standing(fleet: Fleet, pool: Pool, now: datetime, lives: Sequence[Life]) -> 
     left = [life for life in lives if not life.generation and life.due and life.due <= now]
     eligible: set[str] = set()
     if governed is not None:
-        due, _, edge = in_line(obs, governed.policy, governed.schedule)
+        due, _, edge = rotation_queue(obs, governed.situation)
         eligible = {claim.name for claim in due} - {each.flight.claim.name for each in rotations}
-        gate = governed.gate
+        gate = governed.pool_blocker
         edges += [next_gate_edge(governed.policy, now), edge] if gate is None else [gate.until]
     held = [
         blocker

@@ -1,8 +1,7 @@
-"""The command ``noderotation`` (and ``kubectl noderotation``): the list of its subcommands.
+"""The command ``noderotation`` (and ``kubectl noderotation``), with the list of its subcommands.
 
-Owns their names and one line about each. Each lives in a module of its own as ``command``, loaded
-only when it is called, so that none waits for what another one imports. Some are in the simulator
-and the forecast, which the image of the hook server leaves out.
+Each subcommand is the ``command`` of its own module. That module is imported only when the subcommand
+runs, which keeps start-up fast. ``demo`` is part of the simulator, which the server's image leaves out.
 """
 
 from __future__ import annotations
@@ -35,20 +34,21 @@ COMMANDS: Final = MappingProxyType(
         "sweep": "Remove everything that this software left behind.",
     }
 )
-"""Name and one line of each subcommand, in the order of the help."""
+"""The name and summary of each subcommand, in the order in which the help lists them."""
 ELSEWHERE: Final = MappingProxyType(
     {
         "demo": "simulator.demo.command",
         "plan": "forecast.cli.plan",
         "status": "forecast.cli.status",
         "page": "forecast.cli.page",
+        "rotate": "forecast.cli.rotate",
     }
 )
-"""The modules of subcommands that don't live beside this one."""
+"""The modules of the subcommands that are not in :mod:`hooks.cli`."""
 
 
 class Commands(click.Group):
-    """The group; it knows the names without loading what is behind them."""
+    """A click group that lists its subcommands without importing their modules."""
 
     @override
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -86,14 +86,14 @@ def main() -> None:
     """Run the command, under the name that it was called by."""
     with ExitStack() as stack:
         if sys.argv[1:2] == ["plan"]:
-            # It needs nearly all that it makes until it ends: no collection, not even a last one.
+            # `plan` keeps nearly all of its objects until it exits, so garbage collection only costs time.
             gc.set_threshold(0)
             stack.callback(gc.freeze)
         if sys.stdout is None:
-            # Whoever closes it wants to hear nothing; the exit status is told all the same.
+            # Standard output is closed. Discard the output, and still return the exit status.
             nowhere = stack.enter_context(Path(os.devnull).open("w", encoding="utf-8"))
             stack.enter_context(redirect_stdout(nowhere))
         if isinstance(sys.stdout, io.TextIOWrapper):
-            # A terminal that knows no UTF-8 gets a question mark, and not a traceback.
+            # A terminal without UTF-8 shows a question mark instead of a traceback.
             sys.stdout.reconfigure(errors="replace")
         group(prog_name=Path(sys.argv[0]).name.replace("kubectl-", "kubectl "))

@@ -14,7 +14,14 @@ from typing import Final
 from hooks.lazy import lazy
 from hooks.rotation.checks.guards import delete_guard, is_frozen, surge_ready
 from hooks.rotation.checks.pre_delete import Objection, objection
-from hooks.rotation.checks.start import Situation, StartBlocker, shut_gate, still_draining
+from hooks.rotation.checks.start import (
+    Candidate,
+    Reservations,
+    Situation,
+    pool_blocker,
+    start_blocker,
+    still_draining,
+)
 from hooks.rotation.cleanup.orphans import Strays, find_strays
 from hooks.rotation.model.decision import SOON, Decision, Manifest, Step
 from hooks.rotation.model.objects import (
@@ -26,17 +33,16 @@ from hooks.rotation.model.objects import (
     Observation,
     Pod,
     Policy,
+    StartBlocker,
 )
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteCandidate, PatchClaim
 from hooks.rotation.policy.governance import Governance, govern
-from hooks.rotation.policy.schedule import Schedule, derive, is_overdue
-from hooks.rotation.selection.candidates import is_backing_off
+from hooks.rotation.policy.schedule import Schedule, is_overdue
 from hooks.rotation.state.lanes import names_claim, other_anchors
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.state.workloads import WorkloadReservation, holds_of_others
-from hooks.rotation.successor.headroom import short_of
 from hooks.rotation.successor.placeholder import name_of
 
 MAX_AHEAD: Final = timedelta(minutes=5)
@@ -125,10 +131,10 @@ class Governed:
         self.obs = obs
         self.policy = policy
 
-    @lazy
+    @property
     def schedule(self) -> Schedule:
         """The derived figures of the pool."""
-        return derive(self.policy, self.obs.pool, self.obs.now)
+        return self.situation.schedule
 
     @lazy
     def situation(self) -> Situation:
@@ -143,9 +149,14 @@ class Governed:
         )
 
     @lazy
-    def gate(self) -> StartBlocker | None:
-        """The first gate that is shut."""
-        return shut_gate(self.situation)
+    def pool_blocker(self) -> StartBlocker | None:
+        """The first start check of the NodePool that blocks, or None if all of them pass."""
+        return pool_blocker(self.situation)
+
+    def candidate(self, reader: Reader, claim: Claim, mode: Mode) -> Candidate:
+        """Return the input of the start checks for rotating ``claim`` in ``mode``."""
+        reservations = Reservations(self.obs, reader)
+        return Candidate(self.obs, self.situation, reader, reservations, claim, mode)
 
 
 class Rotation:
@@ -285,20 +296,9 @@ class GovernedRotation(Rotation):
         return delete_guard(self.reader, self.deletion())[0]
 
     @lazy
-    def held_back(self) -> Reason | None:
-        """What keeps a claim that failed from another surge; None: it may try again now.
-
-        The gates come first, then its backoff, and last the room, which is read live.
-        """
-        gate = self.governed.gate
-        if gate is not None:
-            return gate.reason
-        if self.pool.static:
-            return Reason.STATIC_NODE_POOL
-        if is_backing_off(self.policy, self.claim, self.now):
-            return Reason.BACKING_OFF
-        short = short_of(self.view.obs, self.reader, self.claim)
-        return Reason.NO_HEADROOM if short else None
+    def retry_blocker(self) -> StartBlocker | None:
+        """The start check that blocks another attempt for the failed NodeClaim, or None."""
+        return start_blocker(self.governed.candidate(self.reader, self.claim, self.pool.mode))
 
 
 # The decision to leave everything as it is: an answer has to list the placeholder for that.

@@ -9,6 +9,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from hooks import names
 from hooks.rotation.checks.guards import ROLLBACK, may_fall_back
+from hooks.rotation.checks.start import backoff_is_over
 from hooks.rotation.context import GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.objects import ClaimState, Malformed, Observation
@@ -18,7 +19,6 @@ from hooks.rotation.reports.gauges import figures, short_leads
 from hooks.rotation.reports.invalid_state import malformed
 from hooks.rotation.reports.pool_warnings import conditions
 from hooks.rotation.reports.request_completed import with_renewal
-from hooks.rotation.selection.candidates import is_backing_off
 from hooks.rotation.state.annotations import clear, keyed, rested
 from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.steps import drain, finish, rollback, wait
@@ -110,9 +110,8 @@ def _taken(seen: Rotation) -> bool:
 
 
 def _is_unbegun(seen: GovernedRotation) -> bool:
-    retries = seen.is_state(ClaimState.FAILED) and not is_backing_off(
-        seen.policy, seen.claim, seen.now
-    )
+    backoff = backoff_is_over(seen.governed.situation, seen.claim)
+    retries = seen.is_state(ClaimState.FAILED) and backoff is None
     return bool(seen.pool.workloads) and (seen.is_state(None) or retries)
 
 
@@ -232,7 +231,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
                 Step.RETRY,
                 lambda r: r.is_state(ClaimState.FAILED),
                 rollback.retry,
-                lambda r: r.held_back is None,
+                lambda r: r.retry_blocker is None,
             ),
             Row(Step.REST, lambda r: r.is_state(ClaimState.FAILED), rollback.rest),
         ),

@@ -11,7 +11,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.pre_delete import claim_of, objection
-from hooks.rotation.checks.start import Situation, shut_gate
+from hooks.rotation.checks.start import Situation, pool_blocker
 from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Mode, Node, Pool
 from hooks.rotation.model.reader import Once, Reader
 from hooks.rotation.model.reasons import Reason
@@ -96,7 +96,7 @@ def _host_fit(
 def may_fall_back(seen: Situation, claim: Claim) -> bool:
     """Whether a delete without a successor may go ahead: it is wanted, and every gate is open."""
     wanted = seen.policy.recreate or fallback_applies(seen.policy, claim, seen.now)
-    return wanted and shut_gate(seen) is None
+    return wanted and pool_blocker(seen) is None
 
 
 def delete_guard(reader: Reader, write: DeleteCandidate) -> tuple[Reason | None, Claim | None]:

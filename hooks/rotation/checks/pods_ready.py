@@ -7,10 +7,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.checks.start import StartBlocker
 from hooks.rotation.model.decision import POLL
 from hooks.rotation.model.durations import shifted
-from hooks.rotation.model.objects import Claim, Mode, Observation, Pod, Policy, Pool
+from hooks.rotation.model.objects import Claim, Mode, Observation, Pod, Policy, Pool, StartBlocker
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import is_overdue, t_rot

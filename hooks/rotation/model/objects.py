@@ -17,6 +17,7 @@ from typing import TypeAlias
 
 from hooks import names
 from hooks.rotation.model.codes import Finding
+from hooks.rotation.model.reasons import Reason, SkipReason
 
 
 @dataclass(frozen=True, slots=True)
@@ -435,12 +436,36 @@ class BrokenPolicy:
 
 
 @dataclass(frozen=True, slots=True)
-class Examined:
-    """What reading a due claim's Node gave: why it can't go (a word of the census), or its workloads."""
+class StartBlocker:
+    """The result of a start check that failed: why a rotation may not start, and until when."""
 
-    why: str = ""
+    reason: Reason
+    until: datetime | None = None
+    """When to check again. None means that the blocker does not end with time alone."""
     detail: str = ""
+    """A sentence for the log and for Events."""
+    overdue: bool = False
+    """Whether waiting is normal for this reason, but has lasted unusually long."""
+    skip: SkipReason | None = None
+    """The key under which the log counts the skipped NodeClaim, if that key differs from the reason."""
+
+    @property
+    def counted_as(self) -> str:
+        """The key under which the log counts a NodeClaim that was skipped because of this blocker."""
+        return self.reason[0].lower() + self.reason[1:] if self.skip is None else self.skip.value
+
+
+@dataclass(frozen=True, slots=True)
+class Examined:
+    """The result of the Node checks for one NodeClaim: a blocker, or else the workloads on the Node."""
+
+    blocker: StartBlocker | None = None
     workloads: frozenset[str] = frozenset()
+
+    @property
+    def opted_out(self) -> bool:
+        """Whether the Node was skipped because of the user's ``karpenter.sh/do-not-disrupt``."""
+        return self.blocker is not None and self.blocker.skip is SkipReason.OPTED_OUT
 
 
 @dataclass(frozen=True, slots=True)

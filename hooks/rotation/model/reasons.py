@@ -81,3 +81,20 @@ class Reason(StrEnum):
     HOST_OF_ANOTHER_POOL = "HostOfAnotherPool"
     CONFLICT = "Conflict"
     UNKNOWN_STATE = "UnknownState"
+
+
+class SkipReason(StrEnum):
+    """Why a NodeClaim was not selected. The log line ``no candidate`` counts NodeClaims by these keys."""
+
+    TOO_YOUNG = "tooYoung"
+    DELETING = "deleting"
+    NOT_READY = "notReady"
+    NO_NODE = "noNode"
+    IN_BACKOFF = "inBackoff"
+    IN_FLIGHT = "inFlight"
+    UNREADABLE = "unreadable"
+    OPTED_OUT = "optedOut"
+    DISRUPTED = "disrupted"
+    NO_SUCCESSOR = "noSuccessor"
+    ENDLESS_DRAIN = "endlessDrain"
+    WORKLOAD_BUSY = "workloadBusy"

@@ -66,7 +66,7 @@ def _governed(
     now = obs.now
     eligible = decision.eligible
     if eligible is None:
-        eligible = sum(is_eligible(obs, policy, schedule, claim) for claim in obs.claims)
+        eligible = sum(is_eligible(obs, governed.situation, claim) for claim in obs.claims)
     return replace(
         known,
         conflict=any(blockers_of_policy(policy)),

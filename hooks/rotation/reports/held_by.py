@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from hooks.rotation.checks.start import provisioning_problem
 from hooks.rotation.model.durations import format_stamp
 from hooks.rotation.model.objects import BrokenPolicy, Malformed, Policy, Pool
 from hooks.rotation.policy.due import is_excluded
@@ -55,7 +56,8 @@ def pool_holds(pool: Pool, policy: Policy | BrokenPolicy, now: datetime) -> Iter
         if isinstance(stamp, Malformed):
             advice = "write a time such as 2030-01-31T09:00:00Z, or remove the annotation"
             yield HeldBy(key, f"its {key} {stamp.text[:64]!r} can't be read ({advice})")
-    if pool.not_ready is not None:
-        yield HeldBy("notReady", f"it isn't Ready ({pool.not_ready[:200]!r})")
-    elif pool.not_registering and isinstance(policy, Policy) and policy.recreate:
-        yield HeldBy("notReady", pool.not_registering)
+    problem = provisioning_problem(pool, recreate=isinstance(policy, Policy) and policy.recreate)
+    if problem is not None:
+        yield HeldBy(
+            "notReady", f"it isn't Ready ({problem[:200]!r})" if pool.not_ready else problem
+        )

@@ -1,127 +1,62 @@
-"""Which NodeClaims could be rotated now, in which order; with a census of all that are passed over."""
+"""The queue of NodeClaims that are due for rotation, computed from the sync request without API calls."""
 
 from __future__ import annotations
 
 from collections import Counter
 from datetime import datetime
 
-from hooks import names
-from hooks.rotation.model.durations import shifted
-from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Node, Observation, Policy
+from hooks.rotation.checks.start import Situation, claim_blocker
+from hooks.rotation.model.objects import Claim, Observation
+from hooks.rotation.model.reasons import SkipReason
 from hooks.rotation.policy.due import due_at, has_only_drifted, is_due, order_key
-from hooks.rotation.policy.schedule import Schedule, backoff
-from hooks.rotation.state.lanes import other_anchors
-
-TOO_YOUNG = "tooYoung"
-DELETING = "deleting"
-NOT_READY = "notReady"
-NO_NODE = "noNode"
-IN_BACKOFF = "inBackoff"
-IN_FLIGHT = "inFlight"
-UNREADABLE = "unreadable"
-OPTED_OUT = "optedOut"
-DISRUPTED = "disrupted"
-NO_SUCCESSOR = "noSuccessor"
-ENDLESS_DRAIN = "endlessDrain"
-WORKLOAD_BUSY = "workloadBusy"
 
 
-def backoff_until(policy: Policy, claim: Claim) -> datetime | Malformed | None:
-    """When a failed claim may try again; Malformed keeps it shut for good."""
-    if isinstance(claim.failed_at, Malformed):
-        return claim.failed_at
-    if claim.failed_at is None:
-        return None
-    return shifted(claim.failed_at, backoff(policy, claim.retry_count))
+def is_eligible(obs: Observation, situation: Situation, claim: Claim) -> bool:
+    """Return whether the NodeClaim passes its own checks, and its Node is not known to be opted out."""
+    return claim_blocker(situation, claim) is None and not _known_as_opted_out(obs, claim)
 
 
-def is_backing_off(policy: Policy, claim: Claim, now: datetime) -> bool:
-    """Whether a failed claim still has to wait (retryBackoff doubling, capped 8 times)."""
-    until = backoff_until(policy, claim)
-    return isinstance(until, Malformed) or (until is not None and now < until)
-
-
-def is_eligible(obs: Observation, policy: Policy, schedule: Schedule, claim: Claim) -> bool:
-    """Whether the claim could be rotated now, by what itself tells and is remembered of its Node."""
-    return _passed_over(obs, policy, schedule, claim) is None
-
-
-def in_line(
-    obs: Observation, policy: Policy, schedule: Schedule
+def rotation_queue(
+    obs: Observation, situation: Situation
 ) -> tuple[list[Claim], Counter[str], datetime | None]:
-    """The eligible claims by deadline, why the others aren't, and when the next of those will be."""
-    census: Counter[str] = Counter()
-    edges: list[datetime] = []
-    due: list[Claim] = []
-    taken = other_anchors(obs.pool)
+    """Return the eligible NodeClaims in the order in which they are rotated.
+
+    Also return how many NodeClaims were skipped for each reason, and the next time at which a skipped
+    NodeClaim becomes eligible. NodeClaims that have only drifted come last, and the rest by deadline.
+    """
+    policy, pool, schedule, now = situation.policy, obs.pool, situation.schedule, obs.now
+    skipped: Counter[str] = Counter()
+    times: list[datetime] = []
+    queue: list[Claim] = []
     for claim in obs.claims:
-        why = IN_FLIGHT if claim.name in taken else _passed_over(obs, policy, schedule, claim)
-        if why is None:
-            due.append(claim)
+        blocker = claim_blocker(situation, claim)
+        if blocker is None:
+            if _known_as_opted_out(obs, claim):
+                skipped[SkipReason.OPTED_OUT.value] += 1
+            else:
+                queue.append(claim)
             continue
-        census[why] += 1
-        edge = _edge(obs, policy, schedule, claim, why)
-        if edge is not None and edge > obs.now:
-            edges.append(edge)
-    due.sort(key=lambda c: (has_only_drifted(policy, obs.pool, c, schedule, obs.now), order_key(c)))
-    return due, census, min(edges, default=None)
+        skipped[blocker.counted_as] += 1
+        young = blocker.skip is SkipReason.TOO_YOUNG
+        until = due_at(policy, pool, claim, schedule, now) if young else blocker.until
+        if until is not None and until > now:
+            times.append(until)
+    queue.sort(key=lambda c: (has_only_drifted(policy, pool, c, schedule, now), order_key(c)))
+    return queue, skipped, min(times, default=None)
 
 
-def _passed_over(obs: Observation, policy: Policy, schedule: Schedule, claim: Claim) -> str | None:
-    why = _unfit(claim)
-    if why is not None:
-        return why
-    if not is_due(policy, obs.pool, claim, schedule, obs.now):
-        return TOO_YOUNG
-    if claim.state is ClaimState.FAILED and is_backing_off(policy, claim, obs.now):
-        return IN_BACKOFF
+def _known_as_opted_out(obs: Observation, claim: Claim) -> bool:
     known = obs.examined.get(claim.uid)
-    return OPTED_OUT if known is not None and known.why == OPTED_OUT else None
+    return known is not None and known.opted_out
 
 
-def _unfit(claim: Claim) -> str | None:
-    if claim.deleting or claim.state is ClaimState.EXPIRED:
-        return DELETING
-    if isinstance(claim.state, Malformed):
-        return UNREADABLE
-    if claim.state in {ClaimState.PENDING, ClaimState.DRAINING}:
-        return IN_FLIGHT
-    if not claim.node_name:
-        return NO_NODE
-    return None if claim.ready else NOT_READY
-
-
-def _edge(
-    obs: Observation, policy: Policy, schedule: Schedule, claim: Claim, why: str
-) -> datetime | None:
-    if why == TOO_YOUNG:
-        return due_at(policy, obs.pool, claim, schedule, obs.now)
-    if why == IN_BACKOFF:
-        until = backoff_until(policy, claim)
-        return until if isinstance(until, datetime) else None
-    return None
-
-
-def unfit_node(node: Node) -> str | None:
-    """Why the Node of an eligible claim is passed over."""
-    if node.deleting:
-        return DELETING
-    if node.opted_out:
-        return OPTED_OUT
-    if any(taint.key == names.DISRUPTED_TAINT for taint in node.taints):
-        return DISRUPTED
-    return None if node.ready else NOT_READY
-
-
-def near_deadline_hosts(
-    obs: Observation, policy: Policy, schedule: Schedule, candidate: str
-) -> tuple[str, ...]:
-    """Host names of the other claims that are due: a placeholder had better not land there."""
+def near_deadline_hosts(obs: Observation, situation: Situation, candidate: str) -> tuple[str, ...]:
+    """Return the host names of the other nodes that are due, which a placeholder Pod should avoid."""
     due = (
         claim
         for claim in obs.claims
         if claim.name != candidate
         and claim.node_name
-        and is_due(policy, obs.pool, claim, schedule, obs.now)
+        and is_due(situation.policy, obs.pool, claim, situation.schedule, obs.now)
     )
     return tuple(claim.hostname or claim.node_name for claim in sorted(due, key=order_key))

@@ -99,7 +99,7 @@ def _absent(rotation: GovernedRotation, *, settled: bool) -> Listed:
 def _made(rotation: GovernedRotation, pool: Pool, claim: Claim, node: Node) -> Listed:
     obs = rotation.view.obs
     own = claim.hostname or claim.node_name
-    hosts = near_deadline_hosts(obs, rotation.policy, rotation.governed.schedule, claim.name)
+    hosts = near_deadline_hosts(obs, rotation.governed.situation, claim.name)
     avoided = frozenset(n.avoided for n in obs.nodes if n.avoided and marked_for(n, claim.name))
     pods = pods_with_volumes(rotation.reader, node.name)
     built = build(

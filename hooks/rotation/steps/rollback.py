@@ -12,7 +12,7 @@ from hooks.rotation.cleanup.unused_nodes import is_contested, reaps
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import SOON, Decision, Report, Step, Value
 from hooks.rotation.model.durations import format_go, format_stamp, shifted
-from hooks.rotation.model.objects import ClaimState, Malformed, Mode
+from hooks.rotation.model.objects import ClaimState, Malformed, Mode, StartBlocker
 from hooks.rotation.model.reader import Unanswered
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Announce, Write
@@ -102,9 +102,10 @@ def rest(rotation: GovernedRotation) -> Decision:
         latest = past if last is None else max(past, last)
         if latest != last:
             annotations[names.LAST_FAILURE_AT] = format_stamp(latest)
+    blocker = rotation.retry_blocker or StartBlocker(Reason.BACKING_OFF)
     return Decision(
         Step.REST,
-        rotation.held_back or Reason.BACKING_OFF,
+        blocker.reason,
         claim=claim.name,
         writes=(rotation.claim_precondition(), *unprotect(rotation.view), *uncounted[:1]),
         annotations=annotations,

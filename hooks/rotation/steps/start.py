@@ -8,12 +8,12 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.pods_ready import is_to_be_confirmed, unreplaced
-from hooks.rotation.checks.start import StartBlocker
+from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
 from hooks.rotation.context import Governed, GovernedRotation, View
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.decision import Decision, Report, Step, Value, look_again
 from hooks.rotation.model.durations import format_stamp
-from hooks.rotation.model.objects import Claim, ClaimState, Mode
+from hooks.rotation.model.objects import Claim, ClaimState, Mode, StartBlocker
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Announce
 from hooks.rotation.policy.due import mode_for, next_gate_edge
@@ -25,7 +25,6 @@ from hooks.rotation.selection.select import Selection, select
 from hooks.rotation.state.annotations import anchor, clear, holding
 from hooks.rotation.state.lanes import in_flight
 from hooks.rotation.state.workloads import WorkloadReservation, awaiting
-from hooks.rotation.steps.obstacles import obstacle
 from hooks.rotation.steps.protect import unprotect
 
 NOT_GOVERNED: Final = {
@@ -60,14 +59,14 @@ def begin(view: View) -> Decision:
     if governed is None:
         why = StartBlocker(NOT_GOVERNED[view.governance.kind], detail=_whose(view.governance))
         return _idle(view, why, Selection())
-    gate = governed.gate
+    gate = governed.pool_blocker
     if gate is not None and gate.reason is not Reason.DRY_RUN:
         return _idle(view, gate, Selection())
-    selection = select(view.obs, governed.policy, governed.schedule, view.reader)
+    selection = select(view.obs, governed.situation, view.reader)
     claim = selection.claim
     if claim is None:
         return _idle(view, _nobody(selection), selection)
-    held = obstacle(view, governed, claim)
+    held = _capacity_blocker(view, governed, claim)
     if held is not None:
         smaller = _smaller(view, governed, claim) if held.reason is Reason.NO_HEADROOM else None
         if smaller is None:
@@ -79,6 +78,12 @@ def begin(view: View) -> Decision:
     return _start(view, claim, mode, selection)
 
 
+def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBlocker | None:
+    """Run the capacity checks for the selected NodeClaim, and return the first blocker, or None."""
+    candidate = governed.candidate(view.reader, claim, mode_for(governed.policy, claim, view.now))
+    return candidate_blocker(candidate, CAPACITY_CHECKS)
+
+
 def _smaller(view: View, governed: Governed, first: Claim) -> tuple[Claim, Selection] | None:
     """A later one that the limits have room for; a few of each instance type are tried."""
     tried = [first]
@@ -88,10 +93,10 @@ def _smaller(view: View, governed: Governed, first: Claim) -> tuple[Claim, Selec
         return claim.name in alike or len(alike) >= _MOST_OF_A_TYPE or len(tried) >= _MOST_TRIED
 
     while True:
-        found = select(view.obs, governed.policy, governed.schedule, view.reader, has_had_its_try)
+        found = select(view.obs, governed.situation, view.reader, has_had_its_try)
         if found.claim is None:
             return None
-        if obstacle(view, governed, found.claim) is None:
+        if _capacity_blocker(view, governed, found.claim) is None:
             return found.claim, found
         tried.append(found.claim)
 
@@ -141,10 +146,10 @@ def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bo
 
 def _nobody(selection: Selection) -> StartBlocker:
     """Why none of those that are due may go: the reason of the first in line."""
-    if not selection.hindered:
+    if not selection.blocked:
         return StartBlocker(Reason.NO_CANDIDATE)
-    claim, gate = selection.hindered[0]
-    until = min((each.until for _, each in selection.hindered if each.until), default=None)
+    claim, gate = selection.blocked[0]
+    until = min((each.until for _, each in selection.blocked if each.until), default=None)
     return replace(gate, until=until, detail=f"NodeClaim {claim.name}: {gate.detail}")
 
 
@@ -157,7 +162,7 @@ def _refusals(selection: Selection) -> tuple[Report, ...]:
             about=claim.uid,
             warning=True,
         )
-        for claim, gate in selection.hindered
+        for claim, gate in selection.blocked
         if gate.reason in MENDABLE
     )
 
@@ -169,7 +174,7 @@ def _warnings(view: View, selection: Selection) -> tuple[Announce, ...]:
         about_claim(
             claim, event_name(claim.uid, gate.reason, day), gate.reason, gate.detail, view.now
         )
-        for claim, gate in selection.hindered
+        for claim, gate in selection.blocked
         if gate.reason in MENDABLE
     )
 
@@ -179,7 +184,7 @@ def _awaited(view: View, selection: Selection) -> str | None:
     if selection.awaited is None or view.governed is None:
         return None
     claim, workloads = selection.awaited
-    return None if obstacle(view, view.governed, claim) else awaiting(claim, workloads)
+    return None if _capacity_blocker(view, view.governed, claim) else awaiting(claim, workloads)
 
 
 def _overdue(view: View, why: StartBlocker) -> Announce:
@@ -192,7 +197,7 @@ def _overdue(view: View, why: StartBlocker) -> Announce:
 
 def _idle(view: View, why: StartBlocker, selection: Selection) -> Decision:
     """Nothing starts: the first reason why, and when to look again."""
-    edges: list[datetime | None] = [selection.edge, why.until]
+    edges: list[datetime | None] = [selection.next_change, why.until]
     missing, replaced = None, False
     if view.governed is not None:
         edges.append(next_gate_edge(view.governed.policy, view.now))

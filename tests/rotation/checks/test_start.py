@@ -1,16 +1,26 @@
-"""Each gate of the one list holds a start, a retry, and a fallback until its very delete."""
+"""The start checks block starts and retries. Those of the NodePool also block a fallback until its delete."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from fractions import Fraction
 from typing import Any
 
 import pytest
 
 from hooks.rotation.checks.guards import delete_guard
-from hooks.rotation.checks.start import GATES, Situation, shut_gate
+from hooks.rotation.checks.start import (
+    CAPACITY_CHECKS,
+    CLAIM_CHECKS,
+    NODE_CHECKS,
+    POOL_CHECKS,
+    START_CHECKS,
+    WORKLOAD_CHECKS,
+    Situation,
+    pool_blocker,
+)
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.objects import (
     Claim,
@@ -19,6 +29,7 @@ from hooks.rotation.model.objects import (
     Mode,
     Node,
     Observation,
+    Pod,
     Policy,
     Pool,
     Selector,
@@ -85,11 +96,11 @@ def _situation(obs: Observation) -> Situation:
 
 
 def test_each_gate_is_tried_here() -> None:
-    for gate, (reason, shut) in zip(GATES, SHUT.items(), strict=True):
-        found = gate(_situation(shut(OPEN)))
+    for gate, (reason, shut) in zip(POOL_CHECKS, SHUT.items(), strict=True):
+        found = gate.run(_situation(shut(OPEN)))
         assert found is not None
         assert found.reason is reason
-    assert shut_gate(_situation(OPEN)) is None
+    assert pool_blocker(_situation(OPEN)) is None
 
 
 @every_gate
@@ -126,3 +137,45 @@ def test_it_holds_a_fallback_until_its_delete(reason: Reason, shut: Change) -> N
         assert held is Reason.FROZEN
     else:
         assert held is Reason.FALLBACK_NOT_OK
+
+
+def test_the_list_is_in_the_order_in_which_its_checks_run() -> None:
+    run = (*POOL_CHECKS, *CLAIM_CHECKS, *NODE_CHECKS, *WORKLOAD_CHECKS, *CAPACITY_CHECKS)
+    assert run == START_CHECKS
+
+
+NODE = Node("node-old", owner_claim="old", ready=True)
+PROTECTED = Pod("job", "shop", node_name="node-old", phase="Running", do_not_disrupt="true")
+FOR_ARM = Pod("arm", "shop", node_name="node-old", node_selector={"team": "arm"})
+
+
+@pytest.mark.parametrize(
+    ("claim", "node", "pool", "pod", "reason"),
+    [
+        ({"due_requested": False}, {}, {}, None, Reason.NO_CANDIDATE),
+        ({"ready": False}, {}, {}, None, Reason.NO_CANDIDATE),
+        ({}, {"do_not_disrupt": "true"}, {}, None, Reason.NO_CANDIDATE),
+        ({}, {"labels": {"team": "arm"}}, {}, FOR_ARM, Reason.NO_SUCCESSOR_POSSIBLE),
+        ({"termination_grace_period": None}, {}, {}, PROTECTED, Reason.DRAIN_CANNOT_END),
+        ({}, {}, {"static": True}, None, Reason.STATIC_NODE_POOL),
+        ({}, {}, {"limits": {"nodes": Fraction(0)}}, None, Reason.NO_HEADROOM),
+    ],
+)
+def test_what_blocks_a_start_blocks_a_retry(
+    claim: dict[str, Any],
+    node: dict[str, Any],
+    pool: dict[str, Any],
+    pod: Pod | None,
+    reason: Reason,
+) -> None:
+    failed = replace(
+        OLD, state=ClaimState.FAILED, failed_at=NOW - 24 * HOUR, retry_count=1, **claim
+    )
+    for lane, step in ((POOL, Step.IDLE), (ANCHORED, Step.REST)):
+        obs = replace(OPEN, pool=replace(lane, **pool), claims=(failed,))
+        nodes, pods = (replace(NODE, **node),), (pod,) if pod else ()
+        decision = decide(
+            obs,
+            Live(the_pool=obs.pool, claims=obs.claims, nodes=nodes, on_nodes={"node-old": pods}),
+        )
+        assert (decision.step, decision.reason) == (step, reason)

@@ -13,7 +13,8 @@ from hooks import names
 from hooks.cluster.reader import LiveReader
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.model.decision import Decision, Figures
-from hooks.rotation.model.objects import Examined, Malformed
+from hooks.rotation.model.objects import Examined, Malformed, StartBlocker
+from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.reconcile import decide
 from hooks.sync.observe import observe
 from tests.support.live import Live
@@ -37,11 +38,13 @@ IDLE = Figures(
 )
 UNGOVERNED = Figures(slack=timedelta(hours=24))
 
+OPTED_OUT = StartBlocker(Reason.NO_CANDIDATE, skip=SkipReason.OPTED_OUT)
+
 
 def decided(world: World, now: datetime = NOW, opted_out: frozenset[str] = frozenset()) -> Decision:
     body = json.dumps(world.request()).encode()
     obs = observe(parse_sync(body), now, suspended=False, namespace=names.NAMESPACE,
-                  image="pause", examined=dict.fromkeys(opted_out, Examined("optedOut")))  # fmt: skip
+                  image="pause", examined=dict.fromkeys(opted_out, Examined(OPTED_OUT)))  # fmt: skip
     return decide(obs, LiveReader(Live(world.live()), names.NAMESPACE))
 
 

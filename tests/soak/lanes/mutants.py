@@ -56,7 +56,7 @@ BROKEN_PROMISES = (
         "a rotation starts in an open window",
         "inside_the_windows",
         "rotation/checks/start",
-        "    _outside_the_window,\n",
+        "    PoolCheck(window_is_open),\n",
     ),
     _without(
         "under a freeze a surge waits",

@@ -9,19 +9,18 @@ from datetime import UTC, datetime, timedelta
 
 import click
 
+from forecast.cli.source import read_cluster
+from forecast.model.outlook import Outlook, outlook
 from hooks import names
 from hooks.cli.access import cluster_flags, reached, show
-from hooks.cli.inputs import is_suspended
+from hooks.cli.documents import UnreadableError
 from hooks.cluster.answers import Json
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.operator import OperatorCluster
 from hooks.cluster.parsing import parse_live
-from hooks.protocol.core import parse_node
-from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.protocol.policy import parse_policy
+from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.rotation.model.durations import format_stamp, parse_stamp, shifted
-from hooks.rotation.model.objects import Claim, Observation
-from hooks.rotation.reports.outlook import Outlook, outlook
+from hooks.rotation.model.objects import Claim
 
 
 @click.command(name="rotate")
@@ -110,18 +109,13 @@ def _request_claim(cluster: OperatorCluster, name: str, *, cancel: bool) -> tupl
 def _outlook(cluster: OperatorCluster, pool: str, asked: list[str]) -> Outlook:
     """The request stands by now, so a read that is refused fails nothing."""
     try:
-        policies = cluster.list_policies()
-        obs = Observation(
-            datetime.now(UTC),
-            parse_live(parse_nodepool, f"NodePool {pool}", cluster.get_nodepool(pool)),
-            policies=tuple(map(parse_policy, policies)),
-            claims=tuple(map(_read, cluster.list_nodeclaims(pool))),
-            nodes=tuple(parse_live(parse_node, "a Node", one) for one in cluster.list_nodes(pool)),
-            suspended=is_suspended(policies),
-        )
-    except ClusterError as error:
+        fleet = read_cluster(cluster, []).fleet
+    except (ClusterError, UnreadableError) as error:
         return Outlook((f"what is in the way can't be read: {error}",))
-    return outlook(obs, frozenset(asked))
+    found = fleet.pool(pool)
+    if found is None:
+        return Outlook((f"NodePool {pool} does not exist",))
+    return outlook(fleet, found, frozenset(asked), datetime.now(UTC))
 
 
 def _as_json(ahead: Outlook) -> Json:

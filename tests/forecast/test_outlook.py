@@ -1,4 +1,4 @@
-"""What is in the way of rotations, as a request and a status tell it, and when they are done."""
+"""What blocks the nodes that ``rotate`` requests, and when they will be rotated."""
 
 from __future__ import annotations
 
@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 
+from forecast.model.fleet import Fleet
+from forecast.model.outlook import Outlook, outlook
 from hooks.rotation.model.objects import (
     BrokenPolicy,
     Claim,
@@ -16,13 +18,12 @@ from hooks.rotation.model.objects import (
     Malformed,
     Node,
     Observation,
+    Pod,
     Policy,
     Pool,
     Selector,
     Window,
 )
-from hooks.rotation.reports.outlook import Outlook, outlook
-from hooks.rotation.reports.status import status_of
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
@@ -30,10 +31,20 @@ DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
 POLICY = Policy("nightly", Selector(), (Window("UTC", frozenset(range(7)), 120, 180),))
 POOL = Pool("api", expire_after=30 * DAY)
 CLAIMS = tuple(
-    Claim(name, name, NOW - DAY, ready=True, node_name=name, expire_after=30 * DAY)
+    Claim(name, name, NOW - DAY, ready=True, node_name=name, pool="api", expire_after=30 * DAY)
     for name in "abcd"
 )
 SEEN = Observation(NOW, POOL, (POLICY,), CLAIMS)
+
+
+def _outlook(seen: Observation, asked: str, *pods: Pod) -> Outlook:
+    claims = {c.name: replace(c, due_requested=c.name in asked) for c in seen.claims}
+    nodes = {name: Node(name, ready=True) for name in claims} | {n.name: n for n in seen.nodes}
+    on_node = {pod.node_name: (pod,) for pod in pods}
+    fleet = Fleet(
+        seen.policies, {"api": seen.pool}, claims, nodes, on_node, suspended=seen.suspended
+    )
+    return outlook(fleet, seen.pool, set(asked), seen.now)
 
 
 def _pool(**changes: Any) -> Observation:
@@ -63,7 +74,7 @@ def _first(**changes: Any) -> Observation:
     ],
 )
 def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> None:
-    ahead = outlook(seen, set(asked))
+    ahead = _outlook(seen, asked)
     assert ahead.done_by == datetime.fromisoformat(f"2026-12-{end}Z")
     assert len(ahead.obstacles) == obstacles
 
@@ -80,7 +91,14 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (_policy(suspend=True), "nightly is suspended"),
         (_policy(dry_run=True), "nightly is a dry run"),
         (_pool(freeze=Malformed("true")), "freeze 'true' can't be read"),
-        (_pool(freeze=NOW.replace(year=9999)), "in the coming year"),
+        (_pool(freeze=NOW.replace(year=9999)), "expire before their turn: a, b"),
+        (
+            replace(
+                _pool(freeze=NOW.replace(year=9999), expire_after=None),
+                claims=tuple(replace(claim, expire_after=None) for claim in CLAIMS),
+            ),
+            "in the coming year",
+        ),
         (_pool(expire_after=DAY), "raise expireAfter"),
         (_pool(static=True), "can't surge"),
         (_pool(limits={"cpu": Fraction(0)}), "raise spec.limits"),
@@ -88,39 +106,20 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
     ],
 )
 def test_no_end_is_promised_while_something_is_in_the_way(seen: Observation, says: str) -> None:
-    ahead = outlook(seen, {"a", "b"})
+    ahead = _outlook(seen, "ab")
     assert ahead.done_by is None
     assert says in ahead.obstacles[-1]
 
 
 def test_nothing_was_asked_for() -> None:
-    assert outlook(SEEN, ()) == Outlook()
+    assert _outlook(SEEN, "") == Outlook()
 
 
-@pytest.mark.parametrize(
-    ("seen", "word", "says"),
-    [
-        (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND", "hook server is suspended"),
-        (_pool(freeze=NOW + DAY), "freeze", "api: it is frozen until 2026-12-02T00:00:00Z"),
-        (_pool(freeze=Malformed("true")), "freeze", "'true' can't be read"),
-        (_pool(last_failure_at=Malformed("")), "last-failure-at", "'' can't be read"),
-        (_pool(not_ready="no subnets"), "notReady", "no subnets"),
-        (_pool(deleting=True), "deletion", "being deleted"),
-    ],
-)
-def test_the_status_shows_a_hold(seen: Observation, word: str, says: str) -> None:
-    status = status_of(POLICY, (POLICY,), (seen.pool,), None, NOW, suspended=seen.suspended)
-    assert (status.held_by, status.ready.status) == ((word,), "True")
-    assert says in status.ready.message
-
-
-def test_the_status_is_made_anew_when_a_freeze_ends() -> None:
-    pools = (replace(POOL, freeze=NOW + MINUTE),)
-    assert status_of(POLICY, (POLICY,), pools, None, NOW).look_again == MINUTE
-    assert status_of(POLICY, (POLICY,), pools, None, NOW + MINUTE).held_by == ()
-
-
-def test_nodes_that_did_not_join_hold_only_what_has_no_successor() -> None:
-    pools, recreate = (replace(POOL, not_registering="none joins"),), replace(POLICY, recreate=True)
-    assert status_of(POLICY, (POLICY,), pools, None, NOW).held_by == ()
-    assert status_of(recreate, (recreate,), pools, None, NOW).held_by == ("notReady",)
+def test_nodes_that_share_a_workload_go_one_after_the_other_as_in_a_plan() -> None:
+    pods = [
+        Pod(n, "shop", node_name=n, controller_kind="StatefulSet", controller_name="db")
+        for n in "ab"
+    ]
+    lanes = _policy(parallelism=2)
+    assert _outlook(lanes, "ab").done_by == NOW + 135 * MINUTE
+    assert _outlook(lanes, "ab", *pods).done_by == NOW + 160 * MINUTE

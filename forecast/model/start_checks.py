@@ -1,0 +1,191 @@
+"""How the forecast treats each entry of :data:`hooks.rotation.checks.start.START_CHECKS`.
+
+The forecast runs most start checks unchanged. Checks of a NodePool or a NodeClaim run at every simulated
+moment. Checks that read the cluster run once, against the snapshot, and a node that they block stays
+blocked. A check whose result depends on other simulated rotations needs a model here instead.
+
+A test fails when :data:`TREATMENTS` lacks an entry for a start check.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Final, TypeAlias, TypeVar
+
+from forecast.model.attempts import TICK
+from forecast.model.lanes import Lanes
+from forecast.model.life import Life
+from hooks.rotation.checks import start
+from hooks.rotation.model.durations import shifted
+from hooks.rotation.model.objects import Mode, Policy, Pool, StartBlocker
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.due import mode_for
+from hooks.rotation.policy.schedule import t_rot
+from hooks.rotation.successor.effective import summed
+from hooks.rotation.successor.headroom import headroom
+
+
+@dataclass(frozen=True, slots=True)
+class SimulatedSync:
+    """What the models of the start checks know about a NodePool at one simulated moment."""
+
+    now: datetime
+    pool: Pool
+    policy: Policy
+    lanes: Lanes
+    all_ready_at: datetime
+    """When the newest node of the NodePool becomes Ready."""
+    reserved: set[str]
+    """The workloads that rotations in all NodePools have reserved."""
+    waiting_elsewhere: Sequence[Life]
+    """The first node of each other NodePool that waits for a workload."""
+
+    def mode(self, life: Life) -> Mode:
+        """Return how the node would be rotated at this moment."""
+        return mode_for(self.policy, life.claim, self.now)
+
+
+Model: TypeAlias = Callable[[SimulatedSync, Life], StartBlocker | None]
+
+
+@dataclass(frozen=True, slots=True)
+class Unchanged:
+    """The forecast calls the same function as the hook server."""
+
+
+@dataclass(frozen=True, slots=True)
+class Modelled:
+    """The forecast calls ``model`` instead of a workload check or a capacity check."""
+
+    model: Model
+
+
+@dataclass(frozen=True, slots=True)
+class Ignored:
+    """The forecast leaves the check out, for the reason given in ``why``."""
+
+    why: str
+
+
+_WORKLOAD_BUSY: Final = StartBlocker(Reason.WORKLOAD_BUSY)
+
+
+def _workloads_not_reserved(sync: SimulatedSync, life: Life) -> StartBlocker | None:
+    return None if sync.reserved.isdisjoint(life.load.workloads) else _WORKLOAD_BUSY
+
+
+def _no_earlier_deadline_waits(sync: SimulatedSync, life: Life) -> StartBlocker | None:
+    for other in sync.waiting_elsewhere:
+        earlier = other.deadline and (life.deadline is None or other.deadline < life.deadline)
+        if earlier and other.load.workloads & life.load.workloads:
+            return _WORKLOAD_BUSY
+    return None
+
+
+def _pool_can_surge(sync: SimulatedSync, life: Life) -> StartBlocker | None:
+    if sync.pool.static and sync.mode(life) is Mode.SURGE:
+        return StartBlocker(Reason.STATIC_NODE_POOL, _fallback_from(sync.policy, life))
+    return None
+
+
+def _last_replacement_is_ready(sync: SimulatedSync, life: Life) -> StartBlocker | None:
+    if sync.mode(life) is Mode.SURGE:
+        return None
+    if any(other.attempts[-1].mode is not Mode.SURGE for other in sync.lanes.flying):
+        return StartBlocker(Reason.AWAITING_REPLACEMENT)
+    if sync.lanes.have_rotated and sync.now < sync.all_ready_at:
+        return StartBlocker(Reason.AWAITING_REPLACEMENT, sync.all_ready_at)
+    return None
+
+
+def _limits_allow_a_new_node(sync: SimulatedSync, life: Life) -> StartBlocker | None:
+    pool, mode = sync.pool, sync.mode(life)
+    if mode is Mode.FALLBACK:
+        return None
+    if life.load.short:
+        until = _fallback_from(sync.policy, life) if mode is Mode.SURGE else None
+        return StartBlocker(Reason.NO_HEADROOM, until, ", ".join(life.load.short))
+    if mode is not Mode.SURGE or not pool.limits:
+        return None
+    # Karpenter counts a node towards the limits until the NodeClaim is deleted.
+    ends = ((o, o.attempts[-1].deleted or o.attempts[-1].end) for o in sync.lanes.flying)
+    surging = {other: end for other, end in ends if end and end > sync.now}
+    used = summed((pool.used, *(other.load.size for other in surging))) if surging else {}
+    if used and headroom(replace(pool, used=used), life.load.size):
+        return StartBlocker(Reason.OTHER_SURGES_FIRST, min(surging.values()))
+    return None
+
+
+def _fallback_from(policy: Policy, life: Life) -> datetime | None:
+    """Return when the node would be rotated without a successor, or None if that never happens."""
+    if not policy.fallback or life.deadline is None:
+        return None
+    return shifted(life.deadline, TICK - t_rot(policy, life.claim.termination_grace_period))
+
+
+_UNCHANGED: Final = Unchanged()
+TREATMENTS: Final[Mapping[object, Unchanged | Modelled | Ignored]] = {
+    start.no_fatal_finding: _UNCHANGED,
+    start.not_suspended: _UNCHANGED,
+    start.not_frozen: _UNCHANGED,
+    start.window_is_open: _UNCHANGED,
+    start.not_excluded: _UNCHANGED,
+    start.no_untracked_drain: Ignored("the forecast gives every drain in progress a lane"),
+    start.cooldown_is_over: _UNCHANGED,
+    start.failure_pause_is_over: _UNCHANGED,
+    start.pool_is_ready: _UNCHANGED,
+    start.not_a_dry_run: _UNCHANGED,
+    start.not_in_another_lane: Ignored("a node leaves the simulated queue when it starts"),
+    start.claim_is_idle: _UNCHANGED,
+    start.claim_is_ready: _UNCHANGED,
+    start.claim_is_due: _UNCHANGED,
+    start.backoff_is_over: _UNCHANGED,
+    start.node_exists: _UNCHANGED,
+    start.not_opted_out: _UNCHANGED,
+    start.node_is_ready: _UNCHANGED,
+    start.not_a_successor: Ignored("a node is a successor only until that rotation ends"),
+    start.new_node_can_run_the_pods: _UNCHANGED,
+    start.drain_can_end: _UNCHANGED,
+    start.workloads_not_reserved: Modelled(_workloads_not_reserved),
+    start.no_earlier_deadline_waits: Modelled(_no_earlier_deadline_waits),
+    start.no_unscheduled_pods: Ignored("the forecast assumes that every Pod finds a node"),
+    start.pool_can_surge: Modelled(_pool_can_surge),
+    start.no_rollback_in_progress: Ignored("a simulated rollback takes no time"),
+    start.last_replacement_is_ready: Modelled(_last_replacement_is_ready),
+    start.limits_allow_a_new_node: Modelled(_limits_allow_a_new_node),
+}
+"""The treatment of each start check, by the check's function."""
+
+_Check = TypeVar("_Check", bound=start.StartCheck)
+
+
+def _unchanged(checks: Iterable[_Check]) -> tuple[_Check, ...]:
+    return tuple(c for c in checks if isinstance(TREATMENTS.get(c.run, _UNCHANGED), Unchanged))
+
+
+def _models(checks: Iterable[start.StartCheck]) -> tuple[Model, ...]:
+    treatments = (TREATMENTS.get(check.run) for check in checks)
+    return tuple(each.model for each in treatments if isinstance(each, Modelled))
+
+
+POOL_CHECKS: Final = _unchanged(start.POOL_CHECKS)
+CLAIM_CHECKS: Final = _unchanged(start.CLAIM_CHECKS)
+SNAPSHOT_CHECKS: Final[tuple[start.NodeCheck | start.WorkloadCheck | start.CapacityCheck, ...]] = (
+    *_unchanged(start.NODE_CHECKS),
+    *_unchanged(start.WORKLOAD_CHECKS),
+    *_unchanged(start.CAPACITY_CHECKS),
+)
+WORKLOAD_MODELS: Final = _models(start.WORKLOAD_CHECKS)
+CAPACITY_MODELS: Final = _models(start.CAPACITY_CHECKS)
+
+
+def modelled_blocker(
+    sync: SimulatedSync, life: Life, models: Iterable[Model]
+) -> StartBlocker | None:
+    """Run the models for one node, and return the first blocker, or None if the node passes them all."""
+    for model in models:
+        if (blocker := model(sync, life)) is not None:
+            return blocker
+    return None

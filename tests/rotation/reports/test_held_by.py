@@ -1,0 +1,64 @@
+"""The status of a policy shows what blocks its NodePools."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+
+from hooks.rotation.model.objects import (
+    Claim,
+    Malformed,
+    Observation,
+    Policy,
+    Pool,
+    Selector,
+    Window,
+)
+from hooks.rotation.reports.status import status_of
+
+NOW = datetime(2026, 12, 1, tzinfo=UTC)
+DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
+# Each night from 02:00 to 03:00. A rotation takes 15 minutes, and one starts at :00, :25 and :50.
+POLICY = Policy("nightly", Selector(), (Window("UTC", frozenset(range(7)), 120, 180),))
+POOL = Pool("api", expire_after=30 * DAY)
+CLAIMS = tuple(
+    Claim(name, name, NOW - DAY, ready=True, node_name=name, expire_after=30 * DAY)
+    for name in "abcd"
+)
+SEEN = Observation(NOW, POOL, (POLICY,), CLAIMS)
+
+
+def _pool(**changes: Any) -> Observation:
+    return replace(SEEN, pool=replace(POOL, **changes))
+
+
+@pytest.mark.parametrize(
+    ("seen", "word", "says"),
+    [
+        (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND", "hook server is suspended"),
+        (_pool(freeze=NOW + DAY), "freeze", "api: it is frozen until 2026-12-02T00:00:00Z"),
+        (_pool(freeze=Malformed("true")), "freeze", "'true' can't be read"),
+        (_pool(last_failure_at=Malformed("")), "last-failure-at", "'' can't be read"),
+        (_pool(not_ready="no subnets"), "notReady", "no subnets"),
+        (_pool(deleting=True), "deletion", "being deleted"),
+    ],
+)
+def test_the_status_shows_a_hold(seen: Observation, word: str, says: str) -> None:
+    status = status_of(POLICY, (POLICY,), (seen.pool,), None, NOW, suspended=seen.suspended)
+    assert (status.held_by, status.ready.status) == ((word,), "True")
+    assert says in status.ready.message
+
+
+def test_the_status_is_made_anew_when_a_freeze_ends() -> None:
+    pools = (replace(POOL, freeze=NOW + MINUTE),)
+    assert status_of(POLICY, (POLICY,), pools, None, NOW).look_again == MINUTE
+    assert status_of(POLICY, (POLICY,), pools, None, NOW + MINUTE).held_by == ()
+
+
+def test_nodes_that_did_not_join_hold_only_what_has_no_successor() -> None:
+    pools, recreate = (replace(POOL, not_registering="none joins"),), replace(POLICY, recreate=True)
+    assert status_of(POLICY, (POLICY,), pools, None, NOW).held_by == ()
+    assert status_of(recreate, (recreate,), pools, None, NOW).held_by == ("notReady",)
