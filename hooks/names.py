@@ -1,7 +1,7 @@
-"""Every annotation, label and other name that this software writes or reads on a cluster.
+"""The names of the annotations, labels, Events, objects and HTTP routes that noderotation uses.
 
-Owns the spelling, and says for each key who writes it, who clears it, and its format. Leaves the
-meaning to :mod:`hooks.rotation` and :mod:`hooks.drain`.
+The docstring of a key gives its format and says who writes and removes it. The logic that uses the keys
+is in :mod:`hooks.rotation` and :mod:`hooks.drain`.
 """
 
 from __future__ import annotations
@@ -12,36 +12,75 @@ from typing import Final
 
 PREFIX: Final = "noderotation.io/"
 
-# --- On the NodePool. Written and cleared by answers to /sync/nodepool unless said otherwise. ---
+# --- NodePool annotations. The /sync/nodepool response writes and removes them unless noted. ---
 ACTIVE_ROTATION: Final = PREFIX + "active-rotation"
-"""NodeClaim name: the durable anchor and serial gate. A start writes it, CLEAR removes it."""
+"""The name of the NodeClaim that is being rotated. Written when a rotation starts and removed when it ends.
+
+This annotation is the persistent record that a rotation is in progress. While it is set, no other
+rotation starts in the same lane.
+"""
 ACTIVE_ROTATION_UID: Final = PREFIX + "active-rotation-uid"
-"""UID of the anchored NodeClaim, so that a namesake counts as gone. Written with the anchor."""
+"""The UID of the NodeClaim that is being rotated. Written together with ``active-rotation``.
+
+The UID keeps a new NodeClaim with the same name from being mistaken for the old one.
+"""
 ACTIVE_ROTATION_STATE: Final = PREFIX + "active-rotation-state"
-"""``draining``: the delete is decided. Written by ``decide-delete`` or ``start-fallback``."""
+"""Set to ``draining`` once noderotation has decided to delete the NodeClaim that is being rotated.
+
+The ``decide-delete`` and ``start-fallback`` steps write this annotation.
+"""
 DRAINING_AT: Final = PREFIX + "draining-at"
-"""RFC 3339: when the delete was decided; anchors the drain's duration."""
+"""When noderotation decided to delete the old NodeClaim (RFC 3339). The drain is timed from then."""
 SURGE_WAIT: Final = PREFIX + "surge-wait"
-"""Go duration: how long the surge took. Written when the delete is decided."""
+"""How long the rotation waited for its new node to become ready (Go duration).
+
+Written when noderotation decides to delete the old NodeClaim.
+"""
 ROTATION_MODE: Final = PREFIX + "rotation-mode"
-"""``forceful-fallback``, ``recreate``, or absent for a surge. ``start-fallback`` writes it."""
+"""``forceful-fallback`` or ``recreate`` if the old node is deleted without first provisioning a new one.
+
+The ``start-fallback`` step writes this annotation. It is absent for a normal surge rotation.
+"""
 WORKLOADS: Final = PREFIX + "workloads"
-"""Short hashes, with commas: the workloads that have Pods on the candidate. Written with the anchor."""
+"""Comma-separated short hashes of the workloads that have Pods on the node that is being rotated.
+
+Written together with ``active-rotation``.
+"""
 LAST_WORKLOADS: Final = PREFIX + "last-workloads"
-"""The same of the last rotation. ``completed`` writes it; ``idle`` removes it when nobody needs it."""
+"""Comma-separated short hashes of the workloads that had Pods on the most recently rotated node.
+
+The ``completed`` step writes this annotation. The ``idle`` step removes it when it is no longer needed.
+"""
 AWAITED: Final = PREFIX + "awaited"
-"""Deadline and workloads of a node that waits for another pool. Only ``idle`` leaves it there."""
+"""The deadline and workload hashes of a node whose rotation is waiting for a rotation in another NodePool.
+
+Nodes with a later deadline that share those workloads let this node go first. Every step other than
+``idle`` removes the annotation.
+"""
 ABORT: Final = PREFIX + "abort"
-"""NodeClaim name: written by ``noderotation abort``; the answer that ends the rotation removes it."""
+"""The name of the NodeClaim whose rotation the user wants to abort. Written by ``noderotation abort``.
+
+The hook response that ends the rotation removes this annotation.
+"""
 FREEZE: Final = PREFIX + "freeze"
-"""RFC 3339: nothing starts or escalates before it. Written and removed by operators only."""
+"""The time (RFC 3339) until which the user has paused the NodePool: no rotation starts or escalates.
+
+Only users write and remove this annotation.
+"""
 LAST_ROTATION_AT: Final = PREFIX + "last-rotation-at"
-"""RFC 3339: the cooldown counts from it. ``completed`` writes it; never cleared."""
+"""When the last rotation completed (RFC 3339). The cooldown before the next rotation counts from then.
+
+The ``completed`` step writes this annotation. The first lane's annotation is kept after the cooldown.
+"""
 LAST_FAILURE_AT: Final = PREFIX + "last-failure-at"
-"""RFC 3339: the pause after a failure counts from it. ``roll-back`` and ``rest`` write it; never cleared."""
+"""When a rotation attempt last failed (RFC 3339). The pause after a failure counts from then.
+
+The ``roll-back`` and ``rest`` steps write this annotation, and no step removes it.
+"""
 DUE_BEFORE: Final = PREFIX + "due-before"
-"""RFC 3339: every NodeClaim created before it is due. Written by ``noderotation rotate``."""
+"""Every NodeClaim created before this time (RFC 3339) is due for rotation. Set by ``noderotation rotate``."""
 RENEWED_BEFORE: Final = PREFIX + "renewed-before"
+"""The ``due-before`` value for which the RenewalCompleted Event has already been emitted."""
 
 CLEARED_AT_THE_END: Final = (
     ACTIVE_ROTATION,
@@ -53,75 +92,111 @@ CLEARED_AT_THE_END: Final = (
     WORKLOADS,
     ABORT,
 )
-"""The one list of the fields that end a rotation."""
+"""The NodePool annotations that are removed when a rotation ends."""
 OF_A_LANE: Final = (*CLEARED_AT_THE_END, LAST_ROTATION_AT, LAST_WORKLOADS)
-"""What each of a pool's rotations has for itself: see :func:`lane_key`."""
+"""The NodePool annotations of which each concurrent rotation (lane) has its own copy.
+
+:func:`lane_key` returns the key that a lane uses.
+"""
 MOST_LANES: Final = 50
 
 
 def lane_key(lane: int, key: str) -> str:
-    """An annotation of the NodePool as a lane writes it; the first lane has the plain keys."""
+    """Return the form of the annotation ``key`` that one of a NodePool's concurrent rotations (lanes) uses.
+
+    Lanes after the first add the prefix ``lane-N.``. The key is unchanged for the first lane, and for
+    annotations that all lanes share.
+    """
     return f"lane-{lane}.{key}" if lane > 1 and key in OF_A_LANE else key
 
 
 LANE_KEYS: Final[Mapping[str, tuple[int, str]]] = MappingProxyType(
     {lane_key(lane, key): (lane, key) for lane in range(2, MOST_LANES + 1) for key in OF_A_LANE}
 )
-"""Each key of the further lanes, with its lane and its plain key."""
+"""Maps each ``lane-N.`` annotation key to its lane number and to the key without that prefix."""
 
 
 DRAINING: Final = "draining"
 
-# --- On the NodeClaim that is rotated. Written and cleared through the client. ---
+# --- Annotations on the NodeClaim being rotated. Written and removed by direct API calls. ---
 STATE: Final = PREFIX + "state"
-"""``pending``, ``draining``, ``failed`` or ``expired``."""
+"""The state of the NodeClaim's rotation: ``pending``, ``draining``, ``failed`` or ``expired``."""
 STARTED_AT: Final = PREFIX + "started-at"
-"""RFC 3339: when this attempt began; bounds the wait by readyTimeout."""
+"""When the current attempt to rotate the NodeClaim began (RFC 3339). ``readyTimeout`` counts from then."""
 FAILED_AT: Final = PREFIX + "failed-at"
-"""RFC 3339: anchors the backoff."""
+"""When the last attempt to rotate the NodeClaim failed (RFC 3339). The retry backoff counts from then."""
 RETRY_COUNT: Final = PREFIX + "retry-count"
-"""Integer: failed attempts so far; escalates the backoff."""
+"""The number of failed attempts to rotate the NodeClaim. The retry backoff grows with this number."""
 OTHER_FAILURES: Final = PREFIX + "other-failures"
-"""Integer: how many of those didn't fail for want of capacity, and so relax no requirement."""
-FROZEN_ATTEMPT: Final = PREFIX + "frozen-attempt"
-"""Time: the started-at of an attempt that a freeze has held."""
-SURGE_CLAIM: Final = PREFIX + "surge-claim"
-"""Name of the NodeClaim that the placeholder's host belongs to."""
-DUE: Final = PREFIX + "due"
-"""``"true"``: this claim is due at once. Written by ``noderotation rotate --claim``."""
+"""The number of rotation attempts that failed for a reason other than a lack of capacity.
 
-# --- On Nodes (frozen for a rotation) and on the placeholder Pod. ---
+These failures do not cause the requirements for the new node to be relaxed.
+"""
+FROZEN_ATTEMPT: Final = PREFIX + "frozen-attempt"
+"""The ``started-at`` time of a rotation attempt that was delayed because the user froze the NodePool.
+
+If that attempt times out, it does not count as a failure.
+"""
+SURGE_CLAIM: Final = PREFIX + "surge-claim"
+"""The name of the successor NodeClaim, that is, the NodeClaim of the Node that runs the placeholder Pod."""
+DUE: Final = PREFIX + "due"
+"""``"true"`` makes this NodeClaim due for rotation immediately. Set by ``noderotation rotate --claim``."""
+
+# --- Annotations and labels on the Nodes protected for a rotation, and on the placeholder Pod. ---
 SURGE_FOR: Final = PREFIX + "surge-for"
-"""Annotation: full NodeClaim name. Label of the same key: the name, cut and hashed over 63."""
+"""Marks a Node or placeholder Pod as part of a rotation. The value names the NodeClaim being rotated.
+
+The key is used both as an annotation and as a label. The annotation has the full name. In the label, a
+name longer than 63 characters is truncated and given a hash.
+"""
 AVOID: Final = PREFIX + "avoid"
-"""Label: no placeholder may run on this Node, and why. It comes and goes with ``surge-for``."""
+"""A Node label that keeps placeholder Pods off the Node. The value gives the reason.
+
+The label is only set on Nodes that have ``surge-for``, and both are removed together.
+"""
 DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
-"""``"true"`` keeps Karpenter's voluntary disruption away. Ours only beside the owned marker."""
+"""Karpenter's annotation that blocks voluntary disruption when it is ``"true"``.
+
+noderotation only treats this annotation as its own if the Node also has ``do-not-disrupt-owned``.
+"""
 DO_NOT_DISRUPT_OWNED: Final = PREFIX + "do-not-disrupt-owned"
-"""``"true"``: the do-not-disrupt beside it was applied by us."""
+"""``"true"`` if noderotation, rather than a user, set karpenter.sh/do-not-disrupt on the Node."""
 CORDONED: Final = PREFIX + "cordoned"
-"""``"true"``: spec.unschedulable was set by us."""
+"""``"true"`` if noderotation, rather than a user, cordoned the Node (set spec.unschedulable)."""
 
 TRUE: Final = "true"
 
-# --- On the Deployment whose only Pod is to be replaced before it goes. ---
+# --- Annotations on a Deployment whose only Pod is replaced before it is evicted. ---
 DRAIN_PREFIX: Final = "graceful-drain.stonal.com/"
 DRAIN_RESTARTED_AT: Final = DRAIN_PREFIX + "restarted-at"
-"""RFC 3339: tracking. The webhook writes it; the answer to /sync/deployment clears it at the end."""
-DRAIN_ROLLED_FOR: Final = DRAIN_PREFIX + "rolled-for"
-"""The tracking value that a rollout was begun, or adopted, for. Written in one patch with it."""
-DRAIN_LAST_POD_UID: Final = DRAIN_PREFIX + "last-pod-uid"
-"""UID of the Pod that tracking began for: never twice for one Pod. The webhook writes it; stays."""
-DRAIN_WITHDRAWN_AT: Final = DRAIN_PREFIX + "withdrawn-at"
-"""RFC 3339: when a tracking ended before it rolled. That answer writes it, and removes the UID."""
-DRAIN_ROLLOUT_TIMEOUT: Final = DRAIN_PREFIX + "rollout-timeout"
-"""Go duration: overrides the setting for this Deployment. Written by operators only."""
+"""When the eviction webhook requested a rollout of the Deployment (RFC 3339).
 
-# --- Karpenter's and Kubernetes' own. ---
+The /sync/deployment response removes this annotation when the request ends.
+"""
+DRAIN_ROLLED_FOR: Final = DRAIN_PREFIX + "rolled-for"
+"""The ``restarted-at`` value for which a rollout has been started, so that no second one is started.
+
+The patch that starts the rollout also writes this annotation. If a rollout is already running when the
+eviction arrives, the webhook writes it together with ``restarted-at``.
+"""
+DRAIN_LAST_POD_UID: Final = DRAIN_PREFIX + "last-pod-uid"
+"""The UID of the Pod whose eviction last requested a rollout, so that no Pod causes two rollouts.
+
+The webhook writes this annotation. It stays after the rollout has ended.
+"""
+DRAIN_WITHDRAWN_AT: Final = DRAIN_PREFIX + "withdrawn-at"
+"""When a rollout request last ended before its rollout had started (RFC 3339).
+
+The /sync/deployment response that ends the request writes this annotation and removes ``last-pod-uid``.
+"""
+DRAIN_ROLLOUT_TIMEOUT: Final = DRAIN_PREFIX + "rollout-timeout"
+"""Overrides the ``rolloutTimeout`` setting for this Deployment (Go duration). Only users write it."""
+
+# --- Keys defined by Karpenter and Kubernetes. ---
 POD_TEMPLATE_RESTARTED_AT: Final = "kubectl.kubernetes.io/restartedAt"
-"""RFC 3339, on the Pod template: a new value rolls the Deployment out, as kubectl's restart does."""
+"""The Pod template annotation (RFC 3339) that ``kubectl rollout restart`` changes to start a rollout."""
 REVISION: Final = "deployment.kubernetes.io/revision"
-"""Integer, on a Deployment and its ReplicaSets: which ReplicaSet is the current one."""
+"""The revision number on a Deployment and its ReplicaSets, which shows which ReplicaSet is current."""
 NODEPOOL_LABEL: Final = "karpenter.sh/nodepool"
 DISRUPTED_TAINT: Final = "karpenter.sh/disrupted"
 HOSTNAME_LABEL: Final = "kubernetes.io/hostname"
@@ -132,7 +207,7 @@ INSTANCE_TYPE_LABEL: Final = "node.kubernetes.io/instance-type"
 CAPACITY_TYPE_LABEL: Final = "karpenter.sh/capacity-type"
 MIRROR_ANNOTATION: Final = "kubernetes.io/config.mirror"
 
-# --- Objects that we bring. ---
+# --- Objects that noderotation installs or creates. ---
 NAMESPACE: Final = "node-rotation-system"
 PRIORITY_CLASS: Final = "noderotation-placeholder"
 PLACEHOLDER_PREFIX: Final = "noderotation-surge-"
@@ -142,15 +217,15 @@ DRAIN_CONTROLLER: Final = "graceful-drain"
 WEBHOOK_CONFIGURATION: Final = "graceful-drain"
 WEBHOOK: Final = "eviction.graceful-drain.stonal.com"
 EVICTION_SERVER: Final = "noderotation-eviction"
-"""Name of the webhook's own Deployment, Service and ServiceAccount."""
+"""The name of the eviction webhook's Deployment, Service and ServiceAccount."""
 POLICY_GROUP: Final = "noderotation.io"
 POLICY_VERSION: Final = "v1alpha1"
 POLICY_KIND: Final = "RotationPolicy"
 REPORTING_CONTROLLER: Final = "noderotation.io/hooks"
 EVENT_NAMESPACE: Final = "default"
-"""Where Events about cluster-scoped objects must live."""
+"""The namespace in which Events about cluster-scoped objects must be created."""
 
-# --- Routes. ---
+# --- HTTP routes. ---
 SYNC_NODEPOOL: Final = "/sync/nodepool"
 CUSTOMIZE_NODEPOOL: Final = "/customize/nodepool"
 SYNC_ROTATIONPOLICY: Final = "/sync/rotationpolicy"
@@ -161,7 +236,7 @@ METRICS: Final = "/metrics"
 HEALTHZ: Final = "/healthz"
 READYZ: Final = "/readyz"
 
-# --- How Metacontroller keys attachments and related objects (Kind.group/version). ---
+# --- Keys of the attachments and related objects in a sync request (Kind.group/version). ---
 POD_GROUP: Final = "Pod.v1"
 NODE_GROUP: Final = "Node.v1"
 NODEPOOL_GROUP: Final = "NodePool.karpenter.sh/v1"
@@ -169,7 +244,7 @@ NODECLAIM_GROUP: Final = "NodeClaim.karpenter.sh/v1"
 ROTATIONPOLICY_GROUP: Final = f"{POLICY_KIND}.{POLICY_GROUP}/{POLICY_VERSION}"
 
 
-# --- Events (events.k8s.io/v1): why, and about what. ---
+# --- Events (events.k8s.io/v1): their reasons, and the kinds of object that they refer to. ---
 ROTATION_STARTED: Final = "RotationStarted"
 ROTATION_COMPLETED: Final = "RotationCompleted"
 RENEWAL_COMPLETED: Final = "RenewalCompleted"
@@ -182,7 +257,7 @@ SURGE_CLAMP_BAND_EXCEEDED: Final = "SurgeClampBandExceeded"
 NORMAL_EVENTS: Final = frozenset(
     {ROTATION_STARTED, ROTATION_COMPLETED, RENEWAL_COMPLETED, ROTATION_POSTPONED, SURGE_CLAMPED}
 )
-"""Reasons of Events of type Normal; all others are Warnings."""
+"""The reasons of the rotation Events that have type Normal. All other rotation Events are Warnings."""
 
 POOL: Final = "NodePool"
 CLAIM: Final = "NodeClaim"
@@ -236,7 +311,7 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
     )
     | {"MalformedState": (POOL, CLAIM)}
 )
-"""Reason of each Event of a rotation, and the kinds of objects that it may be about."""
+"""Maps the reason of each rotation Event to the kinds of object that the Event can refer to."""
 
 DRAIN_TRIGGERED: Final = "GracefulDrainTriggered"
 DRAIN_COMPLETED: Final = "GracefulDrainCompleted"
@@ -257,4 +332,7 @@ DRAIN_EVENTS: Final[Mapping[str, str]] = MappingProxyType(
         DRAIN_MISPLACED: "Warning",
     }
 )
-"""Reason of each Event of a graceful drain, and its type; all are about a Deployment, beside it."""
+"""Maps the reason of each graceful drain Event to its type, Normal or Warning.
+
+Each of these Events refers to a Deployment and is created in the Deployment's namespace.
+"""

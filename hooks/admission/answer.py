@@ -1,7 +1,7 @@
-"""The AdmissionReview that goes back to the API server.
+"""Builds the AdmissionReview response that the eviction webhook sends to the API server.
 
-Owns its shape: always HTTP 200; what is denied says so inside, with the 429 that every evictor
-takes for "not now", as if a PodDisruptionBudget stood against it.
+The HTTP status is always 200. A denial has code 429 inside the AdmissionReview. Clients treat that code
+as "try again later", just as when a PodDisruptionBudget blocks an eviction.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ TOO_MANY: Final = 429
 
 
 def render(question: Question, verdict: Verdict) -> bytes:
-    """The answer's bytes: the same verdict gives the same bytes.
+    """Return the AdmissionReview response for a verdict as JSON. Equal inputs give identical bytes.
 
-    Warnings reach the evictor with either answer: what an operator has to change, and what isn't
-    protected.
+    Warnings are included whether the eviction is allowed or denied. They tell the client what to fix in
+    the Deployment, or that the Pod is not protected.
     """
     response: dict[str, object] = {
         "uid": question.uid,
@@ -33,7 +33,8 @@ def render(question: Question, verdict: Verdict) -> bytes:
     if warnings:
         response["warnings"] = warnings
     if verdict.answer is Answer.DENY:
-        # No details.retryAfterSeconds: clients would then repeat the call inside of it, unasked.
+        # Leave out details.retryAfterSeconds. With it, client libraries would retry the eviction on their
+        # own, without returning to their caller.
         response["status"] = {
             "code": TOO_MANY,
             "reason": "TooManyRequests",

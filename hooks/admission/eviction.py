@@ -1,8 +1,11 @@
-"""The webhook of evictions: parse -> read in stages -> decide -> record intent -> answer -> tell.
+"""Handles the admission requests that the API server sends for Pod evictions.
 
-Owns that order and what a fault of ours becomes: an eviction that is allowed, and told so. Leaves
-every decision to :mod:`hooks.drain`; it rolls nothing out. Five live reads at most, one more after
-each patch that was lost, all of it before the deadline; the API server waits for nothing else.
+The handler parses the request, reads the objects that :mod:`hooks.drain` needs for its decision, and
+records a rollout request on the Deployment if needed. It then responds, and emits Events afterwards. It
+never starts a rollout. If the handler itself fails, it allows the eviction with a warning.
+
+A request needs at most five reads from the API server, plus one after each patch conflict. All reads
+and patches finish before the request's deadline, and nothing else delays the response.
 """
 
 from __future__ import annotations
@@ -33,22 +36,22 @@ from hooks.telemetry.drainlog import DrainLog
 from hooks.telemetry.drains import Evictions
 
 ATTEMPTS: Final = 2
-"""A patch that is lost to a newer resourceVersion is tried once more, on what is there then."""
+"""How many times the webhook tries to patch a Deployment. After a conflict it reads the Deployment again."""
 NOBODY: Final = Review(namespace="", pod="", is_eviction=False)
-"""For the log, where a review can't be understood."""
+"""An empty eviction request that is logged in place of an AdmissionReview that cannot be parsed."""
 
 
 def at_once(job: Callable[[], None]) -> None:
-    """Don't wait for the answer to be sent."""
+    """Run the job immediately instead of after the response has been sent."""
     job()
 
 
 @dataclass(slots=True)
 class EvictionReview:
-    """The webhook with what it needs: the API, the settings, the clock, and its small memories.
+    """The eviction webhook's request handler, with its API client, settings, clock and in-memory caches.
 
-    ``within`` gives a view of the API none of whose calls outlives a deadline (on the monotonic
-    clock). ``clock`` is read once for each review.
+    ``within`` takes a deadline on the monotonic clock and returns an API client whose calls all end by
+    that deadline. ``clock`` is read once for each request.
     """
 
     settings: Settings
@@ -60,7 +63,7 @@ class EvictionReview:
     memory: Memory = field(init=False)
 
     def __post_init__(self) -> None:
-        """It remembers for longer than a rollout may take."""
+        """Create the memory of denied Pods, which keeps its entries for longer than the rollout timeout."""
         self.memory = Memory(self.settings.rollout_timeout)
 
     def __call__(
@@ -71,25 +74,31 @@ class EvictionReview:
         request_id: str = "",
         afterwards: Callable[[Callable[[], None]], None] = at_once,
     ) -> bytes:
-        """Answer one review; raises ShapeError when it names no uid to answer to.
+        """Return the AdmissionReview response that allows or denies the eviction in the request body.
 
-        The Events are a job for ``afterwards``: what they tell of has landed by then. They have
-        their own limit of time, and may be created long after the answer is out.
+        Raise ShapeError if the request has no ``uid``, because no valid response is possible without
+        one.
+
+        Events are created by a job that is passed to ``afterwards``, once the patch that they report
+        has succeeded. The job is not bound by ``deadline`` and may run long after the response is sent.
         """
-        question = parse_review(body)
-        verdict = self._verdict(question.review, deadline, request_id)
+        parsed = parse_review(body)
+        verdict = self._decide_or_allow(parsed.review, deadline, request_id)
         if verdict.announcements:
-            afterwards(lambda: self._tell(verdict))
-        about = NOBODY if isinstance(question.review, ShapeError) else question.review
+            afterwards(lambda: self._emit_events(verdict))
+        review = NOBODY if isinstance(parsed.review, ShapeError) else parsed.review
         self.counts.answered(verdict.answer, verdict.reason)
-        self.log.answered(about.namespace, about.pod, verdict, request_id)
-        return render(question, verdict)
+        self.log.answered(review.namespace, review.pod, verdict, request_id)
+        return render(parsed, verdict)
 
-    def _verdict(self, review: Review | ShapeError, deadline: float, request_id: str) -> Verdict:
+    def _decide_or_allow(
+        self, review: Review | ShapeError, deadline: float, request_id: str
+    ) -> Verdict:
+        """Return the verdict on an eviction request. Any failure results in allowing the eviction."""
         if isinstance(review, ShapeError):
             return failed(Reason.MALFORMED_REVIEW, f"the review can't be understood ({review})")
         try:
-            return self._reviewed(review, self.within(deadline))
+            return self._decide_and_patch(review, self.within(deadline))
         except OutOfTime:
             return failed(Reason.OUT_OF_TIME, "there was no time left to look at it")
         except ClusterError as error:
@@ -99,12 +108,13 @@ class EvictionReview:
             log.exception("review failed", request_id=request_id)
             return failed(Reason.INTERNAL_ERROR, f"a defect; its log says more of {request_id}")
 
-    def _reviewed(self, review: Review, api: DrainApi) -> Verdict:
+    def _decide_and_patch(self, review: Review, api: DrainApi) -> Verdict:
+        """Decide on the eviction, apply the Deployment patch if one is needed, and return the verdict."""
         settings = self.settings
         terms = Terms(self.clock(), settings.rollout_timeout, settings.enabled_annotation)
         case, reads = Case(review, terms), Reads(api)
         for _ in range(ATTEMPTS):
-            case, verdict = self._judged(case, reads)
+            case, verdict = self._read_and_decide(case, reads)
             if verdict.patch is None:
                 break
             try:
@@ -112,33 +122,33 @@ class EvictionReview:
             except OutOfTime:
                 raise
             except Conflict:
-                # Another review of this Pod may have been the winner.
+                # A concurrent request for this Pod may have patched the Deployment first.
                 case = self.memory.recall(replace(case, deployment=Unread.UNREAD))
             except ClusterError as error:
                 return failed(Reason.TRACKING_NOT_WRITTEN, f"tracking can't be written ({error})")
             else:
                 break
         else:
-            # The last one, too, may have been lost to another review.
-            case, verdict = self._judged(case, reads)
+            # The last conflict may also be due to a concurrent request, which makes the patch unnecessary.
+            case, verdict = self._read_and_decide(case, reads)
             if verdict.patch is not None:
-                what = "tracking can't be written (the Deployment changes at every moment)"
-                return failed(Reason.TRACKING_NOT_WRITTEN, what)
+                message = "tracking can't be written (the Deployment changes at every moment)"
+                return failed(Reason.TRACKING_NOT_WRITTEN, message)
         self.memory.note(case, verdict)
         return verdict
 
-    def _judged(self, case: Case, reads: Reads) -> tuple[Case, Verdict]:
-        """Make the reads that the decision asks for, one after the other, until there is one."""
-        while isinstance(found := decide_eviction(case), Read):
-            case = reads.into(case, found)
-            if found.kind is Kind.POD:
+    def _read_and_decide(self, case: Case, reads: Reads) -> tuple[Case, Verdict]:
+        """Read objects from the API server until the eviction is decided, and return the case and verdict."""
+        while isinstance(result := decide_eviction(case), Read):
+            case = reads.into(case, result)
+            if result.kind is Kind.POD:
                 case = self.memory.recall(case)
-            elif found.kind is Kind.DEPLOYMENT:
+            elif result.kind is Kind.DEPLOYMENT:
                 case = self.memory.forget_withdrawn(case)
-        return case, found
+        return case, result
 
-    def _tell(self, verdict: Verdict) -> None:
+    def _emit_events(self, verdict: Verdict) -> None:
         recorder = EventRecorder(self.within(math.inf), self.events)
         with suppress(OutOfTime):
-            for one in verdict.announcements:
-                recorder.create(event_body(one))
+            for event in verdict.announcements:
+                recorder.create(event_body(event))

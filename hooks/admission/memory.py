@@ -1,9 +1,11 @@
-"""What one process remembers of the Pods that it has denied: the second line behind the annotations.
+"""Remembers which Pods' evictions this webhook process has denied, as a fallback for the annotations.
 
-The state of a drain is on the Deployment. Whoever takes it away again (GitOps that prunes, a
-replace, a Deployment that is made anew), or keeps us from reading it (a right that is missing), must
-not hold a drain for ever, or restart a workload again and again. Owns what is kept, and for how
-long; it begins anew with the process. Leaves what follows from it to :mod:`hooks.drain.verdict`.
+The state of a graceful drain is stored in annotations on the Deployment. The annotations can be lost,
+for example when a GitOps tool prunes them or the Deployment is replaced or recreated. A missing
+permission can also keep the webhook from reading them. This memory ensures that a drain is then not
+blocked forever, and that the workload is not restarted repeatedly.
+
+The memory is empty when the process starts. :mod:`hooks.drain.verdict` uses it in its decisions.
 """
 
 from __future__ import annotations
@@ -18,75 +20,101 @@ from hooks.drain.model import Case, Deployment, Pod, ReadFailure, Remembered
 from hooks.lru import LRUCache
 
 LONGEST_MEMORY: Final = 10_000
-"""How many Pods are remembered; those that nobody asked about for longest go first."""
+"""The maximum number of Pods to remember. The least recently requested Pod is forgotten first."""
 SHORTEST: Final = timedelta(hours=1)
-"""Evictors ask every few seconds, and jobs that try again do within that."""
+"""The minimum time for which a Pod is remembered after the last attempt to evict it.
+
+Clients retry an eviction every few seconds, and jobs that retry a whole drain do so within this time.
+"""
 Key: TypeAlias = tuple[str, ...]
-"""The Pod's UID; where it can't be read, its namespace and name."""
+"""The cache key for a Pod: its UID, or its namespace and name if reading the Pod failed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Kept:
-    """What is remembered, and when somebody asked last."""
+    """A cache entry: what is remembered about a Pod, and when its eviction was last requested."""
 
     what: Remembered
     asked: datetime
 
 
 class Memory:
-    """Keeps a Pod until nobody has asked for twice the ``timeout``, or an hour if that is longer."""
+    """A thread-safe cache of the Pods whose eviction this process has denied.
+
+    An entry expires when the Pod's eviction has not been requested for twice the ``timeout``, or for
+    one hour if that is longer.
+    """
 
     def __init__(self, timeout: timedelta) -> None:
-        self._lasts = max(2 * timeout, SHORTEST)
-        self._kept: LRUCache[Key, Kept] = LRUCache(LONGEST_MEMORY)
-        # For what is read, thought over and noted again.
+        self._retention = max(2 * timeout, SHORTEST)
+        self._entries: LRUCache[Key, Kept] = LRUCache(LONGEST_MEMORY)
+        # Makes each read-modify-write of the cache atomic.
         self._lock = Lock()
 
     def recall(self, case: Case) -> Case:
-        """Put what is remembered into a case whose Pod has just been read, or couldn't be."""
+        """Return the case with what this process remembers about earlier attempts to evict the Pod.
+
+        Call this after trying to read the Pod. The call extends the life of the Pod's entry. If the
+        read succeeded, any record of earlier failed reads is dropped.
+        """
         key, now = _key(case), case.terms.now
         with self._lock:
             if not isinstance(case.pod, ReadFailure):
-                self._kept.discard((case.review.namespace, case.review.pod))
-            what = self._of(key, now)
-            if what != Remembered():
-                self._kept.put(key, Kept(what, now))
-        return replace(case, remembered=what)
+                self._entries.discard((case.review.namespace, case.review.pod))
+            remembered = self._lookup(key, now)
+            if remembered != Remembered():
+                self._entries.put(key, Kept(remembered, now))
+        return replace(case, remembered=remembered)
 
     def forget_withdrawn(self, case: Case) -> Case:
-        """Drop what is remembered of a tracking that, by the Deployment just read, was withdrawn."""
-        at = case.deployment.withdrawn_at if isinstance(case.deployment, Deployment) else None
+        """Forget the Pod's earlier denials if its rollout request was withdrawn, and return the updated case.
+
+        Call this after reading the Deployment. A request counts as withdrawn if the Deployment's
+        ``withdrawn-at`` annotation lies between the first denial and now.
+        """
+        withdrawn_at = (
+            case.deployment.withdrawn_at if isinstance(case.deployment, Deployment) else None
+        )
         since = case.remembered.denied_since
-        if since is None or not isinstance(at, datetime) or not since <= at <= case.terms.now:
+        if (
+            since is None
+            or not isinstance(withdrawn_at, datetime)
+            or not since <= withdrawn_at <= case.terms.now
+        ):
             return case
         with self._lock:
-            # Another review may have begun anew for this Pod meanwhile.
-            if self._of(_key(case), case.terms.now) == case.remembered:
-                self._kept.discard(_key(case))
+            # A concurrent request may have requested a new rollout for this Pod in the meantime.
+            if self._lookup(_key(case), case.terms.now) == case.remembered:
+                self._entries.discard(_key(case))
         return replace(case, remembered=Remembered())
 
     def note(self, case: Case, verdict: Verdict) -> None:
-        """Note an answer that is about to be given; its patch, if it has one, has landed."""
+        """Record a denial that counts towards the Pod's timeout, and ignore any other verdict.
+
+        Call this just before responding, after the verdict's patch, if any, has succeeded.
+        """
         if not verdict.counts:
             return
         key, now = _key(case), case.terms.now
         with self._lock:
-            was = self._of(key, now)
-            is_first = was.denied_since is None or (verdict.patch is not None and not was.recorded)
-            self._kept.put(
+            previous = self._lookup(key, now)
+            is_first = previous.denied_since is None or (
+                verdict.patch is not None and not previous.recorded
+            )
+            self._entries.put(
                 key,
                 Kept(
                     Remembered(
-                        now if is_first else was.denied_since,
-                        recorded=was.recorded or verdict.patch is not None,
+                        now if is_first else previous.denied_since,
+                        recorded=previous.recorded or verdict.patch is not None,
                     ),
                     now,
                 ),
             )
 
-    def _of(self, key: Key, now: datetime) -> Remembered:
-        kept = self._kept.get(key)
-        return Remembered() if kept is None or now - kept.asked > self._lasts else kept.what
+    def _lookup(self, key: Key, now: datetime) -> Remembered:
+        entry = self._entries.get(key)
+        return Remembered() if entry is None or now - entry.asked > self._retention else entry.what
 
 
 def _key(case: Case) -> Key:

@@ -1,8 +1,8 @@
-"""The live reads of one eviction, as values of the drain's own vocabulary.
+"""Reads the Pod, ReplicaSet, Deployment and Node of an eviction from the API server.
 
-Owns what a read that fails is: a :class:`ReadFailure` for the decision, never an exception, except that
-the time is over. Keeps the Deployment as it came, for the patch. Leaves which read comes next to
-:mod:`hooks.drain.verdict`.
+The objects are returned as the values of :mod:`hooks.drain.model`. A failed read becomes a
+:class:`ReadFailure` for the decision table instead of an exception, unless the request has run out of
+time. :mod:`hooks.drain.verdict` decides which object to read next.
 """
 
 from __future__ import annotations
@@ -22,62 +22,78 @@ from hooks.protocol.apps import parse_deployment, parse_node, parse_pod, parse_r
 
 Value = TypeVar("Value")
 NODE_TIME: Final = 1.0
-"""Seconds for the Node and its Events: a Pod is protected without them, and the patch needs time."""
+"""The time limit, in seconds, for reading a Node and its Events.
+
+The limit is short because the Pod can be protected without them, and time must remain for the patch.
+"""
 
 
 @dataclass(slots=True)
 class Reads:
-    """Makes the reads of one review; ``deployment`` is the last one as it came over the wire."""
+    """Reads from the API server the objects that are needed to decide on one eviction.
+
+    ``deployment`` keeps the raw JSON of the last Deployment read, which is needed to build the patch.
+    """
 
     api: DrainApi
     deployment: Json = field(default_factory=dict)
 
     def into(self, case: Case, wanted: Read) -> Case:
-        """Make the read and put what came into the case.
+        """Read the ``wanted`` object from the API server and return the case with the result added.
 
-        Raises OutOfTime when nothing was sent, MalformedObject for a Pod that hasn't a Pod's shape: that
-        is a fault of ours, and not "can't be read", by which a drain would be held.
+        Raise OutOfTime if the deadline passed before the read was sent. Raise MalformedObject if a Pod
+        is returned but cannot be parsed. That is a fault of the webhook, and treating it as a failed
+        read would block the drain.
         """
-        where = (wanted.namespace, wanted.name)
+        namespaced_name = (wanted.namespace, wanted.name)
         match wanted.kind:
             case Kind.POD:
-                live = _tried(lambda: self.api.get_pod(*where))
-                if isinstance(live, dict):
-                    return replace(case, pod=parse_live(parse_pod, f"Pod {wanted.name}", live))
-                return replace(case, pod=live)
+                raw = _try_read(lambda: self.api.get_pod(*namespaced_name))
+                if isinstance(raw, dict):
+                    return replace(case, pod=parse_live(parse_pod, f"Pod {wanted.name}", raw))
+                return replace(case, pod=raw)
             case Kind.REPLICA_SET:
-                return replace(case, replica_set=_tried(lambda: self._replica_set(*where)))
+                return replace(
+                    case, replica_set=_try_read(lambda: self._read_replica_set(*namespaced_name))
+                )
             case Kind.DEPLOYMENT:
-                return replace(case, deployment=_tried(lambda: self._deployment(*where)))
+                return replace(
+                    case, deployment=_try_read(lambda: self._read_deployment(*namespaced_name))
+                )
             case Kind.NODE:
-                return replace(case, node=self._node(wanted.name))
+                return replace(case, node=self._read_node(wanted.name))
 
-    def _node(self, name: str) -> Node | None:
-        """As much as can be learnt of it in time."""
+    def _read_node(self, name: str) -> Node | None:
+        """Return the Node, marked as interrupted if Karpenter has emitted a SpotInterrupted Event for it.
+
+        Return None if the Node does not exist or the read fails. If only listing the Events fails or
+        takes too long, return the Node as not interrupted.
+        """
         api, node = self.api.briefly(NODE_TIME), None
         with suppress(ClusterError):
-            live = api.get_node(name)
-            node = None if live is None else parse_live(parse_node, f"Node {name}", live)
+            raw = api.get_node(name)
+            node = None if raw is None else parse_live(parse_node, f"Node {name}", raw)
             if node and may_be_interrupted(node):
-                # A name that is made of an address may have been another Node's within the hour.
+                # Compare UIDs. A Node name derived from an IP address may have belonged to another Node
+                # within the hour for which Events are kept.
                 events = api.list_node_events(name, SPOT_INTERRUPTED)
                 uids = {event["involvedObject"].get("uid", node.uid) for event in events}
                 return replace(node, interrupted=node.uid in uids)
         return node
 
-    def _replica_set(self, namespace: str, name: str) -> ReplicaSet | None:
-        live = self.api.get_replicaset(namespace, name)
-        return None if live is None else parse_live(parse_replica_set, f"ReplicaSet {name}", live)
+    def _read_replica_set(self, namespace: str, name: str) -> ReplicaSet | None:
+        raw = self.api.get_replicaset(namespace, name)
+        return None if raw is None else parse_live(parse_replica_set, f"ReplicaSet {name}", raw)
 
-    def _deployment(self, namespace: str, name: str) -> Deployment | None:
-        live = self.api.get_deployment(namespace, name)
-        if live is None:
+    def _read_deployment(self, namespace: str, name: str) -> Deployment | None:
+        raw = self.api.get_deployment(namespace, name)
+        if raw is None:
             return None
-        self.deployment = live
-        return parse_live(parse_deployment, f"Deployment {name}", live)
+        self.deployment = raw
+        return parse_live(parse_deployment, f"Deployment {name}", raw)
 
 
-def _tried(read: Callable[[], Value]) -> Value | ReadFailure:
+def _try_read(read: Callable[[], Value]) -> Value | ReadFailure:
     try:
         return read()
     except OutOfTime:

@@ -1,4 +1,5 @@
-"""The WSGI application, and the only user of Flask.
+"""The WSGI application that serves the hooks over HTTP. This is the only package that uses Flask.
 
-``routes`` makes it, ``checks`` says what a request must be, ``errors`` what an error becomes.
+``routes`` creates the application, ``checks`` validates incoming requests, and ``errors`` turns
+exceptions into HTTP responses.
 """

@@ -1,7 +1,6 @@
-"""What a request must be before a hook sees it: from somebody who may ask, JSON, and whole.
+"""Checks that an HTTP request has the right bearer token and a complete JSON body before a hook runs.
 
-Owns these checks and the token that hooks are called with. Nothing of a body is read before its
-sender has been checked.
+The caller is always checked before any of the body is read.
 """
 
 from __future__ import annotations
@@ -25,17 +24,19 @@ from hooks.app.errors import JSON
 
 @dataclass(frozen=True, slots=True)
 class HookToken:
-    """The token in a file that may be replaced at any time, so it is never kept in memory.
+    """The bearer token that callers of the hooks must present, stored in the file at ``path``.
 
-    Without a file there is no token, and nobody is admitted.
+    The file is read for every request, because it may be replaced at any time. If ``path`` is None,
+    every caller is rejected.
     """
 
     path: Path | None
 
     def read(self) -> bytes:
-        """Read the token, without white space around it.
+        """Return the token from the file, without surrounding whitespace.
 
-        Raises OSError when the file can't be read, ValueError when it holds nothing.
+        Raise OSError if reading the file fails, and ValueError if the file is empty or none is
+        configured.
         """
         if self.path is None:
             raise ValueError("no file is named")
@@ -45,12 +46,18 @@ class HookToken:
         return token
 
     def admits(self, presented: bytes) -> bool:
-        """Whether this is the token, in a time that tells nothing about it; errors as in read."""
+        """Return whether ``presented`` equals the token, using a constant-time comparison.
+
+        Raise the same errors as :meth:`read`.
+        """
         return hmac.compare_digest(self.read(), presented)
 
 
 def check_token(token: HookToken) -> None:
-    """Raise Unauthorized unless the request shows the token, ServiceUnavailable if there is none."""
+    """Raise Unauthorized unless the current request has the correct bearer token.
+
+    Raise ServiceUnavailable if the server cannot load its own token.
+    """
     scheme, _, presented = request.headers.get("Authorization", "").partition(" ")
     try:
         admitted = token.admits(presented.strip().encode("latin-1", "replace"))
@@ -61,7 +68,7 @@ def check_token(token: HookToken) -> None:
 
 
 def check_type() -> None:
-    """Raise UnsupportedMediaType unless the body is said to be plain JSON."""
+    """Raise UnsupportedMediaType unless the request's headers declare an uncompressed JSON body."""
     if request.mimetype != JSON:
         raise UnsupportedMediaType(f"must be {JSON}")
     if request.headers.get("Content-Encoding", "identity").lower() != "identity":
@@ -69,7 +76,10 @@ def check_type() -> None:
 
 
 def read_body(limit: int) -> bytes:
-    """Read a body of at most ``limit`` bytes; raises an HTTPException if it is more, or not whole."""
+    """Return the body of the current request, which may be at most ``limit`` bytes long.
+
+    Raise an HTTPException if the body is too large, incomplete or malformed.
+    """
     length = request.content_length
     if length is None and not request.environ.get("wsgi.input_terminated"):
         return b""

@@ -1,7 +1,7 @@
-"""What an error becomes: the ONE table from error to HTTP status, and the shape of the answer.
+"""Turns the exceptions that are raised while handling a request into JSON error responses.
 
-Owns both for everything that the application refuses. Leaves what isn't HTTP to
-:mod:`hooks.server.refusals`.
+:data:`ERRORS` is the application's only mapping from exceptions to HTTP status codes. Requests that are
+not valid HTTP never reach the application; :mod:`hooks.server.refusals` handles those.
 """
 
 from __future__ import annotations
@@ -38,18 +38,23 @@ ERRORS: Final[tuple[tuple[type[Exception], int, str, str], ...]] = (
     (RequestTimeout, 408, "BodyIncomplete", "body"),
     (RequestEntityTooLarge, 413, "BodyTooLarge", "body"),
     (UnsupportedMediaType, 415, "NotJSON", "Content-Type"),
-    # Never 429: without a positive Retry-After, Metacontroller would ask again at once, for ever.
+    # Never respond with 429. Without a positive Retry-After header, Metacontroller would retry immediately
+    # and forever.
     (ClusterError, 503, "ClusterUnavailable", ""),
     (ServiceUnavailable, 503, "NotReady", ""),
     (HTTPException, 400, "BadRequest", ""),
     (Exception, INTERNAL, "Internal", ""),
 )
-"""Error class, HTTP status, code, and field unless the error names one; the first that fits."""
+"""The HTTP response for each exception class. The first matching row applies.
+
+A row holds the exception class, the HTTP status, the error code, and the request field to report if the
+exception does not name one.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """What an error becomes: the HTTP status, and the members of ``error`` in the body."""
+    """An HTTP error response: the status, and the fields of the ``error`` object in its JSON body."""
 
     status: int
     code: str
@@ -58,7 +63,10 @@ class Problem:
 
 
 def problem_of(error: Exception) -> Problem:
-    """Translate an error by the table; of an unexpected one nothing is told but that it is one."""
+    """Return the HTTP status, error code and message for an exception.
+
+    An unexpected exception gets a generic message, so that no details are revealed to the caller.
+    """
     status, code, field = next(
         (status, code, field) for kind, status, code, field in ERRORS if isinstance(error, kind)
     )
@@ -74,22 +82,22 @@ def problem_of(error: Exception) -> Problem:
 
 
 def answer_error(error: Exception) -> Response:
-    """Answer with what went wrong, and log it: a defect with its traceback."""
+    """Log an exception and return its JSON error response. An unexpected one is logged with a traceback."""
     problem = problem_of(error)
     log = structlog.get_logger()
-    known = {"request_id": g.request_id, "path": request.path}
+    log_fields = {"request_id": g.request_id, "path": request.path}
     if problem.status == INTERNAL:
-        log.error("request failed", **known, exc_info=error)
+        log.error("request failed", **log_fields, exc_info=error)
     else:
         log.warning(
             "request refused",
-            **known,
+            **log_fields,
             status=problem.status,
             code=problem.code,
             field=problem.field,
             message=problem.message,
         )
-    answer = as_json(
+    response = as_json(
         {
             "error": {
                 "code": problem.code,
@@ -101,12 +109,12 @@ def answer_error(error: Exception) -> Response:
         problem.status,
     )
     if isinstance(error, Unauthorized):
-        answer.headers["WWW-Authenticate"] = "Bearer"
+        response.headers["WWW-Authenticate"] = "Bearer"
     if isinstance(error, MethodNotAllowed):
-        answer.headers["Allow"] = ", ".join(sorted(error.valid_methods or ()))
-    return answer
+        response.headers["Allow"] = ", ".join(sorted(error.valid_methods or ()))
+    return response
 
 
 def as_json(value: Mapping[str, object], status: int = 200) -> Response:
-    """Answer with a JSON object."""
+    """Return an HTTP response with ``value`` as its JSON body."""
     return Response(json.dumps(value), status, mimetype=JSON)

@@ -1,9 +1,8 @@
-"""The application: which path is answered by what, for whom, and until when.
+"""Creates the Flask application that routes HTTP requests to the hooks and the admission webhook.
 
-Owns the order of the checks (nothing of a body is read before the caller has been checked: a hook's
-by its token, the API server, which sends none, by having come over TLS) and the deadlines. Leaves
-what a hook does to the handlers that it is given, slow or malformed connections and certificates to
-:mod:`hooks.server`.
+This module sets each request's deadline, and checks the caller before any of the body is read. A hook
+call must have the bearer token. The API server sends no token, so an admission request must arrive over
+TLS instead. :mod:`hooks.server` handles certificates and slow or malformed connections.
 """
 
 from __future__ import annotations
@@ -26,29 +25,30 @@ from hooks.settings import Settings
 from hooks.telemetry.metrics import CONTENT_TYPE, Metrics
 
 WsgiApp: TypeAlias = Callable[..., Iterable[bytes]]
-"""What a WSGI server calls."""
+"""A WSGI application, as called by a WSGI server."""
 ARRIVAL: Final = "noderotation.arrival"
-"""Key of the WSGI environment: when the request arrived, in seconds of the app's clock."""
+"""The WSGI environ key for the time at which the request arrived, in seconds on the monotonic clock."""
 LATER: Final = "noderotation.later"
-"""Key of the WSGI environment: takes a job that must not hold up the connection any longer."""
+"""The WSGI environ key for a function that runs a job in the background, without blocking the connection."""
 REVIEW_TIME: Final = 3.0
-"""Seconds from its arrival in which a review is answered; the API server waits 5."""
+"""The time limit, in seconds, for answering an admission request. The API server waits 5 seconds."""
 NO_REVIEWS: Mapping[str, Reviewer] = MappingProxyType({})
 
 
 class Handler(Protocol):
-    """A hook: bytes in, bytes out.
+    """A Metacontroller hook, which takes a request body and returns a response body.
 
-    It sends no write once the app's clock shows ``deadline``. Raises ShapeError for a body that
-    can't be used, ClusterError for trouble with the API; any other error is a defect.
+    A handler sends no write to the API server after ``deadline``, a time on the application's clock. It
+    raises ShapeError for an invalid body and ClusterError if an API call fails. Any other exception is
+    a bug.
     """
 
     def __call__(self, body: bytes, *, deadline: float, request_id: str) -> bytes:
-        """Answer one call."""
+        """Return the response body for one hook request from Metacontroller."""
 
 
 class Reviewer(Protocol):
-    """An admission webhook: as :class:`Handler`, and what can wait until the answer is out."""
+    """An admission webhook. It works like a :class:`Handler`, but can defer work until after the response."""
 
     def __call__(
         self,
@@ -58,7 +58,10 @@ class Reviewer(Protocol):
         request_id: str,
         afterwards: Callable[[Callable[[], None]], None],
     ) -> bytes:
-        """Answer one review; each job handed to ``afterwards`` is run once that has been sent."""
+        """Return the response body for one admission request.
+
+        Each job that is passed to ``afterwards`` runs after the response has been sent.
+        """
 
 
 def create_app(
@@ -70,19 +73,21 @@ def create_app(
     reviews: Mapping[str, Reviewer] = NO_REVIEWS,
     clock: Callable[[], float] = time.monotonic,
 ) -> Flask:
-    """Make the application.
+    """Return the Flask application that serves the hooks, admission webhooks, health checks and metrics.
 
-    ``handlers`` maps each hook's path to what answers it, ``reviews`` that of each admission
-    webhook: there only over TLS, without a token, and whatever the body is said to be. ``ready``
-    says why nothing can be answered, None when it can. ``metrics`` takes note of each answer, and
-    is what ``/metrics`` shows. ``clock`` (seconds, monotonic) is what deadlines are read on.
+    ``handlers`` maps each hook's path to its handler. ``reviews`` does the same for admission webhooks,
+    which are served only over TLS, need no token, and accept any Content-Type.
+
+    ``ready`` returns the reason why the server is not ready, or None if it is ready. ``metrics``
+    records each hook response and is served at ``/metrics``. ``clock`` returns the monotonic time in
+    seconds, on which deadlines are based.
     """
     app = Flask("noderotation", static_folder=None)
-    # A path with a doubled slash is another path, not a redirect.
+    # Treat a path with a doubled slash as a different path instead of redirecting it.
     app.url_map.merge_slashes = False
     token = HookToken(settings.token_file)
 
-    def answer_hook(path: str) -> Response:
+    def handle_hook(path: str) -> Response:
         arrival = g.arrival = request.environ.get(ARRIVAL, clock())
         g.hook = path
         check_token(token)
@@ -95,7 +100,7 @@ def create_app(
         answer = handlers[path](body, deadline=deadline, request_id=g.request_id)
         return Response(answer, mimetype=JSON)
 
-    def answer_review(path: str) -> Response:
+    def handle_review(path: str) -> Response:
         if request.environ["wsgi.url_scheme"] != "https":
             raise NotFound
         arrival = g.arrival = request.environ.get(ARRIVAL, clock())
@@ -103,7 +108,8 @@ def create_app(
         body = read_body(settings.body_limit)
         g.size = len(body)
         jobs: list[Callable[[], None]] = []
-        # One that waited too long gets an answer, too: an eviction goes on then.
+        # Unlike a hook call, a request that is past its deadline still gets a normal response, which allows
+        # the eviction.
         answer = reviews[path](
             body,
             deadline=arrival + REVIEW_TIME,
@@ -111,16 +117,16 @@ def create_app(
             afterwards=jobs.append,
         )
         response = Response(answer, mimetype=JSON)
-        later = request.environ.get(LATER, _at_once)
+        run_in_background = request.environ.get(LATER, _run_immediately)
         for job in jobs:
-            response.call_on_close(partial(later, job))
+            response.call_on_close(partial(run_in_background, job))
         return response
 
-    posted = [
-        *((path, answer_hook) for path in handlers),
-        *((path, answer_review) for path in reviews),
+    post_routes = [
+        *((path, handle_hook) for path in handlers),
+        *((path, handle_review) for path in reviews),
     ]
-    for path, answer in posted:
+    for path, answer in post_routes:
         app.add_url_rule(
             path,
             path,
@@ -129,18 +135,18 @@ def create_app(
             defaults={"path": path},
             provide_automatic_options=False,
         )
-    _show(app, ready, metrics)
-    _take_note(app, metrics, clock)
+    _add_public_routes(app, ready, metrics)
+    _instrument_requests(app, metrics, clock)
     app.register_error_handler(Exception, answer_error)
     return app
 
 
-def _at_once(job: Callable[[], None]) -> None:
+def _run_immediately(job: Callable[[], None]) -> None:
     job()
 
 
-def _show(app: Flask, ready: Callable[[], str | None], metrics: Metrics) -> None:
-    """Serve what anybody may ask."""
+def _add_public_routes(app: Flask, ready: Callable[[], str | None], metrics: Metrics) -> None:
+    """Register the liveness, readiness and metrics endpoints, which need no token."""
 
     def healthz() -> Response:
         return as_json({"status": "ok"})
@@ -154,21 +160,21 @@ def _show(app: Flask, ready: Callable[[], str | None], metrics: Metrics) -> None
     def show_metrics() -> Response:
         return Response(metrics.exposition(), content_type=CONTENT_TYPE)
 
-    plain = ((names.HEALTHZ, healthz), (names.READYZ, readyz), (names.METRICS, show_metrics))
-    for path, view in plain:
+    get_routes = ((names.HEALTHZ, healthz), (names.READYZ, readyz), (names.METRICS, show_metrics))
+    for path, view in get_routes:
         app.add_url_rule(path, path, view, methods=["GET"], provide_automatic_options=False)
 
 
-def _take_note(app: Flask, metrics: Metrics, clock: Callable[[], float]) -> None:
-    """Number each request, and measure those to hooks."""
+def _instrument_requests(app: Flask, metrics: Metrics, clock: Callable[[], float]) -> None:
+    """Give each request an ID, and record the duration, size and status of hook requests in the metrics."""
 
-    def begin() -> None:
+    def assign_request_id() -> None:
         g.request_id = uuid4().hex
 
-    def end(answer: Response) -> Response:
+    def record_metrics(response: Response) -> Response:
         if "hook" in g:
-            metrics.answered(g.hook, answer.status_code, clock() - g.arrival, g.get("size"))
-        return answer
+            metrics.answered(g.hook, response.status_code, clock() - g.arrival, g.get("size"))
+        return response
 
-    app.before_request(begin)
-    app.after_request(end)
+    app.before_request(assign_request_id)
+    app.after_request(record_metrics)

@@ -1,1 +1,1 @@
-"""The customize hooks: which related objects Metacontroller sends along with each parent."""
+"""The customize hooks, which tell Metacontroller which related objects to include in each sync request."""

@@ -1,8 +1,11 @@
-"""The customize hook of NodePools: which objects come along with each sync of one.
+"""The customize hook that tells Metacontroller which related objects to send with each NodePool sync.
 
-Owns the three rules. They depend on the pool's name alone, because Metacontroller keeps the answer
-per UID and generation for 20 minutes. Workload Pods are never related, and of the Nodes only those
-that take part in a rotation: every change of a related object sends the whole set again.
+The related objects are all RotationPolicies, the NodePool's NodeClaims, and those of its Nodes that
+take part in a rotation. Other Nodes and workload Pods are left out, because every change to a related
+object makes Metacontroller send the whole set again.
+
+The rules depend only on the NodePool's name, because Metacontroller caches the response for 20 minutes
+by UID and generation.
 """
 
 from __future__ import annotations
@@ -14,12 +17,13 @@ from hooks.protocol.nodepool_request import parse_customize
 
 
 def customize(body: bytes) -> bytes:
-    """Answer one customize call, in the same bytes for the same pool.
+    """Return the customize response that selects the objects related to the NodePool in the request.
 
-    Raises ShapeError when the body names no parent.
+    The same NodePool always gives identical bytes. Raise ShapeError if the request has no parent
+    object.
     """
-    pool = {names.NODEPOOL_LABEL: parse_customize(body)}
-    answer = {
+    pool_labels = {names.NODEPOOL_LABEL: parse_customize(body)}
+    response = {
         "relatedResources": [
             {
                 "apiVersion": f"{names.POLICY_GROUP}/{names.POLICY_VERSION}",
@@ -28,16 +32,16 @@ def customize(body: bytes) -> bytes:
             {
                 "apiVersion": "karpenter.sh/v1",
                 "resource": "nodeclaims",
-                "labelSelector": {"matchLabels": pool},
+                "labelSelector": {"matchLabels": pool_labels},
             },
             {
                 "apiVersion": "v1",
                 "resource": "nodes",
                 "labelSelector": {
-                    "matchLabels": pool,
+                    "matchLabels": pool_labels,
                     "matchExpressions": [{"key": names.SURGE_FOR, "operator": "Exists"}],
                 },
             },
         ]
     }
-    return json.dumps(answer, separators=(",", ":")).encode()
+    return json.dumps(response, separators=(",", ":")).encode()

@@ -1,8 +1,11 @@
-"""The customize hook of RotationPolicies: which objects come along with each sync of one.
+"""The customize hook that tells Metacontroller which related objects to send with each RotationPolicy sync.
 
-Owns the two rules: all policies, for ties, and the NodePools that this one selects; never
-NodeClaims, whose every change would send all of them again. The selector is part of the spec, so
-Metacontroller's memory by UID and generation holds.
+The related objects are the NodePools that the policy selects, and all RotationPolicies, which are
+needed to detect conflicts between policies. NodeClaims are left out, because every change to one would
+make Metacontroller send all of them again.
+
+Metacontroller caches the response by UID and generation. That is safe because the selector is part of
+the spec, so changing it changes the generation.
 """
 
 from __future__ import annotations
@@ -17,19 +20,20 @@ from hooks.protocol.policy_request import parse_policy_customize
 from hooks.rotation.model.objects import Selector
 
 _SUBDOMAIN: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
-_LONGEST_SUBDOMAIN: Final = 253
+_MAX_SUBDOMAIN_LENGTH: Final = 253
 
 
 def customize(body: bytes) -> bytes:
-    """Answer one customize call, in the same bytes for the same selector.
+    """Return the customize response that selects the objects related to the RotationPolicy in the request.
 
-    Raises ShapeError when the body names no parent. Of a policy whose selector can't be read, or
-    not by Metacontroller, all NodePools come along: it must get its status all the same.
+    The same NodePool selector always gives identical bytes. If the selector is invalid, or
+    Metacontroller would reject it, the response selects all NodePools so that the policy still gets a
+    status. Raise ShapeError if the request has no parent object.
     """
     pools: dict[str, object] = {"apiVersion": "karpenter.sh/v1", "resource": "nodepools"}
-    constraints = _constraints(parse_policy_customize(body))
-    if constraints:
-        pools["labelSelector"] = constraints
+    label_selector = _label_selector(parse_policy_customize(body))
+    if label_selector:
+        pools["labelSelector"] = label_selector
     policies = {
         "apiVersion": f"{names.POLICY_GROUP}/{names.POLICY_VERSION}",
         "resource": "rotationpolicies",
@@ -37,20 +41,24 @@ def customize(body: bytes) -> bytes:
     return json.dumps({"relatedResources": [policies, pools]}, separators=(",", ":")).encode()
 
 
-def _constraints(selector: Selector | None) -> dict[str, object]:
-    """The selector as it is written; empty when it selects all, or can't be handed on."""
-    if selector is None or not all(_is_label_key(key) for key in _keys(selector)):
+def _label_selector(selector: Selector | None) -> dict[str, object]:
+    """Return the policy's NodePool selector as a Kubernetes labelSelector.
+
+    Return an empty dict if the selector is None, matches everything, or has a key that Metacontroller
+    would reject.
+    """
+    if selector is None or not all(_has_valid_prefix(key) for key in _keys(selector)):
         return {}
-    made: dict[str, object] = {}
+    label_selector: dict[str, object] = {}
     if selector.match_labels:
-        made["matchLabels"] = dict(selector.match_labels)
+        label_selector["matchLabels"] = dict(selector.match_labels)
     if selector.match_expressions:
-        made["matchExpressions"] = [
-            {"key": one.key, "operator": one.operator}
-            | ({"values": list(one.values)} if one.values else {})
-            for one in selector.match_expressions
+        label_selector["matchExpressions"] = [
+            {"key": expression.key, "operator": expression.operator}
+            | ({"values": list(expression.values)} if expression.values else {})
+            for expression in selector.match_expressions
         ]
-    return made
+    return label_selector
 
 
 def _keys(selector: Selector) -> Iterator[str]:
@@ -58,9 +66,12 @@ def _keys(selector: Selector) -> Iterator[str]:
     yield from (expression.key for expression in selector.match_expressions)
 
 
-def _is_label_key(key: str) -> bool:
-    """Whether Kubernetes' own parser takes it too; our grammar lets odd dots in a prefix pass."""
+def _has_valid_prefix(key: str) -> bool:
+    """Return whether the label key has no prefix, or a prefix that Kubernetes accepts as a DNS subdomain.
+
+    The RotationPolicy's own validation is less strict: it accepts misplaced dots in the prefix.
+    """
     prefix, slash, _ = key.rpartition("/")
     if not slash:
         return True
-    return len(prefix) <= _LONGEST_SUBDOMAIN and _SUBDOMAIN.fullmatch(prefix) is not None
+    return len(prefix) <= _MAX_SUBDOMAIN_LENGTH and _SUBDOMAIN.fullmatch(prefix) is not None

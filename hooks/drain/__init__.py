@@ -1,4 +1,10 @@
-"""The pure core of the graceful drain: whose Pod it is, the decision table, the rollout's progress.
+"""The decision logic of the graceful drain, which replaces a Deployment's only Pod before it is evicted.
 
-Nothing here knows a clock, a network, the environment, Flask, pydantic or a client.
+The eviction webhook denies the eviction and requests a rollout by writing the ``restarted-at``
+annotation on the Deployment. The hook server then restarts the Deployment, and removes the annotation
+when the rollout is complete or has timed out. A Deployment is called *tracked* while it has that
+annotation. The new Pod is called the *successor*.
+
+This package only takes values and returns values. It does not use a clock, the network, environment
+variables, Flask, pydantic or a Kubernetes client.
 """

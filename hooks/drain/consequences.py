@@ -1,7 +1,7 @@
-"""What follows from a row of the decision table: the tracking patch, the Event, words for people.
+"""Builds the messages, Deployment patches and Events that accompany the response to an eviction.
 
-Owns what is written on the Deployment and said to whom. Leaves when to
-:mod:`hooks.drain.verdict`.
+The decision table in :mod:`hooks.drain.verdict` decides whether an eviction is allowed. Each row of
+that table names the function in this module that builds the row's messages, patch and Events.
 """
 
 from __future__ import annotations
@@ -20,35 +20,41 @@ from hooks.drain.tracking import findings, format_span, format_stamp, timeout_of
 from hooks.drain.writes import Announcement, Finding, PatchDeployment, announcement, patch
 
 SOFTWARE: Final = "noderotation graceful-drain"
+"""The prefix of every message and warning that is sent to the client that asked for the eviction."""
 ADVICE: Final = {
     Obstacle.PAUSED: "resume it",
     Obstacle.TYPE: "set it to RollingUpdate",
     Obstacle.SURGE: "set it to 1 or more",
     Obstacle.UNAVAILABLE: "set it to 0",
 }
-"""What to do about what keeps a successor from coming first."""
+"""The fix to suggest for each Deployment field that can prevent a zero-downtime rollout."""
 _SECOND: Final = timedelta(seconds=1)
 
 
 @dataclass(frozen=True, slots=True)
 class Consequences:
-    """What a row asks for beside its answer."""
+    """The messages, Deployment patch and Events that accompany allowing or denying an eviction."""
 
     message: str = ""
-    """For the evictor, when it is denied."""
+    """The reason for a denial, shown to the client that asked for the eviction."""
     warnings: tuple[str, ...] = ()
-    """For the evictor, when it is allowed (AdmissionReview's warnings)."""
+    """The AdmissionReview warnings that the client sees when the eviction is allowed."""
     patch: PatchDeployment | None = None
     announcements: tuple[Announcement, ...] = ()
     counts: bool = False
-    """Whether a denial is for this Pod's own sake, so that its time runs (:class:`Remembered`)."""
+    """Whether this denial counts towards the maximum time for which the Pod's eviction may be denied.
+
+    False if the denial is due to a rollout that was requested for another Pod. The time of the first
+    denial that counts is kept in :class:`hooks.drain.model.Remembered`.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The answer to an eviction, and all that comes with it.
+    """The decision to allow or deny an eviction, with its reason, messages, Deployment patch and Events.
 
-    ``patch`` must have landed before the answer is given; ``announcements`` follow it.
+    The caller must apply ``patch`` successfully before it sends the response. The Events in
+    ``announcements`` are created afterwards.
     """
 
     answer: Answer
@@ -59,61 +65,78 @@ class Verdict:
     announcements: tuple[Announcement, ...] = ()
     findings: tuple[Finding, ...] = ()
     deployment: str = ""
-    """namespace/name, for the log; empty when it came to none."""
+    """The Deployment's namespace/name, for the log. Empty if no Deployment was read."""
     counts: bool = False
-    """See :class:`Consequences`."""
+    """Whether this denial counts towards the maximum time for which the Pod's eviction may be denied."""
 
 
-def verdict(facts: Facts, answer: Answer, reason: Reason, what: Consequences) -> Verdict:
-    """Put a row and what follows from it together."""
-    there = facts.case.deployment
-    deployment = there if isinstance(there, Deployment) else None
+def verdict(facts: Facts, answer: Answer, reason: Reason, consequences: Consequences) -> Verdict:
+    """Return the verdict that combines a decision table row's answer, reason, messages, patch and Events.
+
+    If the Pod's Deployment has been read, the verdict also lists the Deployment's invalid annotations.
+    """
+    read_result = facts.case.deployment
+    deployment = read_result if isinstance(read_result, Deployment) else None
     return Verdict(
         answer=answer,
         reason=reason,
-        message=what.message,
-        warnings=what.warnings,
-        patch=what.patch,
-        announcements=what.announcements,
+        message=consequences.message,
+        warnings=consequences.warnings,
+        patch=consequences.patch,
+        announcements=consequences.announcements,
         findings=findings(deployment, facts.terms) if deployment else (),
         deployment=_name(deployment) if deployment else "",
-        counts=what.counts,
+        counts=consequences.counts,
     )
 
 
 def nothing(_: Facts) -> Consequences:
-    """An answer that speaks for itself."""
+    """Return no message, patch or Event, for an eviction decision that needs no explanation."""
     return Consequences()
 
 
 def not_an_eviction(_: Facts) -> Consequences:
-    """The review lacks a part, or the webhook's rules ask for more than they should."""
+    """Return a warning that the admission request is not about the eviction of a Pod.
+
+    This happens if the AdmissionReview is incomplete, or if the webhook's rules match more requests
+    than they should.
+    """
     return _warn("asked about something else than the eviction of a Pod; not protected")
 
 
 def pod_not_read(facts: Facts) -> Consequences:
-    """The one exception to "when in doubt, allow": the Pod may be the only one of its kind."""
+    """Return the message that denies an eviction because reading the Pod from the API server failed.
+
+    This is the only failure for which the webhook denies an eviction. The Pod might be the only replica
+    of its Deployment.
+    """
     review = facts.review
     return Consequences(
         f"{SOFTWARE}: Pod {review.namespace}/{review.pod} can't be read"
-        f" ({_why_not_read(facts.case.pod)}); try again",
+        f" ({_read_error(facts.case.pod)}); try again",
         counts=True,
     )
 
 
 def pod_not_read_for_long(facts: Facts) -> Consequences:
-    """What fails for good must hold no drain for ever."""
-    return _warn(f"{_why_not_read(facts.case.pod)}, for too long; not protected")
+    """Return a warning that the eviction is allowed because reading the Pod has failed for too long.
+
+    A permanent failure, such as a missing permission, must not block a drain forever.
+    """
+    return _warn(f"{_read_error(facts.case.pod)}, for too long; not protected")
 
 
 def owner_not_read(facts: Facts) -> Consequences:
-    """A drain is never held by what we can't find out."""
-    why = _why_not_read(facts.case.deployment) or _why_not_read(facts.case.replica_set)
-    return _warn(f"the owner of the Pod can't be read ({why}); not protected")
+    """Return a warning that the eviction is allowed because reading the ReplicaSet or Deployment failed.
+
+    A failure to find the Pod's owner never blocks a drain.
+    """
+    error = _read_error(facts.case.deployment) or _read_error(facts.case.replica_set)
+    return _warn(f"the owner of the Pod can't be read ({error}); not protected")
 
 
 def timed_out(facts: Facts) -> Consequences:
-    """The escape hatch."""
+    """Return a warning that the eviction is allowed because the requested rollout has timed out."""
     since = _since(facts)
     return _warn(
         f"the rollout of Deployment {_name(facts.deployment)} that was requested at {since}"
@@ -123,7 +146,12 @@ def timed_out(facts: Facts) -> Consequences:
 
 
 def has_had_its_time(facts: Facts) -> Consequences:
-    """The same, by what is remembered: tracking was taken away, or begun anew."""
+    """Return a warning that the eviction is allowed because it has been denied for the whole timeout.
+
+    The time is measured from the first denial that this process remembers. The timeout therefore
+    applies even if the Deployment's ``restarted-at`` annotation was removed or written again in the
+    meantime.
+    """
     pod, since = facts.pod, facts.case.remembered.denied_since or facts.terms.now
     return _warn(
         f"Pod {pod.namespace}/{pod.name} has waited for a rollout of Deployment"
@@ -133,7 +161,11 @@ def has_had_its_time(facts: Facts) -> Consequences:
 
 
 def interrupted(facts: Facts) -> Consequences:
-    """Evicted now, it has its grace at least; told once for each Pod."""
+    """Return a warning and an Event that the Pod cannot wait because the cloud is terminating its Node.
+
+    A Pod that is evicted immediately at least gets its termination grace period. The Event is emitted
+    once for each Pod.
+    """
     pod = facts.pod
     note = (
         f"the cloud is about to end Node {pod.node_name}, so Pod {pod.name} can't wait for a"
@@ -144,12 +176,18 @@ def interrupted(facts: Facts) -> Consequences:
 
 
 def is_successor(facts: Facts) -> Consequences:
-    """The Deployment controller is about to remove the other one."""
+    """Return the message that denies the eviction of the new Pod of a rollout.
+
+    The new Pod must stay, because the Deployment controller is about to remove the old Pod.
+    """
     return _deny(facts, "this Pod is the successor of one that goes first", _since(facts))
 
 
 def already_rolled(facts: Facts) -> Consequences:
-    """Never twice for one Pod."""
+    """Return a warning that the eviction is allowed because this Pod has already had its rollout.
+
+    The webhook never requests a second rollout for the same Pod.
+    """
     return _warn(
         f"a rollout of Deployment {_name(facts.deployment)} was requested for this Pod before, and"
         " is over; not protected again"
@@ -157,22 +195,26 @@ def already_rolled(facts: Facts) -> Consequences:
 
 
 def no_successor_first(facts: Facts) -> Consequences:
-    """The operator is told which field to change: once for each Pod, or tracking, which the sync ends."""
+    """Return a warning and an Event that name the Deployment field that prevents a zero-downtime rollout.
+
+    The Event is emitted once for each Pod. If a rollout has already been requested, the Event is
+    emitted once for that request, which the Deployment's sync hook then ends.
+    """
     deployment = facts.deployment
-    note, about = impossible(deployment), _since(facts) if facts.is_tracked else facts.pod.uid
-    event = announcement(deployment, names.DRAIN_IMPOSSIBLE, about, note, facts.terms.now)
+    note, event_key = impossible(deployment), _since(facts) if facts.is_tracked else facts.pod.uid
+    event = announcement(deployment, names.DRAIN_IMPOSSIBLE, event_key, note, facts.terms.now)
     return Consequences(warnings=(f"{SOFTWARE}: {note}",), announcements=(event,))
 
 
 def impossible(deployment: Deployment) -> str:
-    """Say which field keeps a successor from coming first, and what to change."""
+    """Return a message that names the Deployment field that prevents a zero-downtime rollout, and the fix."""
     field = obstacle(deployment)
     advice = f"{field.value} stands against it: {ADVICE[field]}" if field else ""
     return f"Deployment {_name(deployment)} can't get a ready successor first; {advice}"
 
 
 def in_progress(facts: Facts) -> Consequences:
-    """A rollout that was asked for before."""
+    """Return the message that denies an eviction while an already requested rollout is in progress."""
     if facts.has_two_ready and facts.deployment.warming:
         return _deny(
             facts, "its successor hasn't been ready for minReadySeconds yet", _since(facts)
@@ -181,21 +223,30 @@ def in_progress(facts: Facts) -> Consequences:
 
 
 def adopted(facts: Facts) -> Consequences:
-    """Tracking begins, and the marker says that there is nothing to roll."""
-    since = _begins(facts)
+    """Return the denial, patch and Events that make an eviction wait for a rollout that is already running.
+
+    The patch sets both the ``restarted-at`` and the ``rolled-for`` annotation to the same time, so that
+    the Deployment's sync hook does not start another rollout.
+    """
+    since = _new_request_stamp(facts)
     note = f"the eviction of Pod {facts.pod.name} waits for the rollout that is under way"
-    return _track(facts, note, since, rolled_for=since)
+    return _begin_tracking(facts, note, since, rolled_for=since)
 
 
 def requested(facts: Facts) -> Consequences:
-    """Tracking begins; a marker of an earlier rollout goes, so that it can't be taken for this one's."""
+    """Return the denial, patch and Events that request a rollout to replace the Pod before its eviction.
+
+    The patch sets the ``restarted-at`` annotation. It also removes any ``rolled-for`` annotation of an
+    earlier rollout, which could otherwise be mistaken for a sign that this rollout has started.
+    """
     note = (
         f"the eviction of Pod {facts.pod.name} asked for a rollout, so that a successor comes first"
     )
-    return _track(facts, note, _begins(facts), rolled_for=None)
+    return _begin_tracking(facts, note, _new_request_stamp(facts), rolled_for=None)
 
 
-def _track(facts: Facts, note: str, since: str, *, rolled_for: str | None) -> Consequences:
+def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | None) -> Consequences:
+    """Return a denial with the patch and Events that record on the Deployment that an eviction is waiting."""
     deployment = facts.deployment
     denial = _deny(facts, note, since)
     return Consequences(
@@ -209,13 +260,16 @@ def _track(facts: Facts, note: str, since: str, *, rolled_for: str | None) -> Co
         ),
         announcements=(
             triggered(deployment, since, note, facts.terms.now),
-            *_may_stay(facts, since),
+            *_node_tolerated_events(facts, since),
         ),
     )
 
 
-def _may_stay(facts: Facts, since: str) -> tuple[Announcement, ...]:
-    """The rollout is still worth it: the scheduler may as well choose another node."""
+def _node_tolerated_events(facts: Facts, since: str) -> tuple[Announcement, ...]:
+    """Return a warning Event if the new Pod could be scheduled on the draining Node, otherwise no Events.
+
+    The rollout is worth doing anyway, because the scheduler may choose another Node.
+    """
     if not facts.successor_may_stay:
         return ()
     note = (
@@ -228,15 +282,20 @@ def _may_stay(facts: Facts, since: str) -> tuple[Announcement, ...]:
 
 
 def triggered(deployment: Deployment, since: str, note: str, now: datetime) -> Announcement:
-    """The Event of a tracking that began; the sync tells it too, in case the webhook couldn't."""
+    """Return the GracefulDrainTriggered Event, which reports that an eviction is waiting for a rollout.
+
+    Both the webhook and the Deployment's sync hook try to create this Event, in case the webhook fails
+    to.
+    """
     return announcement(deployment, names.DRAIN_TRIGGERED, since, note, now)
 
 
-def _deny(facts: Facts, why: str, since: str) -> Consequences:
+def _deny(facts: Facts, cause: str, since: str) -> Consequences:
+    """Return a denial whose message gives the cause, the start of the wait and the latest time it ends."""
     deployment, terms = facts.deployment, facts.terms
-    until = facts.tracking.until or _start(facts) + timeout_of(deployment, terms)
+    until = facts.tracking.until or _new_request_time(facts) + timeout_of(deployment, terms)
     return Consequences(
-        f"{SOFTWARE}: {why} (Deployment {_name(deployment)}, since {since},"
+        f"{SOFTWARE}: {cause} (Deployment {_name(deployment)}, since {since},"
         f" until {format_stamp(until)} at most)",
         counts=not facts.is_for_another_pod,
     )
@@ -251,24 +310,26 @@ def _name(deployment: Deployment) -> str:
 
 
 def _since(facts: Facts) -> str:
+    """Return the time of the rollout request in RFC 3339 format, or "" if there is no valid request."""
     since = facts.tracking.since
     return format_stamp(since) if since else ""
 
 
-def _begins(facts: Facts) -> str:
-    return format_stamp(_start(facts))
+def _new_request_stamp(facts: Facts) -> str:
+    return format_stamp(_new_request_time(facts))
 
 
-def _start(facts: Facts) -> datetime:
-    """Tracking is kept in whole seconds, as kubectl writes its own restarts.
+def _new_request_time(facts: Facts) -> datetime:
+    """Return the time to write to the Deployment's ``restarted-at`` annotation for a new rollout request.
 
-    Two within one second must differ all the same, and from a restart by hand: the Pod template would
-    otherwise stay as it is.
+    The time is the current time in whole seconds, as ``kubectl rollout restart`` writes it. If the
+    previous request or a manual restart used the same second, the next second is returned. Otherwise
+    the Pod template would not change and no rollout would start.
     """
     start, deployment = facts.terms.now.replace(microsecond=0), facts.deployment
     is_taken = start in {deployment.rolled_for, deployment.last_restart}
     return start + _SECOND if is_taken else start
 
 
-def _why_not_read(thing: object) -> str:
-    return thing.text if isinstance(thing, ReadFailure) else ""
+def _read_error(read_result: object) -> str:
+    return read_result.text if isinstance(read_result, ReadFailure) else ""

@@ -1,9 +1,8 @@
-"""What an eviction, or a sync of a tracked Deployment, sees of the cluster: small frozen values.
+"""The immutable values that describe the cluster to the graceful drain's decision logic.
 
-Owns the vocabulary of the drain. Leaves the wire shapes, and the reading of times, durations and
-revisions from text, to :mod:`hooks.protocol`, and all decisions to the other modules here. Of each
-annotation, *missing* (None), *unreadable* (:class:`Malformed`) and *zero* are three different
-things.
+:mod:`hooks.protocol` builds these values from JSON, and parses times, durations and revisions. The
+other modules of this package make the decisions. An annotation that is missing (None), one that is
+invalid (:class:`Malformed`) and one that is zero are always three different values.
 """
 
 from __future__ import annotations
@@ -17,51 +16,54 @@ from typing import TypeAlias
 
 @dataclass(frozen=True, slots=True)
 class Malformed:
-    """A value that is there and can't be read; ``text`` is what stood there."""
+    """An annotation value that is present but cannot be parsed. ``text`` is the original value."""
 
     text: str
 
 
 Stamp: TypeAlias = datetime | Malformed | None
-"""A time (aware, UTC), an unreadable one, or none."""
+"""A time from an annotation: a timezone-aware UTC time, Malformed if invalid, or None if missing."""
 Span: TypeAlias = timedelta | Malformed | None
-"""A duration of any sign, an unreadable one, or none."""
+"""A duration from an annotation: a timedelta of any sign, Malformed if invalid, or None if missing."""
 Revision: TypeAlias = int | Malformed | None
-"""Annotation deployment.kubernetes.io/revision, see :func:`hooks.protocol.apps.read_revision`."""
+"""The deployment.kubernetes.io/revision annotation: a number, Malformed if invalid, or None if missing.
+
+:func:`hooks.protocol.apps.read_revision` parses the annotation.
+"""
 Share: TypeAlias = int | str | None
-"""maxSurge or maxUnavailable as it stands there: a number, a percentage, or none (25% then)."""
+"""A maxSurge or maxUnavailable value: a number, a percentage string, or None for the default of 25%."""
 
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """What a decision rests on beside the cluster: ``now``, read once a request, and the settings."""
+    """The inputs to a graceful drain decision that are not cluster objects: the time and the settings."""
 
     now: datetime
-    """Aware, UTC."""
+    """The current time, timezone-aware and in UTC. The clock is read once for each request."""
     rollout_timeout: timedelta
-    """Positive: for Deployments without a timeout of their own."""
+    """How long an eviction may wait for a rollout, unless the Deployment overrides it. Always positive."""
     enabled_annotation: str = ""
-    """Key that a Deployment must carry to be protected; empty: all are."""
+    """The annotation with which a Deployment opts in to the graceful drain. If empty, all are protected."""
 
 
 @dataclass(frozen=True, slots=True)
 class Review:
-    """An eviction as the API server asks about it."""
+    """The fields of an AdmissionReview request that are needed to decide on the eviction of a Pod."""
 
     namespace: str
     pod: str
-    """Name of the Pod."""
+    """The name of the Pod to be evicted."""
     is_eviction: bool = True
-    """Whether it is about CREATE of a Pod's subresource eviction."""
+    """Whether the request is a CREATE on the ``eviction`` subresource of a Pod."""
     dry_run: bool = False
-    """The review's own dryRun, or one in the Eviction's deleteOptions.dryRun."""
+    """Whether the AdmissionReview's dryRun or the Eviction's deleteOptions.dryRun asks for a dry run."""
     uid_wanted: str | None = None
-    """The Eviction's deleteOptions.preconditions.uid."""
+    """The Pod UID in the Eviction's deleteOptions.preconditions.uid, or None if it is not set."""
 
 
 @dataclass(frozen=True, slots=True)
 class Owner:
-    """One entry of metadata.ownerReferences."""
+    """One entry of an object's metadata.ownerReferences."""
 
     api_version: str
     kind: str
@@ -72,7 +74,7 @@ class Owner:
 
 @dataclass(frozen=True, slots=True)
 class Toleration:
-    """Taints that a Pod puts up with: an empty key or effect, and a value of None, mean each."""
+    """One toleration of a Pod. An empty key, an empty effect or a value of None matches anything."""
 
     key: str = ""
     effect: str = ""
@@ -81,7 +83,7 @@ class Toleration:
 
 @dataclass(frozen=True, slots=True)
 class Taint:
-    """A taint of a Node; a cordon counts as the one that stands for it."""
+    """One taint of a Node. A cordon is represented as the node.kubernetes.io/unschedulable taint."""
 
     key: str
     effect: str = "NoSchedule"
@@ -90,7 +92,7 @@ class Taint:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """The Node of a Pod."""
+    """The fields that the graceful drain needs from the Node on which a Pod runs."""
 
     name: str
     uid: str = ""
@@ -98,12 +100,12 @@ class Node:
     spot: bool = False
     deleting: bool = False
     interrupted: bool = False
-    """An Event of Karpenter says that the cloud takes the machine back."""
+    """Whether Karpenter has emitted a SpotInterrupted Event for this Node."""
 
 
 @dataclass(frozen=True, slots=True)
 class Pod:
-    """A Pod that is to be evicted."""
+    """The fields that the graceful drain needs from a Pod that is being evicted, or from its replacement."""
 
     namespace: str
     name: str
@@ -111,7 +113,7 @@ class Pod:
     owners: tuple[Owner, ...] = ()
     phase: str = "Running"
     ready: bool = False
-    """Condition Ready is True."""
+    """Whether the Pod's Ready condition is True."""
     terminating: bool = False
     node_name: str = ""
     tolerations: tuple[Toleration, ...] = ()
@@ -119,7 +121,7 @@ class Pod:
 
 @dataclass(frozen=True, slots=True)
 class ReplicaSet:
-    """The ReplicaSet that controls a Pod."""
+    """The fields that the graceful drain needs from the ReplicaSet that controls a Pod."""
 
     namespace: str
     name: str
@@ -127,12 +129,15 @@ class ReplicaSet:
     owners: tuple[Owner, ...] = ()
     revision: Revision = None
     template: Mapping[str, object] = field(default_factory=dict)
-    """spec.template as the Deployment's was when it was made, without the label of its hash."""
+    """The ReplicaSet's spec.template without the pod-template-hash label.
+
+    This equals the template that the Deployment had when the ReplicaSet was created.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Strategy:
-    """How a Deployment replaces its Pods (spec.strategy)."""
+    """A Deployment's spec.strategy, which defines how the Deployment replaces its Pods."""
 
     type: str = "RollingUpdate"
     max_surge: Share = None
@@ -141,9 +146,10 @@ class Strategy:
 
 @dataclass(frozen=True, slots=True)
 class Deployment:
-    """A Deployment: what is asked for, what its controller reports, and our annotations on it.
+    """The fields that the graceful drain needs from a Deployment's spec, status and annotations.
 
-    Counts that the status doesn't show are 0, ``replicas`` is 1 when it is absent, as the API has it.
+    Missing fields have the defaults of the Kubernetes API: 0 for the status counts and 1 for
+    ``replicas``.
     """
 
     namespace: str
@@ -153,59 +159,70 @@ class Deployment:
     generation: int = 0
     deleting: bool = False
     annotations: Mapping[str, str] = field(default_factory=dict)
-    """All of them, for the one that opts in."""
+    """All annotations of the Deployment, used to look up the configurable opt-in annotation."""
     # spec
     replicas: int = 1
     paused: bool = False
     strategy: Strategy = Strategy()
     template: Mapping[str, object] = field(default_factory=dict)
-    """spec.template: what Pods are made from now."""
+    """The Deployment's spec.template, from which new Pods are created."""
     pod_labels: Mapping[str, str] = field(default_factory=dict)
-    """Those of the template."""
+    """The labels in the Deployment's Pod template."""
     pinned: bool = False
-    """The template has a nodeName, so that no scheduler is asked."""
+    """Whether the Pod template sets nodeName, so that new Pods bypass the scheduler."""
     last_restart: Stamp = None
-    """The template's restartedAt, whoever wrote it."""
+    """The Pod template's kubectl.kubernetes.io/restartedAt annotation, regardless of who wrote it."""
     # status
     observed_generation: int = 0
     total: int = 0
-    """status.replicas: Pods of all revisions that aren't terminating."""
+    """The number of non-terminating Pods of all revisions (status.replicas)."""
     updated: int = 0
-    """status.updatedReplicas."""
+    """The number of Pods that have the current template (status.updatedReplicas)."""
     ready: int = 0
-    """status.readyReplicas."""
+    """The number of ready Pods (status.readyReplicas)."""
     warming: int = 0
-    """How many of those haven't been ready for minReadySeconds yet."""
+    """The number of Pods that are ready but not yet available, because minReadySeconds has not passed."""
     unavailable: int = 0
-    """status.unavailableReplicas."""
+    """The number of desired Pods that are not available (status.unavailableReplicas)."""
     # annotations
     revision: Revision = None
     restarted_at: Stamp = None
-    """The tracking value."""
+    """The ``restarted-at`` annotation: when the webhook requested a rollout for a waiting eviction."""
     rolled_for: Stamp = None
-    """The tracking value that the rollout was begun, or adopted, for."""
+    """The ``rolled-for`` annotation: the time of the last rollout request that has had its rollout.
+
+    The annotation is set when the rollout starts, or when the webhook decides to wait for a rollout
+    that is already running.
+    """
     last_pod_uid: str | None = None
-    """UID of the Pod that the last tracking was for; it stays unless that was withdrawn."""
+    """The ``last-pod-uid`` annotation: the UID of the Pod for which a rollout was last requested.
+
+    The annotation stays after the request ends, unless the request was withdrawn before its rollout
+    started.
+    """
     withdrawn_at: Stamp = None
-    """When a tracking last ended before anything was rolled for it."""
+    """The ``withdrawn-at`` annotation: when a rollout request last ended before its rollout started."""
     rollout_timeout: Span = None
 
 
 @dataclass(frozen=True, slots=True)
 class ReadFailure:
-    """A live read that gave no answer: neither the object nor the word that it doesn't exist."""
+    """A failed read from the API server, after which it is unknown whether the object exists.
+
+    ``text`` is the error message.
+    """
 
     text: str
 
 
 class Unread(Enum):
-    """What hasn't been read yet."""
+    """A sentinel for an object that has not been read from the API server yet."""
 
     UNREAD = "unread"
 
 
 class Kind(Enum):
-    """What an eviction may have to read live, in this order."""
+    """The kinds of object that the webhook may read to decide on an eviction, in the order of reading."""
 
     POD = "Pod"
     REPLICA_SET = "ReplicaSet"
@@ -215,7 +232,7 @@ class Kind(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Read:
-    """The next live read that a decision needs."""
+    """An object that must be read from the API server before an eviction can be decided."""
 
     kind: Kind
     namespace: str
@@ -224,20 +241,27 @@ class Read:
 
 @dataclass(frozen=True, slots=True)
 class Remembered:
-    """What this process remembers of a Pod, should the annotations be taken away."""
+    """What the webhook process remembers about earlier attempts to evict a Pod.
+
+    The webhook relies on this memory if the annotations on the Deployment are removed.
+    """
 
     denied_since: datetime | None = None
-    """Since when it has been denied, other than for the sake of another Pod; from the moment on
-    that we began tracking for it, if we did."""
+    """When this process first denied the Pod's eviction, or None if it has not.
+
+    Denials that are due to a rollout for another Pod do not count. The time is reset once, when this
+    process first requests a rollout for the Pod.
+    """
     recorded: bool = False
-    """Whether we began tracking for it."""
+    """Whether this process has written a rollout request for the Pod to its Deployment."""
 
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """All that is known of one eviction so far.
+    """An eviction request, together with the objects that have been read so far to decide on it.
 
-    Of each object: not read yet, no answer (:class:`ReadFailure`), it doesn't exist (None), or what it is.
+    ``pod``, ``replica_set`` and ``deployment`` each hold the object, :class:`Unread` if it has not been
+    read yet, :class:`ReadFailure` if the read failed, or None if the object does not exist.
     """
 
     review: Review
@@ -247,12 +271,12 @@ class Case:
     deployment: Deployment | ReadFailure | Unread | None = Unread.UNREAD
     remembered: Remembered = Remembered()
     node: Node | Unread | None = Unread.UNREAD
-    """None also where it couldn't be read."""
+    """The Pod's Node. None if the Node does not exist or if reading it failed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Survivor:
-    """The Pod that a complete rollout has left, and its Node if that is there."""
+    """The Pod that remains after a Deployment's rollout is complete, and its Node if the Node exists."""
 
     pod: Pod
     node: Node | None = None

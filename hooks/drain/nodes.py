@@ -1,4 +1,8 @@
-"""What a Pod's Node means for its successor: whether there is time for one, and where it may land."""
+"""Checks on the Node of a Pod that is being evicted.
+
+The checks find out whether there is time to start a replacement Pod before the Node is terminated, and
+whether the replacement could be scheduled on the same draining Node.
+"""
 
 from __future__ import annotations
 
@@ -9,42 +13,60 @@ from hooks.drain.model import Deployment, Node, Pod, Taint, Toleration
 
 CORDON: Final = Taint("node.kubernetes.io/unschedulable")
 SPOT_INTERRUPTED: Final = "SpotInterrupted"
-"""Reason of Karpenter's Event on the Node; nothing on the Node itself says why it is drained."""
+"""The reason of the Event that Karpenter emits for a Node that has received a spot interruption.
 
-_OF_DRAINS: Final = frozenset({CORDON.key, names.DISRUPTED_TAINT, "ToBeDeletedByClusterAutoscaler"})
-_OF_INTERRUPTIONS: Final = frozenset(
+The Event is needed because the Node object does not show why it is being drained.
+"""
+
+_DRAIN_TAINT_KEYS: Final = frozenset(
+    {CORDON.key, names.DISRUPTED_TAINT, "ToBeDeletedByClusterAutoscaler"}
+)
+_INTERRUPTION_TAINT_KEYS: Final = frozenset(
     {"aws-node-termination-handler/spot-itn", "cloud.google.com/impending-node-termination"}
 )
 
 
 def may_be_interrupted(node: Node) -> bool:
-    """Whether its Events are worth a read."""
-    return node.spot and (node.deleting or _is_drained(node))
+    """Return whether the Node is a spot Node that is being drained or deleted.
+
+    Only for such a Node is it worth listing Events to look for a spot interruption.
+    """
+    return node.spot and (node.deleting or _is_draining(node))
 
 
 def is_interrupted(node: Node) -> bool:
-    """Whether the machine goes within minutes, and gives no Pod its grace then."""
-    return node.interrupted or any(taint.key in _OF_INTERRUPTIONS for taint in node.taints)
+    """Return whether an Event or a taint shows that the cloud provider is about to terminate the Node.
+
+    The machine then stops within minutes, regardless of the termination grace periods of its Pods.
+    """
+    return node.interrupted or any(taint.key in _INTERRUPTION_TAINT_KEYS for taint in node.taints)
 
 
 def ignores_drain(deployment: Deployment, pod: Pod, node: Node) -> bool:
-    """Whether the Node is being drained, and a new Pod like this one may come up there all the same."""
-    barriers = (taint for taint in node.taints if taint.effect != "PreferNoSchedule")
-    return _is_drained(node) and (
+    """Return whether the Node is being drained and a replacement for the Pod could still be placed on it.
+
+    That is possible if the Deployment's template sets nodeName, or if the Pod tolerates every taint on
+    the Node that blocks scheduling.
+    """
+    blocking_taints = (taint for taint in node.taints if taint.effect != "PreferNoSchedule")
+    return _is_draining(node) and (
         deployment.pinned
-        or all(any(_tolerates(one, taint) for one in pod.tolerations) for taint in barriers)
+        or all(
+            any(_tolerates(toleration, taint) for toleration in pod.tolerations)
+            for taint in blocking_taints
+        )
     )
 
 
 def remedy(deployment: Deployment) -> str:
-    """What to change where :func:`ignores_drain` holds."""
+    """Return advice on how to change the Deployment so that its new Pods stay off a draining Node."""
     if deployment.pinned:
         return "take spec.template.spec.nodeName out"
     return "let spec.template.spec.tolerations name only the taints that it needs"
 
 
-def _is_drained(node: Node) -> bool:
-    return any(taint.key in _OF_DRAINS for taint in node.taints)
+def _is_draining(node: Node) -> bool:
+    return any(taint.key in _DRAIN_TAINT_KEYS for taint in node.taints)
 
 
 def _tolerates(toleration: Toleration, taint: Taint) -> bool:

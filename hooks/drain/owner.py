@@ -1,7 +1,8 @@
-"""Whose Pod it is: Pod -> ReplicaSet -> Deployment, and whether the ReplicaSet is the current one.
+"""Finds the ReplicaSet and Deployment that own a Pod, and checks whether the ReplicaSet is up to date.
 
-Owns what counts as an owner: the controller's reference, group ``apps`` and kind exact (an Argo
-Rollout also has ReplicaSets), and the UID, so that a namesake is nobody.
+Only a controller reference with the API group ``apps`` and the exact kind counts as an owner, because
+an Argo Rollout also owns ReplicaSets. Callers compare the UID too, so that a recreated object with the
+same name is not mistaken for the owner.
 """
 
 from __future__ import annotations
@@ -13,9 +14,12 @@ from hooks.drain.model import Deployment, Kind, Owner, Pod, ReplicaSet
 _GROUP: Final = "apps"
 
 
-def owner_of(thing: Pod | ReplicaSet, kind: Kind) -> Owner | None:
-    """The controller of a Pod or ReplicaSet, if it is of this kind of group apps; else None."""
-    for owner in thing.owners:
+def owner_of(obj: Pod | ReplicaSet, kind: Kind) -> Owner | None:
+    """Return the controller reference of a Pod or ReplicaSet if it is a ``kind`` of the ``apps`` API group.
+
+    Return None if the object has no controller, or a controller of another kind or group.
+    """
+    for owner in obj.owners:
         group, _, version = owner.api_version.partition("/")
         if owner.controller and version and group == _GROUP and owner.kind == kind.value:
             return owner
@@ -23,29 +27,39 @@ def owner_of(thing: Pod | ReplicaSet, kind: Kind) -> Owner | None:
 
 
 def is_older(replica_set: ReplicaSet, deployment: Deployment) -> bool:
-    """Whether a rollout is known to be replacing the ReplicaSet's Pods.
+    """Return whether the ReplicaSet has both a lower revision and a different template than its Deployment.
 
-    One of the Deployment's own template isn't replaced, whatever its number: a rollout was undone, and
-    the number is of the time before, in the cluster or as it was read.
-    A higher revision than the Deployment's is current: its controller numbers the ReplicaSet first.
-    Where either is missing or can't be read nothing is known of a rollout; one that there is all
-    the same holds ours up (:mod:`hooks.drain.progress`), so at worst it is followed by another.
+    If so, a rollout is replacing the ReplicaSet's Pods. A lower revision alone is not enough: after a
+    rollout is undone, the ReplicaSet has the current template but may still show its earlier revision.
+    A higher revision counts as current, because the Deployment controller numbers the ReplicaSet first.
+
+    Return False if either revision is missing or invalid. If a rollout is running anyway,
+    :mod:`hooks.drain.progress` waits for it to finish, so at worst one extra rollout follows.
     """
-    own, newest = replica_set.revision, deployment.revision
-    has_lower = isinstance(own, int) and isinstance(newest, int) and own < newest
-    return has_lower and is_left_behind(replica_set, deployment)
+    set_revision, deployment_revision = replica_set.revision, deployment.revision
+    has_lower_revision = (
+        isinstance(set_revision, int)
+        and isinstance(deployment_revision, int)
+        and set_revision < deployment_revision
+    )
+    return has_lower_revision and is_left_behind(replica_set, deployment)
 
 
 def is_left_behind(replica_set: ReplicaSet, deployment: Deployment) -> bool:
-    """Whether the Deployment has another template than the ReplicaSet was made from.
+    """Return whether the ReplicaSet's Pod template differs from the Deployment's current template.
 
-    While its controller hasn't observed that yet, both have the same revision, for a moment in which
-    the ReplicaSet of the new template, and its Pod, may be there already.
+    This detects a rollout before the revisions do. The revisions stay equal until the Deployment
+    controller has observed the new template, and the new ReplicaSet and its Pod may already exist by
+    then.
     """
     return replica_set.template != deployment.template
 
 
 def is_current(replica_set: ReplicaSet, deployment: Deployment) -> bool:
-    """Whether the ReplicaSet is known to be the one that its Deployment wants now."""
-    own, newest = replica_set.revision, deployment.revision
-    return isinstance(own, int) and isinstance(newest, int) and own >= newest
+    """Return whether the ReplicaSet's revision is at least the Deployment's; False if either is unknown."""
+    set_revision, deployment_revision = replica_set.revision, deployment.revision
+    return (
+        isinstance(set_revision, int)
+        and isinstance(deployment_revision, int)
+        and set_revision >= deployment_revision
+    )

@@ -1,8 +1,8 @@
-"""What /sync/deployment does with a tracked Deployment: one table, the first row that matches.
+"""Decides when to start, finish or give up the rollout that the eviction webhook has requested.
 
-Owns when a rollout is begun, over or given up. Leaves the reading and the patching to
-:mod:`hooks.sync` and :mod:`hooks.cluster`.
-``docs/development/drain.md`` has the reasons.
+The /sync/deployment hook calls this module for each Deployment with the ``restarted-at`` annotation.
+The first matching row of :data:`TABLE` determines what the sync does. :mod:`hooks.sync` and
+:mod:`hooks.cluster` make the API calls. ``docs/development/drain.md`` explains the rows.
 """
 
 from __future__ import annotations
@@ -32,17 +32,19 @@ from hooks.drain.tracking import (
 from hooks.drain.writes import Announcement, Finding, PatchDeployment, announcement, patch
 
 RESYNC: Final = timedelta(seconds=10)
-"""How soon a tracked Deployment is looked at again."""
+"""The longest interval between two syncs of a Deployment for which a rollout has been requested."""
 SOON: Final = timedelta(seconds=2)
-"""The same after a patch that was lost, and while somebody else's rollout is under way."""
+"""The resync interval after a patch conflict, and while waiting for another rollout to finish."""
 
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """How tracking ended, for log and metrics.
+    """The result of a rollout request that has ended, for the log and the metrics.
 
-    ``key`` is the same for the same end, however often it is answered; where only a sync tells of it,
-    it is its Event's name, and who creates that counts. ``took`` is from the tracking value on.
+    ``key`` identifies the result, so that repeated syncs count it only once. If the result has an Event
+    that only the sync hook emits, ``key`` is the name of that Event, and the process that creates the
+    Event counts the result. ``took`` is the time since the request, or None if the request was
+    cancelled.
     """
 
     outcome: Outcome
@@ -52,11 +54,12 @@ class Ending:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """What one sync does.
+    """The actions that one sync of a Deployment takes on its rollout request.
 
-    A ``patch`` or an ``ending`` is only a reason to read the Deployment live and ask :func:`confirm`.
-    ``clear``: the answer removes ``restarted-at`` by null. ``look_again`` None: no resync needed.
-    ``announcements`` follow the patch, or come with the clearing.
+    If ``patch`` or ``ending`` is set, the caller must read the Deployment from the API server and call
+    :func:`confirm` before acting. ``clear`` means that the hook response removes the ``restarted-at``
+    annotation. ``look_again`` is the delay until the next sync, or None if no resync is needed. The
+    Events in ``announcements`` are created after the patch, or when the annotation is removed.
     """
 
     stage: Stage = Stage.NOT_TRACKED
@@ -67,183 +70,216 @@ class Step:
     announcements: tuple[Announcement, ...] = ()
     findings: tuple[Finding, ...] = ()
     withdrawn_at: str | None = None
-    """With ``clear``, where nothing was rolled: the Pod may ask again, as if it never had."""
+    """The value for the ``withdrawn-at`` annotation, set if the request ends before its rollout started.
+
+    Only used together with ``clear``. The next eviction of the same Pod can then request a rollout
+    again.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """A Deployment and its tracking at one moment."""
+    """A Deployment and the state of its rollout request, as input to the sync hook's decision table."""
 
     deployment: Deployment
     terms: Terms
     tracking: Tracking
     begun: bool
-    """Whether this process remembers that it began a rollout for this tracking value."""
+    """Whether this process remembers starting a rollout for the current ``restarted-at`` value."""
     survivor: Survivor | None = None
 
     @property
     def has_rolled(self) -> bool:
-        """Whether the rollout for this tracking value was begun or adopted: never a second time."""
+        """Whether the current request already has a rollout, so that no second one may be started.
+
+        That rollout was either started by the sync hook or was already running when the request was
+        made.
+        """
         return self.begun or self.deployment.rolled_for == self.tracking.since
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One row: its stage, when it matches, and what follows."""
+    """One row of the Deployment sync's decision table: a stage, its condition, and the step to take."""
 
     stage: Stage
     matches: Callable[[View], bool]
     follows: Callable[[View], Step]
 
 
-def _rests(_: View) -> Step:
+def _do_nothing(_: View) -> Step:
     return Step()
 
 
-def _waits(view: View) -> Step:
-    return Step(look_again=min(RESYNC, _left(view)))
+def _wait(view: View) -> Step:
+    return Step(look_again=min(RESYNC, _time_left(view)))
 
 
-def _waits_shortly(view: View) -> Step:
-    return Step(look_again=min(SOON, _left(view)))
+def _wait_briefly(view: View) -> Step:
+    return Step(look_again=min(SOON, _time_left(view)))
 
 
-def _left(view: View) -> timedelta:
-    """Until the timeout, which is an edge of its own; the rows before have seen that it isn't over."""
+def _time_left(view: View) -> timedelta:
+    """Return the time until the rollout request times out, so that a resync can be scheduled for then.
+
+    Earlier rows of the decision table ensure that the request has not timed out yet.
+    """
     until = view.tracking.until
     return until - view.terms.now if until else RESYNC
 
 
-def _clears(outcome: Outcome) -> Callable[[View], Step]:
-    def cleared(view: View) -> Step:
-        key = f"{view.deployment.uid} {_since(view) or _unusable(view)} {outcome}"
-        # Of a value that can't be used nobody knows whether it was rolled for.
-        is_unspent = view.tracking.since is not None and not view.has_rolled
-        withdrawn = format_stamp(view.terms.now) if is_unspent else None
+def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
+    """Return a function that builds the step that cancels a rollout request with the given outcome."""
+
+    def build_step(view: View) -> Step:
+        key = f"{view.deployment.uid} {_since(view) or _invalid_value_id(view)} {outcome}"
+        # If `restarted-at` is invalid, it is unknown whether a rollout was started for it.
+        never_rolled = view.tracking.since is not None and not view.has_rolled
+        withdrawn = format_stamp(view.terms.now) if never_rolled else None
         return Step(clear=True, ending=Ending(outcome, key), withdrawn_at=withdrawn)
 
-    return cleared
+    return build_step
 
 
-def _completes(view: View) -> Step:
-    """A status looks the same after a rollout that was of no use; the Pod that is left tells."""
-    took, left, deployment = _took(view), view.survivor, view.deployment
-    if left and left.pod.uid == deployment.last_pod_uid:
+def _complete(view: View) -> Step:
+    """Return the step that ends a rollout request as completed, reverted or misplaced.
+
+    The Deployment's status looks the same in all three cases, so the remaining Pod decides. If the old
+    Pod remains, the rollout was reverted. If the new Pod runs on a draining Node, it is misplaced.
+    """
+    took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
+    if survivor and survivor.pod.uid == deployment.last_pod_uid:
         note = (
-            f"the rollout that was requested at {_since(view)} was taken back, so Pod {left.pod.name}"
+            f"the rollout that was requested at {_since(view)} was taken back, so Pod {survivor.pod.name}"
             " goes without a successor: let whatever manages the Deployment ignore"
             f" {names.POD_TEMPLATE_RESTARTED_AT} in its Pod template"
         )
-        return _ends(view, Outcome.REVERTED, names.DRAIN_REVERTED, note, took)
-    if left and left.node and ignores_drain(deployment, left.pod, left.node):
+        return _end_with_event(view, Outcome.REVERTED, names.DRAIN_REVERTED, note, took)
+    if survivor and survivor.node and ignores_drain(deployment, survivor.pod, survivor.node):
         note = (
-            f"the successor, Pod {left.pod.name}, came up on Node {left.node.name}, which is being"
+            f"the successor, Pod {survivor.pod.name}, came up on Node {survivor.node.name}, which is being"
             f" drained, and will go with it: {remedy(deployment)}"
         )
-        return _ends(view, Outcome.MISPLACED, names.DRAIN_MISPLACED, note, took)
+        return _end_with_event(view, Outcome.MISPLACED, names.DRAIN_MISPLACED, note, took)
     note = f"the rollout that was requested at {_since(view)} is complete after {format_span(took)}"
-    return _ends(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note, took)
+    return _end_with_event(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note, took)
 
 
-def _times_out(view: View) -> Step:
+def _time_out(view: View) -> Step:
     timeout = timeout_of(view.deployment, view.terms)
     note = (
         f"the rollout that was requested at {_since(view)} wasn't complete within {format_span(timeout)}:"
         " evictions aren't denied any longer"
     )
-    return _ends(view, Outcome.TIMEOUT, names.DRAIN_TIMEOUT, note, _took(view))
+    return _end_with_event(view, Outcome.TIMEOUT, names.DRAIN_TIMEOUT, note, _elapsed(view))
 
 
-def _gives_up(view: View) -> Step:
-    """The webhook tells the same Event when an eviction comes first; so that one doesn't count."""
+def _give_up(view: View) -> Step:
+    """Return the step that ends a rollout request because the spec prevents a zero-downtime rollout.
+
+    The webhook emits the same Event if an eviction arrives before this sync. So, unlike a completion or
+    a timeout, this outcome is counted in the metrics even if the Event already exists.
+    """
     note, now = impossible(view.deployment), view.terms.now
     event = announcement(view.deployment, names.DRAIN_IMPOSSIBLE, _since(view), note, now)
-    return replace(_clears(Outcome.IMPOSSIBLE)(view), announcements=(event,))
+    return replace(_cancel_with(Outcome.IMPOSSIBLE)(view), announcements=(event,))
 
 
-def _ends(view: View, outcome: Outcome, reason: str, note: str, took: timedelta) -> Step:
+def _end_with_event(view: View, outcome: Outcome, reason: str, note: str, took: timedelta) -> Step:
     event = announcement(view.deployment, reason, _since(view), note, view.terms.now)
     return Step(clear=True, ending=Ending(outcome, event.name, took), announcements=(event,))
 
 
-def _rolls(view: View) -> Step:
-    """Template and marker in one patch; the value is the tracking value's, so a repeat is the same."""
+def _start_rollout(view: View) -> Step:
+    """Return the step that starts the requested rollout by patching the Deployment's Pod template.
+
+    One patch sets both the template's ``restartedAt`` and the ``rolled-for`` annotation. Both get the
+    value of ``restarted-at``, so repeating the patch changes nothing.
+    """
     since, deployment = _since(view), view.deployment
-    marker = (names.DRAIN_ROLLED_FOR, since)
+    rolled_for = (names.DRAIN_ROLLED_FOR, since)
     note = "a rollout begins, so that a successor comes before the only Pod goes"
     return Step(
-        patch=patch(deployment, marker, restarted_at=since),
-        look_again=min(RESYNC, _left(view)),
+        patch=patch(deployment, rolled_for, restarted_at=since),
+        look_again=min(RESYNC, _time_left(view)),
         announcements=(triggered(deployment, since, note, view.terms.now),),
     )
 
 
 def _since(view: View) -> str:
+    """Return the time of the rollout request in RFC 3339 format, or "" if there is no valid request."""
     since = view.tracking.since
     return format_stamp(since) if since else ""
 
 
-def _unusable(view: View) -> str:
-    """A short word for a value that is no use: another one later is another end."""
+def _invalid_value_id(view: View) -> str:
+    """Return a short ID for an invalid ``restarted-at`` value, so that each value is reported once."""
     value = view.deployment.restarted_at
     if isinstance(value, Malformed):
         return hashlib.sha256(value.text.encode(errors="surrogatepass")).hexdigest()[:16]
     return format_stamp(value) if value else ""
 
 
-def _took(view: View) -> timedelta:
+def _elapsed(view: View) -> timedelta:
     since = view.tracking.since or view.terms.now
     return max(view.terms.now - since, timedelta(0))
 
 
 TABLE: Final[tuple[Row, ...]] = (
-    Row(Stage.NOT_TRACKED, lambda v: v.tracking.state is State.NONE, _rests),
+    Row(Stage.NOT_TRACKED, lambda v: v.tracking.state is State.NONE, _do_nothing),
     Row(
         Stage.TRACKING_UNREADABLE,
         lambda v: v.tracking.state is State.UNUSABLE,
-        _clears(Outcome.UNREADABLE),
+        _cancel_with(Outcome.UNREADABLE),
     ),
-    Row(Stage.DELETING, lambda v: v.deployment.deleting, _clears(Outcome.DELETED)),
+    Row(Stage.DELETING, lambda v: v.deployment.deleting, _cancel_with(Outcome.DELETED)),
     Row(
         Stage.OPTED_OUT,
         lambda v: is_opted_out(v.deployment, v.terms.enabled_annotation),
-        _clears(Outcome.OPTED_OUT),
+        _cancel_with(Outcome.OPTED_OUT),
     ),
     Row(
         Stage.NOT_A_SINGLETON,
         lambda v: v.deployment.replicas != 1,
-        _clears(Outcome.SCALED),
+        _cancel_with(Outcome.SCALED),
     ),
     Row(
         Stage.COMPLETED,
         lambda v: v.has_rolled and is_complete(v.deployment),
-        _completes,
+        _complete,
     ),
-    Row(Stage.TIMED_OUT, lambda v: v.tracking.state is State.TIMED_OUT, _times_out),
+    Row(Stage.TIMED_OUT, lambda v: v.tracking.state is State.TIMED_OUT, _time_out),
     Row(
         Stage.NO_SUCCESSOR_FIRST,
         lambda v: obstacle(v.deployment) is not None,
-        _gives_up,
+        _give_up,
     ),
-    Row(Stage.ROLLING, lambda v: v.has_rolled, _waits),
-    # Where nothing is ready, the Pod that it was asked for isn't, either: nobody needs it now.
+    Row(Stage.ROLLING, lambda v: v.has_rolled, _wait),
+    # If no Pod is ready, the Pod to be evicted is not serving either, so no rollout is needed yet.
     Row(
         Stage.NOT_SETTLED,
         lambda v: not is_settled(v.deployment) or not v.deployment.ready,
-        _waits_shortly,
+        _wait_briefly,
     ),
-    Row(Stage.ROLLS, lambda _: True, _rolls),
+    Row(Stage.ROLLS, lambda _: True, _start_rollout),
 )
-"""All rows. The last one takes whatever is left: a rollout that was asked for and hasn't begun."""
+"""The decision table for the sync of a Deployment. The first matching row applies.
+
+The last row always matches. It handles a rollout that has been requested but has not started.
+"""
 
 
 def next_step(
     deployment: Deployment, terms: Terms, *, begun: bool = False, survivor: Survivor | None = None
 ) -> Step:
-    """The step for a Deployment as a request shows it. Pure and total.
+    """Return the actions that a sync should take on the Deployment's rollout request.
 
-    ``begun``: this process remembers a rollout for this tracking value, whatever became of the marker.
-    ``survivor`` is read once the live stage is COMPLETED, and says what that is worth.
+    The function has no side effects and returns a step for every input.
+
+    ``begun`` is true if this process remembers starting a rollout for the request, even if the
+    ``rolled-for`` annotation has been removed. ``survivor`` is the Pod that remains after the rollout.
+    The caller reads it once the stage is COMPLETED, so that a reverted rollout or a misplaced Pod can
+    be reported.
     """
     view = View(deployment, terms, tracking(deployment, terms), begun, survivor)
     row = next(row for row in TABLE if row.matches(view))
@@ -251,10 +287,13 @@ def next_step(
 
 
 def confirm(live: Deployment | None, terms: Terms, *, begun: bool = False) -> Step:
-    """The step for a Deployment that was read live because the request's asked for a patch or an end.
+    """Return the sync's actions, decided again from a Deployment freshly read from the API server.
 
-    The live view's own counts: its patch is guarded by its resourceVersion, and an end that only the
-    request shows, from a cache that is behind, isn't told.
+    Call this before patching the Deployment or ending its rollout request, because Metacontroller's
+    cached copy may be stale. The returned patch is conditional on the fresh resourceVersion.
+
+    If ``live`` is None because the Deployment is gone, or if it needs neither a patch nor an ending,
+    the returned step only schedules an early resync.
     """
     step = next_step(live, terms, begun=begun) if live is not None else Step()
     if step.patch is not None or step.ending is not None:

@@ -1,6 +1,6 @@
-"""Why an eviction was allowed or denied, and what became of a rollout: for logs, Events and metrics.
+"""The decisions, reasons, stages and outcomes that the graceful drain reports in logs, Events and metrics.
 
-Their strings are a contract with users and pinned by a test.
+Users depend on these strings, and a test verifies that they do not change.
 """
 
 from __future__ import annotations
@@ -9,36 +9,36 @@ from enum import StrEnum
 
 
 class Answer(StrEnum):
-    """What the API server is told; the label ``decision`` of gracefuldrain_evictions_total."""
+    """Whether an eviction is allowed or denied; the ``decision`` label of gracefuldrain_evictions_total."""
 
     ALLOW = "allow"
     DENY = "deny"
 
 
 class Reason(StrEnum):
-    """Why an eviction got its answer; the comment groups say after which read."""
+    """Why an eviction was allowed or denied. The members are grouped by the last object read to decide."""
 
-    # Before anything is read.
+    # Before any object is read.
     NOT_AN_EVICTION = "NotAnEviction"
     DRY_RUN = "DryRun"
-    # The Pod.
+    # After reading the Pod.
     POD_NOT_READ = "PodNotRead"
     POD_GONE = "PodGone"
     ANOTHER_POD = "AnotherPod"
     POD_TERMINATING = "PodTerminating"
     POD_FINISHED = "PodFinished"
     POD_NOT_READY = "PodNotReady"
-    # Its owners.
+    # While looking up the Pod's ReplicaSet and Deployment.
     NO_DEPLOYMENT = "NoDeployment"
     OWNER_NOT_READ = "OwnerNotRead"
     OWNER_GONE = "OwnerGone"
-    # The Deployment.
+    # After reading the Deployment.
     DEPLOYMENT_DELETING = "DeploymentDeleting"
     OPTED_OUT = "OptedOut"
     NOT_A_SINGLETON = "NotASingleton"
     TRACKING_UNREADABLE = "TrackingUnreadable"
     ROLLOUT_TIMED_OUT = "RolloutTimedOut"
-    # The Node.
+    # After reading the Node.
     NODE_INTERRUPTED = "NodeInterrupted"
     IS_SUCCESSOR = "IsSuccessor"
     SUCCESSOR_READY = "SuccessorReady"
@@ -47,7 +47,7 @@ class Reason(StrEnum):
     ROLLOUT_IN_PROGRESS = "RolloutInProgress"
     ROLLOUT_ADOPTED = "RolloutAdopted"
     ROLLOUT_REQUESTED = "RolloutRequested"
-    # Our own faults: never a reason to hold a drain.
+    # Failures of the webhook itself. These never block a drain.
     MALFORMED_REVIEW = "MalformedReview"
     TRACKING_NOT_WRITTEN = "TrackingNotWritten"
     OUT_OF_TIME = "OutOfTime"
@@ -55,7 +55,7 @@ class Reason(StrEnum):
 
 
 class Outcome(StrEnum):
-    """How tracking ended; the label ``outcome`` of gracefuldrain_rollouts_total."""
+    """How a rollout request ended; the ``outcome`` label of gracefuldrain_rollouts_total."""
 
     COMPLETED = "completed"
     TIMEOUT = "timeout"
@@ -69,11 +69,11 @@ class Outcome(StrEnum):
 
 
 class Stage(StrEnum):
-    """Where a tracked Deployment is, as a sync finds it; the comment groups say what follows."""
+    """The state in which a sync finds a Deployment's rollout request, grouped by what the sync does next."""
 
-    # Nothing to do.
+    # The sync does nothing.
     NOT_TRACKED = "NotTracked"
-    # Tracking is cleared.
+    # The sync removes the `restarted-at` annotation.
     TRACKING_UNREADABLE = "TrackingUnreadable"
     DELETING = "DeploymentDeleting"
     OPTED_OUT = "OptedOut"
@@ -81,8 +81,8 @@ class Stage(StrEnum):
     COMPLETED = "RolloutCompleted"
     TIMED_OUT = "RolloutTimedOut"
     NO_SUCCESSOR_FIRST = "NoSuccessorFirst"
-    # It is waited.
+    # The sync waits.
     ROLLING = "RolloutInProgress"
     NOT_SETTLED = "AnotherRolloutUnderWay"
-    # It is patched, once.
+    # The sync patches the Deployment, once for each request.
     ROLLS = "RolloutStarted"

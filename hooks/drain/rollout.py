@@ -1,7 +1,7 @@
-"""What a rollout of a single replica would do, and how far one is.
+"""Checks whether a Deployment can roll out without downtime, and how far its rollout has progressed.
 
-Owns the arithmetic of maxSurge and maxUnavailable, as the Deployment controller rounds them, and
-what complete means. Seen in Kubernetes v1.36.3 ``pkg/controller/deployment/util/deployment_util.go``
+The rounding of maxSurge and maxUnavailable and the definition of a complete rollout follow the
+Deployment controller of Kubernetes v1.36.3. See ``pkg/controller/deployment/util/deployment_util.go``
 (ResolveFenceposts, DeploymentComplete) and ``rolling.go``.
 """
 
@@ -13,13 +13,13 @@ from typing import Final, NamedTuple
 
 from hooks.drain.model import Deployment, Share, Strategy
 
-_ROLLING: Final = "RollingUpdate"
-_BY_DEFAULT: Final = "25%"
+_ROLLING_UPDATE: Final = "RollingUpdate"
+_DEFAULT_PERCENTAGE: Final = "25%"
 _PERCENTAGE: Final = re.compile(r"([0-9]{1,9})%")
 
 
 class Obstacle(StrEnum):
-    """The field that keeps a successor from coming first."""
+    """A Deployment field that can prevent a new Pod from becoming ready before the old Pod is removed."""
 
     PAUSED = "spec.paused"
     TYPE = "spec.strategy.type"
@@ -28,17 +28,18 @@ class Obstacle(StrEnum):
 
 
 class Bounds(NamedTuple):
-    """How many Pods there may be too many, and how many too few, during a rollout."""
+    """The maxSurge and maxUnavailable of a rollout, resolved to numbers of Pods."""
 
     surge: int
     unavailable: int
 
 
 def bounds(strategy: Strategy, replicas: int) -> Bounds | None:
-    """Resolve both as the Deployment controller does; None when either can't be read.
+    """Return maxSurge and maxUnavailable as numbers of Pods, or None if either value is invalid.
 
-    Percentages of ``replicas`` round up for surge and down for unavailable. When both come out as 0
-    nothing could ever move, so one Pod may be unavailable then.
+    As in the Deployment controller, a percentage of ``replicas`` is rounded up for maxSurge and down
+    for maxUnavailable. If both come to 0, the rollout could never progress, so maxUnavailable becomes
+    1.
     """
     surge = _resolve(strategy.max_surge, replicas, up=True)
     unavailable = _resolve(strategy.max_unavailable, replicas, up=False)
@@ -48,15 +49,16 @@ def bounds(strategy: Strategy, replicas: int) -> Bounds | None:
 
 
 def obstacle(deployment: Deployment) -> Obstacle | None:
-    """What keeps a ready successor from coming before the old Pod goes; None when nothing does.
+    """Return the Deployment field that prevents a new Pod from being ready before the old Pod is removed.
 
-    With maxUnavailable of 1 or more (at one replica: a number, or 100%) the Deployment controller
-    takes the only Pod down as soon as the new one is created: a rollout would make the very gap.
+    Return None if no field does. For one replica, a maxUnavailable of at least 1, or of 100%, lets the
+    Deployment controller remove the only Pod as soon as the new Pod is created. The rollout would then
+    cause the downtime that it is meant to prevent.
     """
     if deployment.paused:
         return Obstacle.PAUSED
     strategy = deployment.strategy
-    if strategy.type != _ROLLING:
+    if strategy.type != _ROLLING_UPDATE:
         return Obstacle.TYPE
     surge = _resolve(strategy.max_surge, deployment.replicas, up=True)
     if not surge:
@@ -66,34 +68,37 @@ def obstacle(deployment: Deployment) -> Obstacle | None:
 
 
 def is_observed(deployment: Deployment) -> bool:
-    """Whether the status already speaks of the present spec."""
+    """Return whether the Deployment controller has observed the current generation of the spec."""
     return deployment.observed_generation >= deployment.generation
 
 
 def is_settled(deployment: Deployment) -> bool:
-    """Whether all Pods there are have the present template: no rollout is under way."""
+    """Return whether no rollout is running: the status is current and all Pods have the latest template."""
     return is_observed(deployment) and deployment.updated == deployment.total
 
 
 def has_ready_update(deployment: Deployment) -> bool:
-    """Whether an available Pod must have the present template: more are than have an older one."""
+    """Return whether at least one available Pod of the Deployment is certain to have the current template.
+
+    This is certain when there are more available Pods than Pods with an older template.
+    """
     return deployment.ready - deployment.warming > deployment.total - deployment.updated
 
 
 def is_complete(deployment: Deployment) -> bool:
-    """Whether the rollout is over: every Pod is updated and ready, and none is too many."""
+    """Return whether the rollout is complete: exactly the desired Pods exist, all updated and available."""
     counts = {deployment.updated, deployment.ready, deployment.total}
     return (
         is_observed(deployment) and counts == {deployment.replicas} and deployment.unavailable == 0
     )
 
 
-def _resolve(share: Share, total: int, *, up: bool) -> int | None:
-    share = _BY_DEFAULT if share is None else share
-    if isinstance(share, int):
-        return share if share >= 0 else None
-    match = _PERCENTAGE.fullmatch(share)
+def _resolve(value: Share, total: int, *, up: bool) -> int | None:
+    value = _DEFAULT_PERCENTAGE if value is None else value
+    if isinstance(value, int):
+        return value if value >= 0 else None
+    match = _PERCENTAGE.fullmatch(value)
     if match is None:
         return None
-    parts = int(match.group(1)) * total
-    return -(-parts // 100) if up else parts // 100
+    hundredths = int(match.group(1)) * total
+    return -(-hundredths // 100) if up else hundredths // 100

@@ -1,7 +1,8 @@
-"""The tracking value: whether it is there, can be read, holds, or is older than the timeout.
+"""Determines whether a Deployment's rollout request is absent, invalid, active or timed out.
 
-Owns what is compared with now, always as instants. Leaves the reading of text to
-:mod:`hooks.protocol`.
+The eviction webhook requests a rollout by writing the current time to the ``restarted-at`` annotation.
+This module also validates the ``rollout-timeout`` annotation. It compares parsed times, never strings;
+:mod:`hooks.protocol` does the parsing.
 """
 
 from __future__ import annotations
@@ -16,36 +17,42 @@ from hooks.drain.model import Deployment, Malformed, Terms
 from hooks.drain.writes import Code, Finding
 
 AHEAD: Final = timedelta(minutes=5)
-"""By how much another machine's clock may be ahead of ours."""
+"""How far in the future the ``restarted-at`` annotation may be, to allow for clock skew between machines."""
 
 LONGEST_TIMEOUT: Final = timedelta(days=1)
-"""What a Deployment may ask for itself, as the setting may."""
-_LONGEST_QUOTE: Final = 64
-"""Characters of an annotation that are repeated to people: one may be 256 KiB long."""
+"""The maximum for a Deployment's ``rollout-timeout`` annotation. The global setting has the same limit."""
+_MAX_QUOTE_LENGTH: Final = 64
+"""How many characters of an annotation value a message quotes. A value can be up to 256 KiB long."""
 
 
 class State(Enum):
-    """What a tracking value is good for."""
+    """The state of the rollout request that is stored in a Deployment's ``restarted-at`` annotation."""
 
     NONE = "none"
     UNUSABLE = "unusable"
-    """It can't be read, or lies too far ahead: it would never time out."""
+    """The annotation cannot be parsed or is too far in the future, so the request would never time out."""
     LIVE = "live"
     TIMED_OUT = "timed out"
 
 
 @dataclass(frozen=True, slots=True)
 class Tracking:
-    """A tracking value at one moment; ``since`` and ``until`` are set in LIVE and TIMED_OUT only."""
+    """The state of a Deployment's rollout request, with the time of the request and its deadline.
+
+    ``since`` and ``until`` are only set in the states LIVE and TIMED_OUT.
+    """
 
     state: State
     since: datetime | None = None
     until: datetime | None = None
-    """When the timeout is over; from that moment on nothing is denied."""
+    """When the rollout request times out. From then on, evictions are no longer denied."""
 
 
 def tracking(deployment: Deployment, terms: Terms) -> Tracking:
-    """Judge the Deployment's tracking value now. Total: whatever stands there has a state."""
+    """Return the current state of the rollout request in the Deployment's ``restarted-at`` annotation.
+
+    Every value has a state, including a missing or invalid one.
+    """
     since = deployment.restarted_at
     if since is None:
         return Tracking(State.NONE)
@@ -57,32 +64,36 @@ def tracking(deployment: Deployment, terms: Terms) -> Tracking:
 
 
 def timeout_of(deployment: Deployment, terms: Terms) -> timedelta:
-    """How long evictions are denied at most: the Deployment's own timeout if it is a positive one.
+    """Return the maximum time for which the eviction of this Deployment's Pod is denied.
 
-    One that is longer than the setting could be is cut to that.
+    This is the Deployment's ``rollout-timeout`` annotation, capped at 24 hours, if it is a positive
+    duration. Otherwise it is the globally configured timeout.
     """
-    own = deployment.rollout_timeout
-    if isinstance(own, timedelta) and own > timedelta(0):
-        return min(own, LONGEST_TIMEOUT)
+    override = deployment.rollout_timeout
+    if isinstance(override, timedelta) and override > timedelta(0):
+        return min(override, LONGEST_TIMEOUT)
     return terms.rollout_timeout
 
 
 def findings(deployment: Deployment, terms: Terms) -> tuple[Finding, ...]:
-    """All that is wrong with what stands on the Deployment; none of it ever stops a drain."""
+    """Return the problems with the Deployment's ``rollout-timeout`` and ``restarted-at`` annotations.
+
+    These problems are only reported. They never block a drain.
+    """
     return tuple(
-        found
-        for found in (_about_timeout(deployment, terms), _about_tracking(deployment, terms))
-        if found is not None
+        finding
+        for finding in (_check_timeout(deployment, terms), _check_restarted_at(deployment, terms))
+        if finding is not None
     )
 
 
 def format_stamp(moment: datetime) -> str:
-    """Write an instant as RFC 3339 in UTC, so that reading it gives the same instant again."""
+    """Return a UTC time as an RFC 3339 string that parses back to exactly the same time."""
     return f"{moment.replace(tzinfo=None).isoformat()}Z"
 
 
 def format_span(span: timedelta) -> str:
-    """Write a duration as Go does, for people: ``10m0s``, ``1.5s``, ``-1h0m0s``."""
+    """Return a duration in Go's format for use in messages, such as ``10m0s``, ``1.5s`` or ``-1h0m0s``."""
     sign, rest = ("-", -span) if span < timedelta(0) else ("", span)
     minutes, seconds = divmod(rest, timedelta(minutes=1))
     hours, minutes = divmod(minutes, 60)
@@ -90,26 +101,26 @@ def format_span(span: timedelta) -> str:
     return f"{sign}{whole}{seconds.total_seconds():g}s"
 
 
-def _about_timeout(deployment: Deployment, terms: Terms) -> Finding | None:
-    own = deployment.rollout_timeout
-    if own is None or own == timeout_of(deployment, terms):
+def _check_timeout(deployment: Deployment, terms: Terms) -> Finding | None:
+    override = deployment.rollout_timeout
+    if override is None or override == timeout_of(deployment, terms):
         return None
-    text = own.text if isinstance(own, Malformed) else format_span(own)
-    is_long = isinstance(own, timedelta) and own > LONGEST_TIMEOUT
-    wrong = "longer than 24h" if is_long else "no positive duration such as 15m"
-    counts = timeout_of(deployment, terms)
+    text = override.text if isinstance(override, Malformed) else format_span(override)
+    is_too_long = isinstance(override, timedelta) and override > LONGEST_TIMEOUT
+    problem = "longer than 24h" if is_too_long else "no positive duration such as 15m"
+    effective = timeout_of(deployment, terms)
     return Finding(
         Code.TIMEOUT_INVALID,
-        f"annotation {names.DRAIN_ROLLOUT_TIMEOUT} ({_quoted(text)}) is {wrong}:"
-        f" {format_span(counts)} counts",
+        f"annotation {names.DRAIN_ROLLOUT_TIMEOUT} ({_quoted(text)}) is {problem}:"
+        f" {format_span(effective)} counts",
     )
 
 
 def _quoted(text: str) -> str:
-    return repr(text if len(text) <= _LONGEST_QUOTE else f"{text[:_LONGEST_QUOTE]}...")
+    return repr(text if len(text) <= _MAX_QUOTE_LENGTH else f"{text[:_MAX_QUOTE_LENGTH]}...")
 
 
-def _about_tracking(deployment: Deployment, terms: Terms) -> Finding | None:
+def _check_restarted_at(deployment: Deployment, terms: Terms) -> Finding | None:
     since = deployment.restarted_at
     if isinstance(since, Malformed):
         return Finding(

@@ -1,8 +1,8 @@
-"""The decision table of an eviction: rows in their order, the first that matches is the answer.
+"""The decision table that allows or denies an eviction. The first matching row applies.
 
-Owns the order, the conditions and the Reason of each row. What else follows from a row (a patch,
-an Event, words for people) is in :mod:`hooks.drain.consequences`.
-``docs/development/drain.md`` has the reasons.
+This module defines the order of the rows and the condition and reason of each. The patches, Events and
+messages for a row are built in :mod:`hooks.drain.consequences`. ``docs/development/drain.md`` explains
+the rows.
 """
 
 from __future__ import annotations
@@ -23,7 +23,12 @@ __all__ = ["TABLE", "Row", "Verdict", "decide_eviction", "failed"]
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One row: after which read it can be asked, when it matches, the answer, and what follows."""
+    """One row of the decision table for evictions.
+
+    ``after`` is the kind of object that must be read before the row is checked, or None. ``matches`` is
+    the row's condition. ``follows`` builds the messages, patch and Events that accompany the row's
+    answer.
+    """
 
     after: Kind | None
     reason: Reason
@@ -32,7 +37,7 @@ class Row:
     follows: Callable[[Facts], Consequences] = consequences.nothing
 
 
-_POD, _SET, _DEPLOYMENT = Kind.POD, Kind.REPLICA_SET, Kind.DEPLOYMENT
+_POD, _REPLICA_SET, _DEPLOYMENT = Kind.POD, Kind.REPLICA_SET, Kind.DEPLOYMENT
 _ALLOW, _DENY = Answer.ALLOW, Answer.DENY
 
 TABLE: Final[tuple[Row, ...]] = (
@@ -65,14 +70,14 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(_POD, Reason.POD_NOT_READY, _ALLOW, lambda f: not f.pod.ready),
     Row(_POD, Reason.NO_DEPLOYMENT, _ALLOW, lambda f: f.has_no_replica_set),
     Row(
-        _SET,
+        _REPLICA_SET,
         Reason.OWNER_NOT_READ,
         _ALLOW,
         lambda f: isinstance(f.case.replica_set, ReadFailure),
         consequences.owner_not_read,
     ),
-    Row(_SET, Reason.OWNER_GONE, _ALLOW, lambda f: f.replica_set_is_gone),
-    Row(_SET, Reason.NO_DEPLOYMENT, _ALLOW, lambda f: f.has_no_deployment),
+    Row(_REPLICA_SET, Reason.OWNER_GONE, _ALLOW, lambda f: f.replica_set_is_gone),
+    Row(_REPLICA_SET, Reason.NO_DEPLOYMENT, _ALLOW, lambda f: f.has_no_deployment),
     Row(
         _DEPLOYMENT,
         Reason.OWNER_NOT_READ,
@@ -157,17 +162,23 @@ TABLE: Final[tuple[Row, ...]] = (
         consequences.requested,
     ),
 )
-"""All rows. The last one takes whatever is left: a ready singleton that nobody is replacing."""
+"""The rows that decide an eviction, in the order in which they are checked.
+
+The last row always matches. It handles a ready Pod that is the only replica of its Deployment and that
+no rollout is replacing yet.
+"""
 
 
 def decide_eviction(case: Case) -> Verdict | Read:
-    """The verdict on an eviction, or the live read that it needs next.
+    """Return whether to allow or deny an eviction, or which object must be read before that can be decided.
 
-    Pure and total. Call it with the bare review, make the read it asks for, put what came into the
-    case, and call it again: four reads at most. A verdict with a ``patch`` is the answer only once
-    that has landed. When the patch is lost to a newer resourceVersion, read the Deployment once
-    more and decide again; when it fails, or is still wanted after two losses, the answer is
-    :func:`failed`.
+    The function has no side effects and returns a result for every input. Start with a case that holds
+    no objects. While the result is a :class:`Read`, read that object from the API server, add it to the
+    case and call again. At most four reads are needed.
+
+    If the verdict has a ``patch``, apply the patch before responding. After a resourceVersion conflict,
+    read the Deployment again and call again. If the patch fails for another reason, or is still needed
+    after two conflicts, respond with :func:`failed`.
     """
     facts = Facts(case)
     row = next(row for row in TABLE if facts.next_read(row.after) or row.matches(facts))
@@ -178,7 +189,11 @@ def decide_eviction(case: Case) -> Verdict | Read:
 
 
 def failed(reason: Reason, what: str) -> Verdict:
-    """The answer after a fault of ours (the last group of :class:`Reason`): allowed, and said so."""
+    """Return a verdict that allows the eviction, with a warning, because the webhook itself has failed.
+
+    ``reason`` is one of the last group of :class:`Reason`. ``what`` describes the failure in the
+    warning.
+    """
     return Verdict(
         Answer.ALLOW, reason, warnings=(f"{consequences.SOFTWARE}: {what}; not protected",)
     )

@@ -1,6 +1,6 @@
-"""What a decision of the drain wants written and told, as values.
+"""Describes the Deployment patches, Events and warnings that a graceful drain decision asks for.
 
-Owns the shapes only; who sends them is :mod:`hooks.cluster`.
+These are plain values. :mod:`hooks.cluster` sends the patches and Events to the API server.
 """
 
 from __future__ import annotations
@@ -16,10 +16,11 @@ from hooks.drain.model import Deployment
 
 @dataclass(frozen=True, slots=True)
 class PatchDeployment:
-    """One patch of a Deployment. *Take*: it lands on this resourceVersion, or not at all.
+    """A patch to a Deployment that is only applied if the Deployment still has ``resource_version``.
 
-    ``annotations`` are set, or with None removed (removing what isn't there changes nothing);
-    ``restarted_at`` goes into the Pod template, in the same patch; None leaves the template alone.
+    Each entry of ``annotations`` sets an annotation, or removes it if the value is None. Removing a
+    missing annotation has no effect. Unless ``restarted_at`` is None, the same patch writes it to the
+    Pod template's ``restartedAt`` annotation, which starts a rollout.
     """
 
     namespace: str
@@ -32,10 +33,11 @@ class PatchDeployment:
 
 @dataclass(frozen=True, slots=True)
 class Announcement:
-    """One Event on a Deployment, in its namespace, with a name that is the same for the same thing.
+    """An Event to create for a Deployment, in the Deployment's namespace.
 
-    ``reason`` is one of ``names.DRAIN_EVENTS``, which also gives the type. It is created after the
-    write that it tells of has landed, and never waited for.
+    The same occurrence always gets the same ``name``, which prevents duplicates. ``reason`` is a key of
+    ``names.DRAIN_EVENTS``, which also gives the Event's type. The Event is created after the write that
+    it reports has succeeded, and that write never waits for the Event.
     """
 
     name: str
@@ -48,7 +50,7 @@ class Announcement:
 
 
 class Code(StrEnum):
-    """What may be wrong with a Deployment's annotations: for the log, and warnings of an answer."""
+    """The kinds of invalid Deployment annotation that are reported in the log and in admission warnings."""
 
     TIMEOUT_INVALID = "RolloutTimeoutInvalid"
     TRACKING_UNREADABLE = "TrackingUnreadable"
@@ -57,7 +59,7 @@ class Code(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """Something of an operator's that was found wrong, and what was done instead."""
+    """An invalid annotation on a Deployment, with a message that says how the graceful drain handles it."""
 
     code: Code
     message: str
@@ -68,7 +70,10 @@ def patch(
     *annotations: tuple[str, str | None],
     restarted_at: str | None = None,
 ) -> PatchDeployment:
-    """A patch of the Deployment as it was seen."""
+    """Return a patch of the Deployment's annotations that is conditional on its current resourceVersion.
+
+    If ``restarted_at`` is given, the patch also writes it to the Pod template, which starts a rollout.
+    """
     return PatchDeployment(
         namespace=deployment.namespace,
         name=deployment.name,
@@ -82,7 +87,10 @@ def patch(
 def announcement(
     deployment: Deployment, reason: str, key: str, note: str, at: datetime
 ) -> Announcement:
-    """An Event on the Deployment; those of one reason and ``key`` are one."""
+    """Return an Event to create for the Deployment.
+
+    The Event's name is derived from ``reason`` and ``key``, so repeating them creates no second Event.
+    """
     digest = hashlib.sha256(f"{deployment.uid} {reason} {key}".encode()).hexdigest()
     return Announcement(
         name=f"{names.DRAIN_CONTROLLER}-{digest[:40]}",

@@ -1,10 +1,12 @@
-"""The sync hook of tracked Deployments: see -> step -> the one patch -> tell -> answer.
+"""The sync hook that carries out the rollout that the eviction webhook has requested for a Deployment.
 
-Owns that order. The one patch, and the end that is told, rest on what is live, not on the request,
-whose cache may be behind: the marker that goes with the patch says that it was sent, and it never
-lands twice. Tracking is cleared by
-answering null. Any failure on the way raises: never a partial answer. Leaves every decision to
-:mod:`hooks.drain`.
+The hook asks :mod:`hooks.drain` what to do, patches the Deployment if needed, emits Events, and
+responds. It ends a rollout request by setting the ``restarted-at`` annotation to null in the response.
+
+Metacontroller's cache may be stale, so the hook reads the Deployment from the API server before it
+patches the Deployment or reports a result. The patch also sets the ``rolled-for`` annotation, which
+prevents a second patch for the same request. Any failure raises an exception, so the hook never returns
+a partial response.
 """
 
 from __future__ import annotations
@@ -35,10 +37,10 @@ from hooks.telemetry.drains import Rollouts
 
 @dataclass(slots=True)
 class DeploymentSync:
-    """The hook with what it needs: the API, the settings, the clock, and its small memories.
+    """The Deployment sync hook's request handler, with its API client, settings, clock and in-memory caches.
 
-    ``within`` gives a view of the API none of whose calls outlives a deadline (on the monotonic
-    clock). ``clock`` is read once for each request.
+    ``within`` takes a deadline on the monotonic clock and returns an API client whose calls all end by
+    that deadline. ``clock`` is read once for each request.
     """
 
     settings: Settings
@@ -48,114 +50,151 @@ class DeploymentSync:
     log: DrainLog = field(default_factory=DrainLog)
     events: EventCache = field(default_factory=lambda: EventCache(PAUSE))
     begun: LRUCache[str, str] = field(default_factory=lambda: LRUCache(LONGEST_MEMORY))
-    """The tracking values that this process began a rollout for, should the marker be taken away."""
+    """The rollout requests for which this process has started a rollout.
+
+    This prevents a second rollout if the Deployment's ``rolled-for`` annotation is removed.
+    """
     ended: LRUCache[str, str] = field(default_factory=lambda: LRUCache(LONGEST_MEMORY))
-    """Those that it has seen complete or time out, and the Event of that: ``kubectl rollout undo``
-    brings them back."""
+    """The rollout requests that this process has seen complete or time out, each with its Event's name.
+
+    This prevents a second report when ``kubectl rollout undo`` restores an old ``restarted-at``
+    annotation.
+    """
 
     def __call__(self, body: bytes, *, deadline: float, request_id: str = "") -> bytes:
-        """Answer one sync request.
+        """Handle one sync request for a Deployment and return the response body for Metacontroller.
 
-        Errors: ShapeError for a body of the wrong shape, ClusterError for API trouble.
+        Raise ShapeError if the request body is invalid, and ClusterError if an API call fails.
         """
         deployment = parse_deployment_sync(body)
         settings = self.settings
         terms = Terms(self.clock(), settings.rollout_timeout, settings.enabled_annotation)
-        step = next_step(deployment, terms, begun=self.begun.get(_tracked(deployment)) is not None)
+        step = next_step(
+            deployment, terms, begun=self.begun.get(_request_key(deployment)) is not None
+        )
         self.log.found(_name(deployment), step.findings, request_id)
         if step.patch is not None or step.ending is not None:
-            step = self._act(deployment, terms, self.within(deadline), request_id)
+            step = self._confirm_and_apply(deployment, terms, self.within(deadline), request_id)
         return render(step)
 
-    def _act(self, deployment: Deployment, terms: Terms, api: DrainApi, request_id: str) -> Step:
-        """Do what the live Deployment asks for, if anything."""
+    def _confirm_and_apply(
+        self, deployment: Deployment, terms: Terms, api: DrainApi, request_id: str
+    ) -> Step:
+        """Read the Deployment from the API server, then start its rollout or report the result as needed.
+
+        Return the step from which to build the hook response.
+        """
         namespace, name = deployment.namespace, deployment.name
-        found = api.get_deployment(namespace, name)
-        live = None if found is None else parse_live(parse_deployment, f"Deployment {name}", found)
-        if found is None or live is None or live.uid != deployment.uid:
+        raw = api.get_deployment(namespace, name)
+        live = None if raw is None else parse_live(parse_deployment, f"Deployment {name}", raw)
+        if raw is None or live is None or live.uid != deployment.uid:
             return confirm(None, terms)
-        step = confirm(live, terms, begun=self.begun.get(_tracked(live)) is not None)
+        step = confirm(live, terms, begun=self.begun.get(_request_key(live)) is not None)
         if step.stage is Stage.COMPLETED:
-            step = next_step(live, terms, begun=True, survivor=_survivor(live, api))
-        if step.ending is not None and self._is_first(_tracked(live), step.ending):
-            self._end(_name(live), step, step.ending, api, request_id)
+            step = next_step(live, terms, begun=True, survivor=_read_remaining_pod(live, api))
+        if step.ending is not None and self._is_first_ending(_request_key(live), step.ending):
+            self._report_ending(_name(live), step, step.ending, api, request_id)
         if step.patch is None:
             return step
         try:
-            send(api, step.patch, found)
+            send(api, step.patch, raw)
         except (Conflict, NotFound):
-            # Lost: looked at again soon.
+            # The Deployment was changed or deleted after it was read. Try again soon.
             return replace(step, patch=None, announcements=(), look_again=SOON)
-        self.begun.put(_tracked(live), _tracked(live))
-        self._tell_start(step, step.patch, api, request_id)
+        self.begun.put(_request_key(live), _request_key(live))
+        self._report_start(step, step.patch, api, request_id)
         return step
 
-    def _tell_start(
-        self, step: Step, landed: PatchDeployment, api: DrainApi, request_id: str
+    def _report_start(
+        self, step: Step, applied_patch: PatchDeployment, api: DrainApi, request_id: str
     ) -> None:
-        since = dict(landed.annotations)[names.DRAIN_ROLLED_FOR] or ""
-        self.log.rolled(f"{landed.namespace}/{landed.name}", step.stage, since, request_id)
+        since = dict(applied_patch.annotations)[names.DRAIN_ROLLED_FOR] or ""
+        self.log.rolled(
+            f"{applied_patch.namespace}/{applied_patch.name}", step.stage, since, request_id
+        )
         recorder = EventRecorder(api, self.events)
-        # The patch has landed, and the webhook has told of it before.
+        # Running out of time is harmless here: the patch has succeeded, and the webhook has already
+        # reported the request.
         with suppress(OutOfTime):
-            for one in step.announcements:
-                recorder.create(event_body(one))
+            for event in step.announcements:
+                recorder.create(event_body(event))
 
-    def _is_first(self, tracked: str, ending: Ending) -> bool:
-        """Whether no other end of this tracking value was told; one that came back goes in silence."""
-        first = self.ended.get(tracked) or ending.key
+    def _is_first_ending(self, request_key: str, ending: Ending) -> bool:
+        """Return whether this process has reported no different result for this rollout request before.
+
+        A completion or timeout is remembered. If ``kubectl rollout undo`` restores the old request, its
+        annotation can then be removed again without a second report.
+        """
+        first_key = self.ended.get(request_key) or ending.key
         if ending.took is not None:
-            self.ended.put(tracked, first)
-        return first == ending.key
+            self.ended.put(request_key, first_key)
+        return first_key == ending.key
 
-    def _end(self, name: str, step: Step, ending: Ending, api: DrainApi, request_id: str) -> None:
-        """Tell the end before the answer that clears tracking: whoever creates its Event counts it.
+    def _report_ending(
+        self, name: str, step: Step, ending: Ending, api: DrainApi, request_id: str
+    ) -> None:
+        """Report the result of a rollout request with an Event, a metric and a log line.
 
-        An end without an Event of its own counts once in each process.
+        This runs before the hook response removes the ``restarted-at`` annotation. To avoid counting
+        twice, only the process that creates the result's Event updates the metric and logs. A result
+        that has no Event of its own is counted once in each process.
         """
         recorder = EventRecorder(api, self.events)
-        for one in step.announcements:
-            recorder.create(event_body(one))
-        has_own = any(one.name == ending.key for one in step.announcements)
-        if ending.key in recorder.counted or (not has_own and self.events.count(ending.key)):
+        for event in step.announcements:
+            recorder.create(event_body(event))
+        has_own_event = any(event.name == ending.key for event in step.announcements)
+        if ending.key in recorder.counted or (not has_own_event and self.events.count(ending.key)):
             self.counts.ended(ending.outcome, ending.took)
             self.log.ended(name, step.stage, ending.outcome, ending.took, request_id)
 
 
-def _survivor(deployment: Deployment, api: DrainApi) -> Survivor | None:
-    """The Pod that serves after a complete rollout; other workloads may have the same labels."""
-    own = []
-    for live in api.list_labelled_pods(deployment.namespace, deployment.pod_labels):
-        pod = parse_live(parse_pod, f"a Pod of Deployment {deployment.name}", live)
-        # A ReplicaSet is called like its Deployment, with the hash of its template behind.
+def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> Survivor | None:
+    """Return the Deployment's ready Pod after a complete rollout, together with the Pod's Node.
+
+    Pods of other workloads with the same labels are ignored. If all the Deployment's Pods are
+    terminating and the old Pod is among them, return the old Pod without a Node. Otherwise return None
+    if no Pod is ready.
+    """
+    own_pods = []
+    for raw in api.list_labelled_pods(deployment.namespace, deployment.pod_labels):
+        pod = parse_live(parse_pod, f"a Pod of Deployment {deployment.name}", raw)
+        # A ReplicaSet's name is its Deployment's name followed by the hash of the Pod template.
         owners = {owner.name.rpartition("-")[0] for owner in pod.owners}
         if pod.uid == deployment.last_pod_uid or deployment.name in owners:
-            own.append(pod)
-    for pod in own:
+            own_pods.append(pod)
+    for pod in own_pods:
         if pod.ready and not pod.terminating:
             node = api.get_node(pod.node_name)
             return Survivor(pod, None if node is None else parse_live(parse_node, "its Node", node))
-    # The status may still count the old Pod, whose eviction it has let through.
-    old = [pod for pod in own if pod.uid == deployment.last_pod_uid]
-    return Survivor(old[0], None) if old and all(pod.terminating for pod in own) else None
+    # The Deployment's status may still count the old Pod after its eviction has been allowed.
+    old_pods = [pod for pod in own_pods if pod.uid == deployment.last_pod_uid]
+    return (
+        Survivor(old_pods[0], None)
+        if old_pods and all(pod.terminating for pod in own_pods)
+        else None
+    )
 
 
 def render(step: Step) -> bytes:
-    """The answer's bytes: the same step gives the same bytes."""
-    answer: dict[str, object] = {}
+    """Return the Deployment sync response for a step as JSON. Equal steps give identical bytes."""
+    response: dict[str, object] = {}
     if step.clear:
-        marks: dict[str, str | None] = {names.DRAIN_RESTARTED_AT: None}
+        annotations: dict[str, str | None] = {names.DRAIN_RESTARTED_AT: None}
         if step.withdrawn_at is not None:
-            marks |= {names.DRAIN_LAST_POD_UID: None, names.DRAIN_WITHDRAWN_AT: step.withdrawn_at}
-        answer["annotations"] = marks
+            annotations |= {
+                names.DRAIN_LAST_POD_UID: None,
+                names.DRAIN_WITHDRAWN_AT: step.withdrawn_at,
+            }
+        response["annotations"] = annotations
     if step.look_again is not None:
-        answer["resyncAfterSeconds"] = seconds(step.look_again)
-    return json.dumps(answer, separators=(",", ":")).encode()
+        response["resyncAfterSeconds"] = seconds(step.look_again)
+    return json.dumps(response, separators=(",", ":")).encode()
 
 
 def _name(deployment: Deployment) -> str:
     return f"{deployment.namespace}/{deployment.name}"
 
 
-def _tracked(deployment: Deployment) -> str:
+def _request_key(deployment: Deployment) -> str:
+    """Return the cache key for a rollout request: the Deployment's UID and its ``restarted-at`` value."""
     return f"{deployment.uid} {deployment.restarted_at}"

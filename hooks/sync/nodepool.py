@@ -1,7 +1,10 @@
-"""The sync hook of NodePools: observe -> decide -> apply -> record, lane by lane -> answer.
+"""The sync hook that advances the node rotations of a NodePool.
 
-Any failure on the way raises, and the app answers with something else than 200: never a partial
-answer, which Metacontroller would apply.
+For each lane (one of the NodePool's concurrent rotations), the hook decides what to do, applies the
+writes, and records Events, log lines and metrics. It then builds one response for all lanes.
+
+A failure raises an exception, which results in an HTTP error. The hook never returns a partial
+response, because Metacontroller would apply it.
 """
 
 from __future__ import annotations
@@ -35,30 +38,33 @@ from hooks.telemetry.metrics import Metrics
 
 
 class ExaminedCache:
-    """What was read within the last minute of claims that were passed over: never the truth."""
+    """A one-minute cache of why NodeClaims that are due for rotation were skipped.
+
+    The cache only avoids repeating reads from the API server. Its entries may be out of date.
+    """
 
     def __init__(self) -> None:
-        self._kept: dict[str, tuple[datetime, Examined]] = {}
+        self._entries: dict[str, tuple[datetime, Examined]] = {}
         self._lock = Lock()
 
     def known(self, now: datetime) -> Mapping[str, Examined]:
-        """What need not be read again yet, by UID."""
+        """Drop the expired entries and return the cached results for skipped NodeClaims, by UID."""
         with self._lock:
-            self._kept = {uid: kept for uid, kept in self._kept.items() if kept[0] > now}
-            return {uid: examined for uid, (_, examined) in self._kept.items()}
+            self._entries = {uid: entry for uid, entry in self._entries.items() if entry[0] > now}
+            return {uid: examined for uid, (_, examined) in self._entries.items()}
 
     def remember(self, examined: Mapping[str, Examined], now: datetime) -> None:
-        """Keep these for a minute."""
+        """Cache the results for skipped NodeClaims, keyed by NodeClaim UID, for one minute from ``now``."""
         with self._lock:
-            self._kept |= {uid: (now + MEMORY, each) for uid, each in examined.items()}
+            self._entries |= {uid: (now + MEMORY, result) for uid, result in examined.items()}
 
 
 @dataclass(slots=True)
 class NodePoolSync:
-    """The hook with what it needs: the API, the settings, the clock, and its small memories.
+    """The NodePool sync hook's request handler, with its API client, settings, clock and in-memory caches.
 
-    ``within`` gives a view of the API none of whose calls outlives a deadline (on the monotonic
-    clock). ``clock`` is read once for each request.
+    ``within`` takes a deadline on the monotonic clock and returns an API client whose calls all end by
+    that deadline. ``clock`` is read once for each request.
     """
 
     settings: Settings
@@ -72,12 +78,16 @@ class NodePoolSync:
     none_missing: LRUCache[tuple[str, int], datetime] = field(
         default_factory=lambda: LRUCache(LONGEST_MEMORY)
     )
-    """When a lane, by pool UID and number, last had a placeholder, or was answered without one."""
+    """The last time that each lane's placeholder Pod either existed or was not requested.
+
+    The key is the NodePool's UID and the lane number. The time shows how long a requested placeholder
+    Pod has been missing.
+    """
 
     def __call__(self, body: bytes, *, deadline: float, request_id: str = "") -> bytes:
-        """Answer one sync request.
+        """Handle one sync request for a NodePool and return the response body for Metacontroller.
 
-        Errors: ShapeError for a body of the wrong shape, ClusterError for API trouble.
+        Raise ShapeError if the request body is invalid, and ClusterError if an API call fails.
         """
         request = parse_sync(body)
         now = self.clock()
@@ -89,38 +99,45 @@ class NodePoolSync:
             image=self.settings.placeholder_image,
             examined=self.examined.known(now),
         )
-        api, decisions, answered = self.within(deadline), list[Decision](), True
+        api, decisions, all_lanes_synced = self.within(deadline), list[Decision](), True
         lanes = turns(obs)
-        for turn in lanes:
+        for lane in lanes:
             try:
-                decisions.append(self._take(turn, api, request_id))
+                decisions.append(self._sync_lane(lane, api, request_id))
             except (OutOfTime, Unavailable):
-                # All lanes share the time of one pass: what the earlier ones did must be answered.
+                # All lanes share one deadline. The decisions of earlier lanes must still reach
+                # Metacontroller, so only fail the sync if there are none.
                 if not decisions:
                     raise
-                decisions.append(stop(turn, Reason.UNKNOWN_STATE))
-                answered = False
-            if not turn.last_turn and ends_the_pass(turn, decisions[-1]):
-                later = (stop(each, Reason.UNKNOWN_STATE) for each in lanes[len(decisions) :])
-                return render(*decisions, *later)
-        if answered:
+                decisions.append(stop(lane, Reason.UNKNOWN_STATE))
+                all_lanes_synced = False
+            if not lane.last_turn and ends_the_pass(lane, decisions[-1]):
+                skipped = (
+                    stop(later_lane, Reason.UNKNOWN_STATE) for later_lane in lanes[len(decisions) :]
+                )
+                return render(*decisions, *skipped)
+        if all_lanes_synced:
             self.metrics.show(obs.pool.name, *of_the_pass(decisions))
         return render(*decisions)
 
-    def _take(self, turn: Observation, api: Api, request_id: str) -> Decision:
-        lane = (turn.pool.uid, turn.pool.lane)
-        obs = replace(turn, none_missing_at=self.none_missing.get(lane))
+    def _sync_lane(self, lane_obs: Observation, api: Api, request_id: str) -> Decision:
+        """Sync one of the NodePool's concurrent rotations, update the caches, and return the decision."""
+        lane_key = (lane_obs.pool.uid, lane_obs.pool.lane)
+        obs = replace(lane_obs, none_missing_at=self.none_missing.get(lane_key))
         decision = self.carry_out(obs, api, request_id)
         self.examined.remember(decision.examined, obs.now)
         if placeholder_of(obs) is not None or decision.placeholder is None:
-            self.none_missing.put(lane, obs.now)
+            self.none_missing.put(lane_key, obs.now)
         return decision
 
     def carry_out(self, obs: Observation, api: Api, request_id: str) -> Decision:
-        """Decide for one lane, apply it, and tell of what landed; returns what to answer.
+        """Decide the next step of one rotation, apply its writes, and emit its Events, log lines and metrics.
 
-        That is the decision, or to stop, where a guard refused one of its writes.
-        Errors: ClusterError for API trouble; what had landed before stays, and is told.
+        Return the decision from which to build the hook response. If a safety check refused one of the
+        writes, return a decision to change nothing instead.
+
+        Raise ClusterError if an API call fails. Writes that succeeded before the failure are not
+        undone, and are still reported.
         """
         pool = obs.pool.name
         self.metrics.heard(pool)
@@ -129,14 +146,14 @@ class NodePoolSync:
         )
         decision = decide(obs, reader)
         recorder = EventRecorder(api, self.events)
-        landed = False
+        applied = False
         try:
             refusal = Applier(api, reader, recorder).apply(decision.writes)
             if refusal is None:
-                landed = True
+                applied = True
                 recorder.record_if_in_time(decision.announcements)
         finally:
-            self.journal.record(pool, decision, recorder.counted, request_id, landed=landed)
+            self.journal.record(pool, decision, recorder.counted, request_id, landed=applied)
             self.metrics.count(pool, decision, recorder.counted)
         return (
             decision if refusal is None else replace(stop(obs, refusal), figures=decision.figures)
@@ -144,23 +161,28 @@ class NodePoolSync:
 
 
 def seconds(span: timedelta) -> float | int:
-    """A span in seconds, whole ones as integers."""
+    """Return the duration in seconds, as an int if it is a whole number."""
     total = span.total_seconds()
     return int(total) if total.is_integer() else total
 
 
 def render(*decisions: Decision) -> bytes:
-    """The answer's bytes, for all lanes: the same decisions give the same bytes."""
-    answer: dict[str, object] = {}
-    annotations = merged(each.annotations for each in decisions)
+    """Return one NodePool sync response, as JSON, that combines the decisions of all concurrent rotations.
+
+    Equal decisions give identical bytes.
+    """
+    response: dict[str, object] = {}
+    annotations = merged(decision.annotations for decision in decisions)
     if annotations:
-        answer["annotations"] = dict(sorted(annotations.items()))
-    answer["attachments"] = [each.placeholder for each in decisions if each.placeholder is not None]
-    answer["resyncAfterSeconds"] = seconds(min(each.look_again for each in decisions))
-    return json.dumps(answer, separators=(",", ":"), default=_plain).encode()
+        response["annotations"] = dict(sorted(annotations.items()))
+    response["attachments"] = [
+        decision.placeholder for decision in decisions if decision.placeholder is not None
+    ]
+    response["resyncAfterSeconds"] = seconds(min(decision.look_again for decision in decisions))
+    return json.dumps(response, separators=(",", ":"), default=_json_default).encode()
 
 
-def _plain(value: object) -> object:
+def _json_default(value: object) -> object:
     if isinstance(value, Mapping):
         return dict(value)
     message = f"{type(value).__name__} has no place in an answer"

@@ -1,8 +1,7 @@
-"""From a checked request to everything that one pass rests on.
+"""Builds the :class:`Observation`, the input from which :mod:`hooks.rotation` decides a NodePool sync.
 
-Owns the order: the groups of a request come in any order, and a decision must not depend on it, so
-everything is sorted by name here, once. Leaves the reading of each object to :mod:`hooks.protocol`
-and every decision to :mod:`hooks.rotation`.
+Metacontroller sends objects in any order, and decisions must not depend on that order, so this module
+sorts all objects by name. :mod:`hooks.protocol` has already parsed them.
 """
 
 from __future__ import annotations
@@ -24,10 +23,11 @@ def observe(
     image: str,
     examined: Mapping[str, Examined],
 ) -> Observation:
-    """Put a request, the clock and the settings together.
+    """Return the input for a NodePool's rotation decisions: the request's objects, the time and the settings.
 
-    ``now`` is aware and read once for each request; ``examined`` is what was read of claims that
-    were passed over a moment ago. Only Pods in our namespace are placeholders.
+    ``now`` is timezone-aware and is read once for each request. ``examined`` holds the cached results
+    for recently skipped NodeClaims. Only Pods in ``namespace``, which is noderotation's own namespace,
+    count as placeholder Pods.
     """
     by_name = attrgetter("name")
     return Observation(

@@ -1,8 +1,10 @@
-"""The sync hook of RotationPolicies: what is seen becomes a status, and nothing else.
+"""The sync hook that computes the status of a RotationPolicy.
 
-Owns how a status is written. It has no children, no writes of its own and no live reads; the status
-that Metacontroller writes brings one more call, whose answer is the same. What can't be known is
-left out: a null would be dropped by the API server, and differ from what is stored for ever.
+The hook uses only the objects in the request. It makes no API calls and has no child objects. When
+Metacontroller writes the status, that triggers one more sync, which returns the same status.
+
+Unknown values are omitted instead of being set to null. The API server drops nulls, so the stored
+status would never match the response.
 """
 
 from __future__ import annotations
@@ -18,7 +20,10 @@ from hooks.sync.nodepool import seconds
 
 
 def sync(body: bytes, now: datetime, *, suspended: bool = False) -> bytes:
-    """Answer one sync request at ``now``, aware; raises ShapeError for a body of the wrong shape."""
+    """Return the sync response that contains the RotationPolicy's status at the timezone-aware time ``now``.
+
+    Raise ShapeError if the request body is invalid.
+    """
     request = parse_policy_sync(body)
     return render(
         status_of(
@@ -28,16 +33,16 @@ def sync(body: bytes, now: datetime, *, suspended: bool = False) -> bytes:
 
 
 def render(status: PolicyStatus) -> bytes:
-    """The answer's bytes: the same status gives the same bytes."""
-    answer: dict[str, object] = {
-        "status": _known(
+    """Return the RotationPolicy sync response for a status as JSON. Equal statuses give identical bytes."""
+    response: dict[str, object] = {
+        "status": _without_none(
             observedGeneration=status.generation,
             matchedNodePools=status.matched,
             rotatingNodePools=status.rotating,
             windowOpen=status.window_open,
-            nextWindow=_stamp(status.next_window),
+            nextWindow=_format_optional_time(status.next_window),
             heldBy=",".join(status.held_by) or None,
-            pools=[_pool(pool) for pool in status.pools],
+            pools=[_pool_status(pool) for pool in status.pools],
             conditions=[
                 {
                     "type": READY,
@@ -51,25 +56,25 @@ def render(status: PolicyStatus) -> bytes:
         "children": [],
         "resyncAfterSeconds": seconds(status.look_again),
     }
-    return json.dumps(answer, separators=(",", ":"), ensure_ascii=False).encode()
+    return json.dumps(response, separators=(",", ":"), ensure_ascii=False).encode()
 
 
-def _pool(pool: PoolStatus) -> dict[str, object]:
-    return _known(
+def _pool_status(pool: PoolStatus) -> dict[str, object]:
+    return _without_none(
         name=pool.name,
         phase=pool.phase.value,
         nodeClaim=pool.node_claim,
         rotations=[{"nodeClaim": claim, "phase": phase} for claim, phase in pool.rotations] or None,
         ageThreshold=None if pool.age_threshold is None else format_go(pool.age_threshold),
         capacity=pool.capacity,
-        lastRotationAt=_stamp(pool.last_rotation_at),
+        lastRotationAt=_format_optional_time(pool.last_rotation_at),
         findings=list(pool.findings) or None,
     )
 
 
-def _stamp(at: datetime | None) -> str | None:
+def _format_optional_time(at: datetime | None) -> str | None:
     return None if at is None else format_stamp(at)
 
 
-def _known(**fields: object) -> dict[str, object]:
+def _without_none(**fields: object) -> dict[str, object]:
     return {name: value for name, value in fields.items() if value is not None}
