@@ -1,8 +1,7 @@
-"""AdmissionReviews (admission.k8s.io/v1) about evictions: what the API server asks.
+"""Parsing of the AdmissionReviews (admission.k8s.io/v1) that the API server sends for Pod evictions.
 
-Owns the shape of the question, and what can be saved of one that hasn't that shape: the uid, without
-which nobody can be answered. Leaves the answer to :mod:`hooks.admission`. Fields that mean nothing
-here are tolerated.
+Unknown fields are ignored. If a review is invalid, the parser still tries to extract the request's UID,
+because the webhook cannot respond without it. :mod:`hooks.admission` builds the response.
 
 Recorded reviews are in tests/fixtures/recorded.
 """
@@ -30,14 +29,18 @@ EVICTION: Final = "eviction"
 CREATE: Final = "CREATE"
 LONGEST_UID: Final = 128
 LONGEST: Final[Mapping[str, int]] = MappingProxyType({"namespace": 63, "name": 253})
-"""In characters; Kubernetes has no longer ones, and what is longer must not be kept, or sent back."""
+"""The maximum length, in characters, of a namespace and of a Pod name.
+
+These are the limits of Kubernetes. The webhook must neither store a longer value nor send it back.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """A review: whom to answer, in which version, and what was asked.
+    """A parsed AdmissionReview: the UID and API version for the response, and the eviction to decide on.
 
-    ``review`` is the error instead where the rest of it hasn't the shape of a review.
+    If the UID is usable but the rest of the AdmissionReview is invalid, ``review`` is the validation
+    error.
     """
 
     uid: str
@@ -46,41 +49,41 @@ class Question:
 
 
 class PreconditionsShape(TypedDict, total=False):
-    """What must be so of the Pod that is deleted."""
+    """The ``preconditions`` of an Eviction: the UID that the Pod must have to be deleted."""
 
     uid: str | None
 
 
 class DeleteOptionsShape(TypedDict, total=False):
-    """How the Pod is to be deleted; ``dryRun`` is a list that holds "All", or nothing."""
+    """The ``deleteOptions`` of an Eviction. ``dryRun`` is a list that contains "All" or is empty."""
 
     dryRun: Any
     preconditions: PreconditionsShape | None
 
 
 class EvictionMeta(TypedDict, total=False):
-    """Metadata of an Eviction: the Pod's."""
+    """The ``metadata`` of an Eviction, which names the Pod to evict."""
 
     name: str | None
     namespace: str | None
 
 
 class EvictionShape(TypedDict, total=False):
-    """An Eviction (policy/v1, and v1beta1 which has the same fields)."""
+    """The schema of an Eviction in policy/v1 or policy/v1beta1, which have the same fields."""
 
     metadata: EvictionMeta | None
     deleteOptions: DeleteOptionsShape | None
 
 
 class ResourceShape(TypedDict, total=False):
-    """What kind of object the request is sent to."""
+    """The ``request.resource`` of an AdmissionReview: the API group and resource being accessed."""
 
     group: str | None
     resource: str | None
 
 
 class RequestShape(TypedDict):
-    """The question itself."""
+    """The ``request`` of an AdmissionReview, which describes the API call to allow or deny."""
 
     uid: Name
     resource: NotRequired[ResourceShape | None]
@@ -93,7 +96,7 @@ class RequestShape(TypedDict):
 
 
 class ReviewShape(TypedDict):
-    """The body of a call."""
+    """The schema of the AdmissionReview that the API server posts to the eviction webhook."""
 
     apiVersion: NotRequired[Any]
     request: RequestShape
@@ -103,30 +106,38 @@ _REVIEW: Final = TypeAdapter(ReviewShape)
 
 
 def parse_review(body: bytes) -> Question:
-    """Read the body of ``/admission/eviction``; raises ShapeError when it names no uid to answer to."""
+    """Parse the AdmissionReview in the body of a request to ``/admission/eviction``.
+
+    Raises ShapeError if the body has no usable request UID, because no response is possible without
+    one. Any other validation error is returned in the ``review`` field of the result.
+    """
     try:
         shape = from_bytes(_REVIEW, body)
     except ShapeError as error:
-        return _saved(body, error)
+        return _parse_invalid_review(body, error)
     request = shape["request"]
     if len(request["uid"]) > LONGEST_UID:
-        raise _too_long("uid", LONGEST_UID)
+        raise _too_long_error("uid", LONGEST_UID)
     try:
-        review: Review | ShapeError = _review(request)
+        review: Review | ShapeError = _parse_request(request)
     except ShapeError as error:
         review = error
-    return Question(request["uid"], _version(shape.get("apiVersion")), review)
+    return Question(request["uid"], _response_version(shape.get("apiVersion")), review)
 
 
-def _review(request: RequestShape) -> Review:
+def _parse_request(request: RequestShape) -> Review:
     if not _is_eviction(request):
-        return Review(_short("namespace", request), _short("name", request), is_eviction=False)
+        return Review(
+            _bounded_field("namespace", request), _bounded_field("name", request), is_eviction=False
+        )
     eviction = request.get("object") or {}
     meta, options = eviction.get("metadata") or {}, eviction.get("deleteOptions") or {}
     return Review(
-        namespace=_same("namespace", _short("namespace", request), meta.get("namespace")),
-        pod=_same("name", _short("name", request), meta.get("name")),
-        # kubectl drain --dry-run=server sets the second one only.
+        namespace=_matching_field(
+            "namespace", _bounded_field("namespace", request), meta.get("namespace")
+        ),
+        pod=_matching_field("name", _bounded_field("name", request), meta.get("name")),
+        # `kubectl drain --dry-run=server` sets dryRun only in the Eviction's deleteOptions.
         dry_run=bool(request.get("dryRun")) or bool(options.get("dryRun")),
         uid_wanted=(options.get("preconditions") or {}).get("uid"),
     )
@@ -142,30 +153,38 @@ def _is_eviction(request: RequestShape) -> bool:
     )
 
 
-def _same(field: str, asked: str, written: str | None) -> str:
-    """The request's word, or the Eviction's where it has none; two that differ are no Pod's."""
-    if asked and written and asked != written:
+def _matching_field(field: str, in_request: str, in_eviction: str | None) -> str:
+    """Return the Pod's name or namespace from the admission request, or else from the Eviction.
+
+    Raises ShapeError if the two values differ, if both are missing, or if the value is too long.
+    """
+    if in_request and in_eviction and in_request != in_eviction:
         raise ShapeError(f"request.object.metadata.{field}", f"is not the request's own {field}")
-    found = asked or written
-    if not found:
+    value = in_request or in_eviction
+    if not value:
         raise ShapeError(f"request.{field}", "is missing")
-    if len(found) > LONGEST[field]:
-        raise _too_long(f"object.metadata.{field}", LONGEST[field])
-    return found
+    if len(value) > LONGEST[field]:
+        raise _too_long_error(f"object.metadata.{field}", LONGEST[field])
+    return value
 
 
-def _short(field: Literal["namespace", "name"], request: RequestShape) -> str:
+def _bounded_field(field: Literal["namespace", "name"], request: RequestShape) -> str:
+    """Return the request's name or namespace ("" if absent), or raise ShapeError if it is too long."""
     text = request.get(field) or ""
     if len(text) > LONGEST[field]:
-        raise _too_long(field, LONGEST[field])
+        raise _too_long_error(field, LONGEST[field])
     return text
 
 
-def _too_long(field: str, most: int) -> ShapeError:
-    return ShapeError(f"request.{field}", f"is longer than {most} characters")
+def _too_long_error(field: str, max_length: int) -> ShapeError:
+    return ShapeError(f"request.{field}", f"is longer than {max_length} characters")
 
 
-def _saved(body: bytes, error: ShapeError) -> Question:
+def _parse_invalid_review(body: bytes, error: ShapeError) -> Question:
+    """Return the UID and API version of an invalid AdmissionReview, together with ``error``.
+
+    Raises ``error`` if the body has no usable request UID.
+    """
     try:
         parsed = json.loads(body)
     except (ValueError, RecursionError):
@@ -174,9 +193,12 @@ def _saved(body: bytes, error: ShapeError) -> Question:
     uid = request.get("uid") if isinstance(request, dict) else None
     if not isinstance(uid, str) or not 0 < len(uid) <= LONGEST_UID:
         raise error
-    return Question(uid, _version(parsed.get("apiVersion")), error)
+    return Question(uid, _response_version(parsed.get("apiVersion")), error)
 
 
-def _version(asked: object) -> str:
-    """The version to answer in: the asker's own, which has the same fields, or v1."""
-    return V1BETA1 if asked == V1BETA1 else V1
+def _response_version(requested: object) -> str:
+    """Return the ``apiVersion`` for the response: v1beta1 if the request used it, and otherwise v1.
+
+    Both versions have the same fields.
+    """
+    return V1BETA1 if requested == V1BETA1 else V1

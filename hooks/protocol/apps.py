@@ -1,8 +1,8 @@
-"""Pods, Nodes, ReplicaSets and Deployments become values of the graceful drain.
+"""Parsing of Pods, Nodes, ReplicaSets and Deployments for the graceful drain (the eviction webhook).
 
-Leaves the shapes to :mod:`hooks.protocol.apps_shapes` and what the values mean to
-:mod:`hooks.drain`. An annotation that can't be read is a value, a part that the API server would
-never have let in is a :class:`ShapeError`.
+The schemas are in :mod:`hooks.protocol.apps_shapes`, and :mod:`hooks.drain` makes the decisions. An
+invalid annotation is not an error: it is parsed as ``Malformed``. A field that the API server would
+have rejected raises :class:`ShapeError`.
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ from hooks.protocol.metadata import READY, holds
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_duration, parse_stamp
 
-_ROLLING: Final = "RollingUpdate"
-_HASH: Final = "pod-template-hash"
-_LONGEST_REVISION: Final = 18
-"""Digits: a revision is a signed 64-bit number."""
+_ROLLING_UPDATE: Final = "RollingUpdate"
+_POD_TEMPLATE_HASH: Final = "pod-template-hash"
+_MAX_REVISION_DIGITS: Final = 18
+"""The maximum number of digits in a Deployment revision, which must fit a signed 64-bit integer."""
 
 _POD: Final = TypeAdapter(EvictedShape)
 _REPLICA_SET: Final = TypeAdapter(ReplicaSetShape)
@@ -53,7 +53,7 @@ _DEPLOYMENT: Final = TypeAdapter(DeploymentShape)
 
 
 def parse_pod(value: object) -> Pod:
-    """Read a Pod; raises ShapeError when it isn't one."""
+    """Parse a Pod for the eviction webhook, or raise ShapeError if ``value`` is not a valid Pod."""
     shape = from_object(_POD, value)
     meta, status = shape["metadata"], shape.get("status") or {}
     spec = shape.get("spec") or {}
@@ -68,19 +68,22 @@ def parse_pod(value: object) -> Pod:
         node_name=spec.get("nodeName") or "",
         tolerations=tuple(
             Toleration(
-                one.get("key") or "",
-                one.get("effect") or "",
-                None if one.get("operator") == "Exists" else one.get("value") or "",
+                toleration.get("key") or "",
+                toleration.get("effect") or "",
+                None if toleration.get("operator") == "Exists" else toleration.get("value") or "",
             )
-            for one in spec.get("tolerations") or ()
+            for toleration in spec.get("tolerations") or ()
         ),
     )
 
 
 def parse_node(value: object) -> Node:
-    """Read a Node; raises ShapeError when it isn't one."""
+    """Parse a Node for the eviction webhook, or raise ShapeError if ``value`` is not a valid Node.
+
+    A cordoned Node gets an additional taint that represents the cordon.
+    """
     node = core.parse_node(value)
-    taints = tuple(Taint(one.key, one.effect, one.value) for one in node.taints)
+    taints = tuple(Taint(taint.key, taint.effect, taint.value) for taint in node.taints)
     return Node(
         name=node.name,
         uid=node.uid,
@@ -91,7 +94,7 @@ def parse_node(value: object) -> Node:
 
 
 def parse_replica_set(value: object) -> ReplicaSet:
-    """Read a ReplicaSet; raises ShapeError when it isn't one."""
+    """Parse a ReplicaSet, or raise ShapeError if ``value`` is not a valid ReplicaSet."""
     shape = from_object(_REPLICA_SET, value)
     meta, spec = shape["metadata"], shape.get("spec") or {}
     return ReplicaSet(
@@ -105,15 +108,15 @@ def parse_replica_set(value: object) -> ReplicaSet:
 
 
 def parse_deployment(value: object) -> Deployment:
-    """Read a Deployment; raises ShapeError when it isn't one."""
+    """Parse a Deployment, or raise ShapeError if ``value`` is not a valid Deployment."""
     return deployment_from(from_object(_DEPLOYMENT, value))
 
 
 def deployment_from(shape: DeploymentShape) -> Deployment:
-    """Read a Deployment whose shape was checked."""
+    """Convert a Deployment that has passed schema validation to the :class:`Deployment` dataclass."""
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
-    notes, replicas = meta.get("annotations") or {}, spec.get("replicas")
+    annotations, replicas = meta.get("annotations") or {}, spec.get("replicas")
     template = spec.get("template") or {}
     pod_spec, ready = template.get("spec"), status.get("readyReplicas") or 0
     available = (status.get("availableReplicas") or 0) if spec.get("minReadySeconds") else ready
@@ -124,7 +127,7 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         resource_version=meta.get("resourceVersion") or "",
         generation=meta.get("generation") or 0,
         deleting=bool(meta.get("deletionTimestamp")),
-        annotations=notes,
+        annotations=annotations,
         replicas=1 if replicas is None else replicas,
         paused=bool(spec.get("paused")),
         strategy=_strategy(spec.get("strategy")),
@@ -138,12 +141,12 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         ready=ready,
         warming=ready - available,
         unavailable=status.get("unavailableReplicas") or 0,
-        revision=read_revision(notes.get(names.REVISION)),
-        restarted_at=_stamp(notes.get(names.DRAIN_RESTARTED_AT)),
-        rolled_for=_stamp(notes.get(names.DRAIN_ROLLED_FOR)),
-        last_pod_uid=notes.get(names.DRAIN_LAST_POD_UID),
-        withdrawn_at=_stamp(notes.get(names.DRAIN_WITHDRAWN_AT)),
-        rollout_timeout=_span(notes.get(names.DRAIN_ROLLOUT_TIMEOUT)),
+        revision=read_revision(annotations.get(names.REVISION)),
+        restarted_at=_parse_timestamp(annotations.get(names.DRAIN_RESTARTED_AT)),
+        rolled_for=_parse_timestamp(annotations.get(names.DRAIN_ROLLED_FOR)),
+        last_pod_uid=annotations.get(names.DRAIN_LAST_POD_UID),
+        withdrawn_at=_parse_timestamp(annotations.get(names.DRAIN_WITHDRAWN_AT)),
+        rollout_timeout=_parse_optional_duration(annotations.get(names.DRAIN_ROLLOUT_TIMEOUT)),
     )
 
 
@@ -161,34 +164,38 @@ def _owners(shapes: Iterable[OwnerDetail] | None) -> tuple[Owner, ...]:
 
 
 def _without_hash(template: TemplateShape) -> Mapping[str, object]:
-    """What the Deployment controller compares: it adds a label that tells its ReplicaSets apart."""
+    """Return a copy of a Pod template without the ``pod-template-hash`` label.
+
+    The Deployment controller adds this label to distinguish its ReplicaSets, and ignores the label when
+    it compares templates.
+    """
     meta = template.get("metadata") or {}
     labels = meta.get("labels") or {}
-    rest = {key: value for key, value in labels.items() if key != _HASH}
-    return {**template, "metadata": {**meta, "labels": rest}}
+    other_labels = {key: value for key, value in labels.items() if key != _POD_TEMPLATE_HASH}
+    return {**template, "metadata": {**meta, "labels": other_labels}}
 
 
 def _last_restart(template: TemplateShape) -> Stamp:
-    notes = (template.get("metadata") or {}).get("annotations") or {}
-    return _stamp(notes.get(names.POD_TEMPLATE_RESTARTED_AT))
+    annotations = (template.get("metadata") or {}).get("annotations") or {}
+    return _parse_timestamp(annotations.get(names.POD_TEMPLATE_RESTARTED_AT))
 
 
 def _strategy(shape: StrategyShape | None) -> Strategy:
-    given = shape or {}
-    rolling = given.get("rollingUpdate") or {}
+    strategy = shape or {}
+    rolling = strategy.get("rollingUpdate") or {}
     return Strategy(
-        type=given.get("type") or _ROLLING,
+        type=strategy.get("type") or _ROLLING_UPDATE,
         max_surge=rolling.get("maxSurge"),
         max_unavailable=rolling.get("maxUnavailable"),
     )
 
 
-def _stamp(text: str | None) -> Stamp:
-    read = parse_stamp(text)
-    return read if read is None or isinstance(read, datetime) else Malformed(read.text)
+def _parse_timestamp(text: str | None) -> Stamp:
+    parsed = parse_stamp(text)
+    return parsed if parsed is None or isinstance(parsed, datetime) else Malformed(parsed.text)
 
 
-def _span(text: str | None) -> Span:
+def _parse_optional_duration(text: str | None) -> Span:
     if text is None:
         return None
     try:
@@ -198,9 +205,12 @@ def _span(text: str | None) -> Span:
 
 
 def read_revision(text: str | None) -> Revision:
-    """Read annotation deployment.kubernetes.io/revision; absent is None."""
+    """Parse the value of the ``deployment.kubernetes.io/revision`` annotation as an integer.
+
+    Return None if the annotation is absent, and ``Malformed`` if the value is not a valid revision.
+    """
     if text is None:
         return None
-    if not text.isascii() or not text.isdecimal() or len(text) > _LONGEST_REVISION:
+    if not text.isascii() or not text.isdecimal() or len(text) > _MAX_REVISION_DIGITS:
         return Malformed(text)
     return int(text)

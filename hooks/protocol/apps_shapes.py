@@ -1,6 +1,6 @@
-"""The wire shapes of Pods, ReplicaSets and Deployments, as far as a graceful drain needs them.
+"""Schemas of the Pod, ReplicaSet and Deployment fields that the graceful drain (eviction webhook) reads.
 
-Owns which fields are read at all. Leaves the reading to :mod:`hooks.protocol.apps`.
+:mod:`hooks.protocol.apps` converts the validated objects to dataclasses.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from hooks.protocol.metadata import ConditionShape, Name
 
 
 class OwnerDetail(TypedDict):
-    """One entry of ``metadata.ownerReferences``, with what tells namesakes apart."""
+    """An entry of ``metadata.ownerReferences``, with the UID that distinguishes owners of the same name."""
 
     apiVersion: str
     kind: str
@@ -25,7 +25,7 @@ class OwnerDetail(TypedDict):
 
 
 class OwnedMeta(TypedDict):
-    """Metadata of a Pod, ReplicaSet or Deployment."""
+    """The ``metadata`` of a Pod, ReplicaSet or Deployment."""
 
     name: Name
     namespace: Name
@@ -38,21 +38,21 @@ class OwnedMeta(TypedDict):
 
 
 class EvictedStatus(TypedDict, total=False):
-    """The status of a Pod."""
+    """The ``status`` of a Pod that is being evicted."""
 
     phase: str | None
     conditions: list[ConditionShape] | None
 
 
 class Placement(TypedDict, total=False):
-    """Where a Pod is, and where it may be."""
+    """The ``spec`` fields of a Pod that name its Node and the taints that it tolerates."""
 
     nodeName: str | None
     tolerations: list[TolerationShape] | None
 
 
 class EvictedShape(TypedDict):
-    """A Pod that is to be evicted."""
+    """The schema of a Pod that is being evicted."""
 
     metadata: OwnedMeta
     spec: NotRequired[Placement | None]
@@ -61,7 +61,7 @@ class EvictedShape(TypedDict):
 
 @with_config(ConfigDict(extra="allow"))
 class TemplateMeta(TypedDict, total=False):
-    """Metadata of a Pod template, where a restart is written."""
+    """The ``metadata`` of a Pod template, where a rollout restart sets the ``restartedAt`` annotation."""
 
     labels: dict[str, str] | None
     annotations: dict[str, str] | None
@@ -69,40 +69,40 @@ class TemplateMeta(TypedDict, total=False):
 
 @with_config(ConfigDict(extra="allow"))
 class TemplateShape(TypedDict, total=False):
-    """What Pods are made from; all of it is kept."""
+    """The Pod template of a Deployment or ReplicaSet. Fields that are not listed here are kept as well."""
 
     metadata: TemplateMeta | None
 
 
 class ReplicaSetSpec(TypedDict, total=False):
-    """The specification of a ReplicaSet."""
+    """The ``spec`` of a ReplicaSet."""
 
     template: TemplateShape | None
 
 
 class ReplicaSetShape(TypedDict):
-    """A ReplicaSet."""
+    """The schema of a ReplicaSet."""
 
     metadata: OwnedMeta
     spec: NotRequired[ReplicaSetSpec | None]
 
 
 class RollingShape(TypedDict, total=False):
-    """How a rolling update goes: numbers, or percentages of the replicas."""
+    """A Deployment's ``spec.strategy.rollingUpdate``. Each value is a number or a percentage of replicas."""
 
     maxSurge: StrictInt | str | None
     maxUnavailable: StrictInt | str | None
 
 
 class StrategyShape(TypedDict, total=False):
-    """How a Deployment replaces its Pods."""
+    """The ``spec.strategy`` of a Deployment, which specifies how its Pods are replaced."""
 
     type: str | None
     rollingUpdate: RollingShape | None
 
 
 class DeploymentSpec(TypedDict, total=False):
-    """The specification of a Deployment."""
+    """The ``spec`` of a Deployment."""
 
     replicas: StrictInt | None
     minReadySeconds: StrictInt | None
@@ -112,7 +112,7 @@ class DeploymentSpec(TypedDict, total=False):
 
 
 class DeploymentStatus(TypedDict, total=False):
-    """The status of a Deployment; a count that is missing is zero."""
+    """The ``status`` of a Deployment. A missing count means zero."""
 
     observedGeneration: StrictInt | None
     replicas: StrictInt | None
@@ -123,7 +123,7 @@ class DeploymentStatus(TypedDict, total=False):
 
 
 class DeploymentShape(TypedDict):
-    """A Deployment."""
+    """The schema of a Deployment."""
 
     metadata: OwnedMeta
     spec: NotRequired[DeploymentSpec | None]

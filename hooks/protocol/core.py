@@ -1,8 +1,8 @@
-"""Nodes, Pods (core/v1) and PodDisruptionBudgets (policy/v1) become values of the rotation.
+"""Parsing of Nodes, Pods, DaemonSets and PodDisruptionBudgets for node rotation.
 
-Leaves the shapes to :mod:`hooks.protocol.core_shapes` and what the values mean to
-:mod:`hooks.rotation`. A part that the API server would never have let in is a
-:class:`ShapeError`; annotations are kept as they stand.
+The schemas are in :mod:`hooks.protocol.core_shapes`, and :mod:`hooks.rotation` makes the decisions. A
+field that the API server would have rejected raises :class:`ShapeError`. Annotation values are not
+validated.
 """
 
 from __future__ import annotations
@@ -42,21 +42,26 @@ _NODECLAIM: Final = "NodeClaim"
 _NODE: Final = TypeAdapter(NodeShape)
 _POD: Final = TypeAdapter(PodShape)
 _DAEMON_SET: Final = TypeAdapter(DaemonSetShape)
-_BUDGET: Final = TypeAdapter(BudgetShape)
+_PDB: Final = TypeAdapter(BudgetShape)
 
 
 def parse_node(value: object) -> Node:
-    """Read a Node; raises ShapeError when it isn't one."""
+    """Parse a Node, or raise ShapeError if ``value`` is not a valid Node."""
     return node_from(from_object(_NODE, value))
 
 
 def parse_pod(value: object) -> Pod:
-    """Read a Pod; raises ShapeError when it isn't one."""
+    """Parse a Pod, or raise ShapeError if ``value`` is not a valid Pod."""
     return pod_from(from_object(_POD, value))
 
 
 def parse_any_pod(value: Mapping[str, Any]) -> Pod:
-    """Read somebody else's Pod: one that can't be read holds up its own node, and no other."""
+    """Parse a Pod that noderotation does not own, without failing if the Pod is invalid.
+
+    For an invalid Pod, the result has only the name, the namespace and the error message (in
+    ``unreadable``). Such a Pod therefore blocks the rotation of its own node only. Raises ShapeError if
+    the Pod does not even have a name.
+    """
     try:
         return parse_pod(value)
     except ShapeError as error:
@@ -67,7 +72,10 @@ def parse_any_pod(value: Mapping[str, Any]) -> Pod:
 
 
 def parse_daemon_set(value: object) -> Pod:
-    """Read a DaemonSet as the Pod that it would put on a node; raises ShapeError when it isn't one."""
+    """Parse a DaemonSet and return the Pod that the DaemonSet would create on a node.
+
+    Raises ShapeError if ``value`` is not a valid DaemonSet.
+    """
     shape = from_object(_DAEMON_SET, value)
     meta = shape["metadata"]
     meta["ownerReferences"] = [{"kind": "DaemonSet", "name": meta["name"]}]
@@ -75,43 +83,48 @@ def parse_daemon_set(value: object) -> Pod:
 
 
 def parse_budget(value: object) -> Budget:
-    """Read a PodDisruptionBudget; raises ShapeError when it isn't one."""
-    shape = from_object(_BUDGET, value)
+    """Parse a PodDisruptionBudget, or raise ShapeError if ``value`` is not a valid one."""
+    shape = from_object(_PDB, value)
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
-    wanted = status.get("desiredHealthy") or 0
+    desired_healthy = status.get("desiredHealthy") or 0
     expected = status.get("expectedPods") or 0
-    strict = spec.get("maxUnavailable") in {0, "0%"} or spec.get("minAvailable") == "100%"
-    broken = any(each.get("reason") == "SyncFailed" for each in status.get("conditions") or ())
+    allows_none = spec.get("maxUnavailable") in {0, "0%"} or spec.get("minAvailable") == "100%"
+    sync_failed = any(
+        condition.get("reason") == "SyncFailed" for condition in status.get("conditions") or ()
+    )
     return Budget(
         name=meta["name"],
         namespace=meta.get("namespace") or "",
         selector=placement.selector(spec.get("selector")),
         allowed=status.get("disruptionsAllowed") or 0,
-        enough_healthy=(status.get("currentHealthy") or 0) >= wanted > 0,
+        enough_healthy=(status.get("currentHealthy") or 0) >= desired_healthy > 0,
         always_evicts_unhealthy=spec.get("unhealthyPodEvictionPolicy") == _ALWAYS_ALLOW,
-        never_allows=strict or broken or wanted >= expected > 0,
+        never_allows=allows_none or sync_failed or desired_healthy >= expected > 0,
         expected=expected,
     )
 
 
 def node_from(shape: NodeShape) -> Node:
-    """Read a Node whose shape was checked; raises ShapeError for an unreadable quantity."""
+    """Convert a Node that has passed schema validation to the :class:`Node` dataclass.
+
+    Raises ShapeError if a resource quantity is invalid.
+    """
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
-    marks, labels = meta.get("annotations") or {}, meta.get("labels") or {}
+    annotations, labels = meta.get("annotations") or {}, meta.get("labels") or {}
     allocatable = status.get("allocatable")
     return Node(
         name=meta["name"],
         uid=meta.get("uid") or "",
         resource_version=meta.get("resourceVersion") or "",
-        owner_claim=_owner_claim(meta.get("ownerReferences")),
+        owner_claim=_owner_nodeclaim(meta.get("ownerReferences")),
         labels=labels,
-        surge_for=marks.get("surge_for"),
+        surge_for=annotations.get("surge_for"),
         surge_for_label=labels.get(names.SURGE_FOR),
-        do_not_disrupt=marks.get("do_not_disrupt"),
-        do_not_disrupt_owned=marks.get("owned") == names.TRUE,
-        cordoned_by_us=marks.get("cordoned") == names.TRUE,
+        do_not_disrupt=annotations.get("do_not_disrupt"),
+        do_not_disrupt_owned=annotations.get("owned") == names.TRUE,
+        cordoned_by_us=annotations.get("cordoned") == names.TRUE,
         unschedulable=bool(spec.get("unschedulable")),
         ready=holds(status.get("conditions"), READY),
         deleting=bool(meta.get("deletionTimestamp")),
@@ -121,10 +134,13 @@ def node_from(shape: NodeShape) -> Node:
 
 
 def pod_from(shape: PodShape) -> Pod:
-    """Read a Pod whose shape was checked; raises ShapeError for an unreadable quantity."""
+    """Convert a Pod that has passed schema validation to the :class:`Pod` dataclass.
+
+    Raises ShapeError if a resource quantity or a label selector operator is invalid.
+    """
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
-    marks, labels = meta.get("annotations") or {}, meta.get("labels") or {}
+    annotations, labels = meta.get("annotations") or {}, meta.get("labels") or {}
     pod_level = spec.get("resources") or {}
     affinity = spec.get("affinity") or {}
     owner = _controller(meta.get("ownerReferences"))
@@ -141,9 +157,9 @@ def pod_from(shape: PodShape) -> Pod:
         controller_kind=owner["kind"],
         controller_name=owner["name"],
         created=parse_stamp(meta.get("creationTimestamp")),
-        mirror="mirror" in marks,
-        # The annotation has the full name, where the label had to be cut.
-        surge_for=marks.get("surge_for") or labels.get(names.SURGE_FOR),
+        mirror="mirror" in annotations,
+        # Prefer the annotation: it has the full NodeClaim name, which the label may truncate.
+        surge_for=annotations.get("surge_for") or labels.get(names.SURGE_FOR),
         containers=_containers(
             spec.get("containers"), status.get("containerStatuses"), "spec.containers"
         ),
@@ -153,8 +169,8 @@ def pod_from(shape: PodShape) -> Pod:
         overhead=amounts(spec.get("overhead"), "spec.overhead"),
         pod_requests=amounts(pod_level.get("requests"), "spec.resources.requests"),
         pod_limits=amounts(pod_level.get("limits"), "spec.resources.limits"),
-        pod_granted=_granted(status) if pod_level else None,
-        resize_infeasible=_is_infeasible(status),
+        pod_granted=_granted_resources(status) if pod_level else None,
+        resize_infeasible=_is_resize_infeasible(status),
         node_selector=spec.get("nodeSelector") or {},
         required_node_terms=placement.node_terms(
             (affinity.get("nodeAffinity") or {}).get(placement.REQUIRED)
@@ -166,8 +182,8 @@ def pod_from(shape: PodShape) -> Pod:
         host_ports=placement.host_ports(spec),
         volumes=placement.volumes(spec, meta),
         claims_devices=bool(spec.get("resourceClaims")),
-        do_not_disrupt=marks.get("do_not_disrupt"),
-        outlives_drain=any(map(_bears_the_drain, spec.get("tolerations") or ())),
+        do_not_disrupt=annotations.get("do_not_disrupt"),
+        outlives_drain=any(map(_tolerates_disrupted_taint, spec.get("tolerations") or ())),
         conditions=tuple(
             (entry["type"], entry["status"], entry.get("message") or "")
             for entry in status.get("conditions") or ()
@@ -175,18 +191,20 @@ def pod_from(shape: PodShape) -> Pod:
     )
 
 
-def _owner_claim(owners: Iterable[OwnerShape] | None) -> str | None:
+def _owner_nodeclaim(owners: Iterable[OwnerShape] | None) -> str | None:
     return next((owner["name"] for owner in owners or () if owner["kind"] == _NODECLAIM), None)
 
 
 def _controller(owners: Iterable[OwnerShape] | None) -> OwnerShape:
-    """The owner that calls itself the controller, else the first that doesn't deny it.
+    """Return the owner reference that counts as the Pod's controller.
 
-    Karpenter, which re-fits a node's Pods, doesn't ask for more than an owner of the kind.
+    This is the owner with ``controller: true``, or else the first owner that does not set
+    ``controller``. The fallback is there because Karpenter looks only at an owner's kind when it
+    simulates rescheduling a node's Pods. If neither owner exists, the returned kind and name are empty.
     """
-    possible = [owner for owner in owners or () if owner.get("controller") is not False]
-    possible.sort(key=lambda owner: not owner.get("controller"))
-    return possible[0] if possible else {"kind": "", "name": ""}
+    eligible = [owner for owner in owners or () if owner.get("controller") is not False]
+    eligible.sort(key=lambda owner: not owner.get("controller"))
+    return eligible[0] if eligible else {"kind": "", "name": ""}
 
 
 def _containers(
@@ -205,29 +223,37 @@ def _container(shape: ContainerShape, status: Granted, field: str) -> Container:
         requests=amounts(resources.get("requests"), f"{field}.resources.requests"),
         limits=amounts(resources.get("limits"), f"{field}.resources.limits"),
         restartable=shape.get("restartPolicy") == _ALWAYS,
-        granted=_granted(status),
+        granted=_granted_resources(status),
     )
 
 
-def _granted(status: Granted) -> Resources | None:
+def _granted_resources(status: Granted) -> Resources | None:
+    """Return the larger of the allocated and the actual requests in a status, or None if it has neither."""
     allocated = amounts(status.get("allocatedResources"), "status.allocatedResources")
     actual = amounts((status.get("resources") or {}).get("requests"), "status.resources.requests")
     return larger(allocated, actual) or None
 
 
-def _is_infeasible(status: PodStatus) -> bool:
-    """Whether the node can never grant a resize; before Kubernetes 1.33 a field of its own said so."""
+def _is_resize_infeasible(status: PodStatus) -> bool:
+    """Return whether the Pod's status reports an in-place resize that its node can never grant.
+
+    Kubernetes reports this in ``status.resize`` before 1.33, and in the PodResizePending condition from
+    1.33.
+    """
     return status.get("resize") == _INFEASIBLE or any(
         entry["type"] == "PodResizePending" and entry.get("reason") == _INFEASIBLE
         for entry in status.get("conditions") or ()
     )
 
 
-def _bears_the_drain(toleration: TolerationShape) -> bool:
-    """Whether it tolerates the taint that Karpenter drains under, which has no value."""
+def _tolerates_disrupted_taint(toleration: TolerationShape) -> bool:
+    """Return whether a toleration matches the taint that Karpenter puts on a node that it drains.
+
+    That taint is ``karpenter.sh/disrupted:NoSchedule``, and it has no value.
+    """
     if toleration.get("effect") not in {None, "", _NO_SCHEDULE}:
         return False
-    key, anything = toleration.get("key"), toleration.get("operator") == _EXISTS
+    key, any_value = toleration.get("key"), toleration.get("operator") == _EXISTS
     if not key:
-        return anything
-    return key == names.DISRUPTED_TAINT and (anything or not toleration.get("value"))
+        return any_value
+    return key == names.DISRUPTED_TAINT and (any_value or not toleration.get("value"))

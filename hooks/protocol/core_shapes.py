@@ -1,7 +1,8 @@
-"""The wire shapes of Nodes, Pods, DaemonSets and PodDisruptionBudgets, as far as a rotation needs them.
+"""Schemas of the Node, Pod, DaemonSet and PodDisruptionBudget fields that node rotation reads.
 
-Owns which fields are read at all. Leaves the reading to :mod:`hooks.protocol.core`. The keys of a
-checked annotation map are the field names here, not the keys on the wire.
+:mod:`hooks.protocol.core` converts the validated objects to dataclasses. After validation, annotations
+are keyed by the field names declared here (``surge_for``), not by their Kubernetes keys
+(``noderotation.io/surge-for``).
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from hooks.protocol.metadata import (
 
 
 class Marks(TypedDict, total=False):
-    """Those annotations of a Node or Pod that mean something to us."""
+    """The annotations of a Node or Pod that noderotation reads."""
 
     surge_for: Annotated[str, Field(alias=names.SURGE_FOR)]
     do_not_disrupt: Annotated[str, Field(alias=names.DO_NOT_DISRUPT)]
@@ -34,7 +35,7 @@ class Marks(TypedDict, total=False):
 
 
 class ObjectMeta(TypedDict):
-    """Metadata of a Node, Pod or PodDisruptionBudget."""
+    """The ``metadata`` of a Node, Pod, DaemonSet or PodDisruptionBudget."""
 
     name: Name
     namespace: NotRequired[str | None]
@@ -48,21 +49,21 @@ class ObjectMeta(TypedDict):
 
 
 class NodeSpec(TypedDict, total=False):
-    """The specification of a Node."""
+    """The ``spec`` of a Node."""
 
     unschedulable: StrictBool | None
     taints: list[TaintShape] | None
 
 
 class NodeStatus(TypedDict, total=False):
-    """The status of a Node."""
+    """The ``status`` of a Node."""
 
     allocatable: Quantities | None
     conditions: list[ConditionShape] | None
 
 
 class NodeShape(TypedDict):
-    """A Node."""
+    """The schema of a Node."""
 
     metadata: ObjectMeta
     spec: NotRequired[NodeSpec | None]
@@ -70,14 +71,14 @@ class NodeShape(TypedDict):
 
 
 class ResourcesShape(TypedDict, total=False):
-    """Requests and limits of a container or of a whole Pod."""
+    """The resource requests and limits of a container or of a whole Pod."""
 
     requests: Quantities | None
     limits: Quantities | None
 
 
 class PortShape(TypedDict, total=False):
-    """A port of a container."""
+    """An entry of a container's ``ports``."""
 
     containerPort: StrictInt | None
     hostPort: StrictInt | None
@@ -86,7 +87,7 @@ class PortShape(TypedDict, total=False):
 
 
 class ContainerShape(TypedDict, total=False):
-    """A container; ``restartPolicy`` occurs only on init containers."""
+    """A container in a Pod's ``spec``. Only init containers have a ``restartPolicy``."""
 
     resources: ResourcesShape | None
     restartPolicy: str | None
@@ -95,7 +96,7 @@ class ContainerShape(TypedDict, total=False):
 
 
 class Granted(TypedDict, total=False):
-    """What a container, or a whole Pod, has been given."""
+    """The status fields that report the resources the kubelet has given to a container or a whole Pod."""
 
     name: str | None
     allocatedResources: Quantities | None
@@ -103,33 +104,33 @@ class Granted(TypedDict, total=False):
 
 
 class NodeTerm(TypedDict, total=False):
-    """One alternative of a node affinity; ``matchFields`` can only name the Node itself."""
+    """One of a node affinity's ``nodeSelectorTerms``. ``matchFields`` can match only the Node's name."""
 
     matchExpressions: list[RequirementShape] | None
     matchFields: list[RequirementShape] | None
 
 
 class NodeTerms(TypedDict):
-    """The alternatives of a required node affinity."""
+    """A required node affinity. A Node must match at least one of the terms."""
 
     nodeSelectorTerms: list[NodeTerm]
 
 
 class NodeAffinity(TypedDict, total=False):
-    """What a Pod asks of its Node."""
+    """The ``spec.affinity.nodeAffinity`` of a Pod. Only the required rules are read."""
 
     requiredDuringSchedulingIgnoredDuringExecution: NodeTerms | None
 
 
 class SelectorShape(TypedDict, total=False):
-    """A label selector; one without any constraint selects everything."""
+    """A Kubernetes label selector. An empty selector matches every object."""
 
     matchLabels: dict[str, str] | None
     matchExpressions: list[RequirementShape] | None
 
 
 class PodTermShape(TypedDict):
-    """A term of a Pod affinity or anti-affinity, or a spread constraint."""
+    """A Pod affinity term, a Pod anti-affinity term or a topology spread constraint."""
 
     topologyKey: Name
     labelSelector: NotRequired[SelectorShape | None]
@@ -144,19 +145,19 @@ class PodTermShape(TypedDict):
 
 
 class PodAffinity(TypedDict, total=False):
-    """Which Pods a Pod has to be with, or apart from."""
+    """The ``podAffinity`` or ``podAntiAffinity`` of a Pod. Only the required terms are read."""
 
     requiredDuringSchedulingIgnoredDuringExecution: list[PodTermShape] | None
 
 
 class ClaimSource(TypedDict):
-    """The PersistentVolumeClaim of a volume."""
+    """The reference from a Pod's volume to a PersistentVolumeClaim."""
 
     claimName: str
 
 
 class VolumeShape(TypedDict, total=False):
-    """A volume of a Pod."""
+    """An entry of a Pod's ``spec.volumes``."""
 
     name: str | None
     persistentVolumeClaim: ClaimSource | None
@@ -164,7 +165,7 @@ class VolumeShape(TypedDict, total=False):
 
 
 class Affinity(TypedDict, total=False):
-    """What a Pod asks of its surroundings."""
+    """The ``spec.affinity`` of a Pod."""
 
     nodeAffinity: NodeAffinity | None
     podAffinity: PodAffinity | None
@@ -172,7 +173,11 @@ class Affinity(TypedDict, total=False):
 
 
 class TolerationShape(TypedDict, total=False):
-    """A taint that a Pod puts up with; an absent effect or (with Exists) key means each."""
+    """An entry of a Pod's ``spec.tolerations``.
+
+    A missing ``effect`` matches every effect. A missing ``key`` with the operator Exists matches every
+    key.
+    """
 
     key: str | None
     operator: str | None
@@ -182,7 +187,7 @@ class TolerationShape(TypedDict, total=False):
 
 
 class PodSpec(TypedDict, total=False):
-    """The specification of a Pod."""
+    """The ``spec`` of a Pod."""
 
     nodeName: str | None
     containers: list[ContainerShape] | None
@@ -199,7 +204,7 @@ class PodSpec(TypedDict, total=False):
 
 
 class PodStatus(Granted, total=False):
-    """The status of a Pod."""
+    """The ``status`` of a Pod."""
 
     phase: str | None
     startTime: str | None
@@ -210,7 +215,7 @@ class PodStatus(Granted, total=False):
 
 
 class PodShape(TypedDict):
-    """A Pod."""
+    """The schema of a Pod."""
 
     metadata: ObjectMeta
     spec: NotRequired[PodSpec | None]
@@ -218,26 +223,26 @@ class PodShape(TypedDict):
 
 
 class PodTemplate(TypedDict):
-    """What Pods are made from."""
+    """The Pod template of a DaemonSet."""
 
     spec: PodSpec
 
 
 class DaemonSetSpec(TypedDict):
-    """The specification of a DaemonSet."""
+    """The ``spec`` of a DaemonSet."""
 
     template: PodTemplate
 
 
 class DaemonSetShape(TypedDict):
-    """A DaemonSet."""
+    """The schema of a DaemonSet."""
 
     metadata: ObjectMeta
     spec: DaemonSetSpec
 
 
 class BudgetSpec(TypedDict, total=False):
-    """The specification of a PodDisruptionBudget."""
+    """The ``spec`` of a PodDisruptionBudget."""
 
     selector: SelectorShape | None
     minAvailable: StrictInt | str | None
@@ -246,7 +251,7 @@ class BudgetSpec(TypedDict, total=False):
 
 
 class BudgetStatus(TypedDict, total=False):
-    """The status of a PodDisruptionBudget."""
+    """The ``status`` of a PodDisruptionBudget."""
 
     disruptionsAllowed: StrictInt | None
     currentHealthy: StrictInt | None
@@ -256,7 +261,7 @@ class BudgetStatus(TypedDict, total=False):
 
 
 class BudgetShape(TypedDict):
-    """A PodDisruptionBudget."""
+    """The schema of a PodDisruptionBudget."""
 
     metadata: ObjectMeta
     spec: NotRequired[BudgetSpec | None]

@@ -1,10 +1,10 @@
-"""The hook API of Metacontroller (v2): what a call for a tracked Deployment says.
+"""Parsing of Metacontroller's sync requests (hook API v2) for a Deployment in a graceful drain.
 
-Owns the shape of the requests of DecoratorController ``graceful-drain``, which has neither
-attachments nor related objects. Leaves the Deployment to :mod:`hooks.protocol.apps`, and the answer
-to :mod:`hooks.sync`.
+The requests come from the DecoratorController ``graceful-drain``, which has neither attachments nor
+related objects. :mod:`hooks.protocol.apps` parses the Deployment, and :mod:`hooks.sync` builds the
+response.
 
-Recorded requests are in tests/fixtures/recorded/deployment-rollout.jsonl.
+Recorded requests are in tests/fixtures/recorded/deployment-rollout.jsonl.gz.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from hooks.protocol.validation import from_bytes
 
 
 class DeploymentSyncShape(TypedDict):
-    """The body of a sync call."""
+    """The schema of the sync request that Metacontroller sends for a Deployment."""
 
     object: DeploymentShape
 
@@ -30,5 +30,8 @@ _SYNC: Final = TypeAdapter(DeploymentSyncShape)
 
 
 def parse_deployment_sync(body: bytes) -> Deployment:
-    """Read the body of ``/sync/deployment``; raises ShapeError with the path of the field."""
+    """Return the Deployment in the body of a request to ``/sync/deployment``.
+
+    Raises ShapeError, with the path of the invalid field, if the body does not match the schema.
+    """
     return deployment_from(from_bytes(_SYNC, body)["object"])

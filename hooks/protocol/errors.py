@@ -1,27 +1,28 @@
-"""The one error of this layer: what came over the wire doesn't have the shape that it should have.
+"""The exception for a request or Kubernetes object that fails validation.
 
-Owns that error. Leaves its translation to an HTTP status to :mod:`hooks.app.errors`.
+:mod:`hooks.app.errors` maps the exception to an HTTP status.
 """
 
 from __future__ import annotations
 
 
 class ShapeError(Exception):
-    """Something from outside has the wrong shape; nothing may be decided on it.
+    """A request or Kubernetes object does not match its schema, so no decision may be based on it.
 
-    ``field`` is the path of the offending part (``object.metadata.name``, or ``body`` for the
-    whole), ``message`` says what is wrong with it. Both are safe to show to the caller.
+    ``field`` is the path of the invalid field, such as ``object.metadata.name``, or ``body`` if the
+    input as a whole is invalid. ``message`` describes the problem. Both are safe to return to the HTTP
+    client.
     """
 
     field: str
     message: str
 
     def __init__(self, field: str, message: str) -> None:
-        """Keep both parts; the text of the exception is ``field: message``."""
+        """Store the field path and the message, and set the exception's text to ``field: message``."""
         super().__init__(f"{field}: {message}")
         self.field = field
         self.message = message
 
     def inside(self, parent: str) -> ShapeError:
-        """The same finding, seen from the object that holds this one at ``parent``."""
+        """Return a copy of this error whose field path is prefixed with ``parent``."""
         return ShapeError(f"{parent}.{self.field}", self.message)

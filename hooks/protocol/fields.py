@@ -1,6 +1,6 @@
-"""Where the fields of an object belong, to help people who put one elsewhere or misspelt it.
+"""Error messages for misplaced or misspelt fields in a manifest.
 
-Owns that advice. Which fields there are is said by whoever knows the object.
+The caller supplies the fields that are valid for the kind of object.
 """
 
 from __future__ import annotations
@@ -13,36 +13,51 @@ from pydantic import BaseModel
 from hooks.protocol import suggestions
 
 Fields: TypeAlias = Mapping[str, frozenset[str]]
-"""Path of each part of an object, without indexes, to the names of its fields; "" is the object."""
+"""The valid field names at each path of an object.
+
+A path such as ``spec.maintenanceWindows`` has no list indexes. The empty path is the top level.
+"""
 
 
 def fields_of(shape: type[BaseModel], place: str) -> dict[str, frozenset[str]]:
-    """The fields of a closed shape that stands at ``place``, and of all its parts."""
+    """Return the field names of a pydantic model and of all its nested models, keyed by path.
+
+    ``place`` is the path of the model itself in the manifest, such as ``spec``.
+    """
     names = {entry.alias or name: entry.annotation for name, entry in shape.model_fields.items()}
-    found = {place: frozenset(names)}
+    fields = {place: frozenset(names)}
     for name, annotation in names.items():
-        for part in _shapes(annotation):
-            found |= fields_of(part, f"{place}.{name}")
-    return found
+        for model in _nested_models(annotation):
+            fields |= fields_of(model, f"{place}.{name}")
+    return fields
 
 
 def meant(name: str, place: str, fields: Fields) -> str:
-    """What to do with a field that isn't one at that place; empty when nothing like it is known."""
-    elsewhere = [f"{other}.{name}".lstrip(".") for other, names in fields.items() if name in names]
-    if elsewhere:
-        return f"is not a field there: it belongs to {' or '.join(elsewhere)}"
-    guess = suggestions.field(name, fields.get(place, ()))
-    return f"is not a known field: {guess}" if guess else ""
+    """Return advice for the unexpected field ``name`` at the path ``place`` of a manifest.
+
+    The advice gives the paths where the field belongs, or else a valid field with a similar name. The
+    result is empty if there is neither.
+    """
+    valid_paths = [
+        f"{other}.{name}".lstrip(".") for other, names in fields.items() if name in names
+    ]
+    if valid_paths:
+        return f"is not a field there: it belongs to {' or '.join(valid_paths)}"
+    hint = suggestions.field(name, fields.get(place, ()))
+    return f"is not a known field: {hint}" if hint else ""
 
 
 def unknown(name: str, place: str, fields: Fields) -> str:
-    """What to do with a field that a closed object doesn't have."""
+    """Return the error message for the field ``name``, which is not allowed at the path ``place``.
+
+    The message suggests the correct path or spelling if possible.
+    """
     return meant(name, place, fields) or "is not a known field: remove it, or check its spelling"
 
 
-def _shapes(annotation: object) -> Iterator[type[BaseModel]]:
-    """The shapes inside a type such as ``list[Shape] | None``."""
+def _nested_models(annotation: object) -> Iterator[type[BaseModel]]:
+    """Yield the pydantic models that occur in a type annotation such as ``list[Model] | None``."""
     if isinstance(annotation, type) and issubclass(annotation, BaseModel):
         yield annotation
-    for part in get_args(annotation):
-        yield from _shapes(part)
+    for argument in get_args(annotation):
+        yield from _nested_models(argument)

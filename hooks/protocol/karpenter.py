@@ -1,9 +1,9 @@
-"""NodePools and NodeClaims (karpenter.sh/v1): how they become :class:`Pool` and :class:`Claim`.
+"""Parsing of NodePools and NodeClaims (karpenter.sh/v1) into :class:`Pool` and :class:`Claim`.
 
-Owns that reading. Leaves the shapes to :mod:`hooks.protocol.karpenter_shapes` and what the values
-mean to :mod:`hooks.rotation`. An annotation that is there but can't be read becomes Malformed; a
-part that the API server would never have let in is a :class:`ShapeError`. An empty annotation
-names nothing, so of those that hold a name it counts as absent; everywhere else it is unreadable.
+The schemas are in :mod:`hooks.protocol.karpenter_shapes`, and :mod:`hooks.rotation` makes the
+decisions. A field that the API server would have rejected raises :class:`ShapeError`. An invalid
+annotation is not an error: it is parsed as ``Malformed``. An empty annotation counts as absent if its
+value should be a name, and as invalid otherwise.
 """
 
 from __future__ import annotations
@@ -48,17 +48,17 @@ _REGISTERED: Final = "Registered"
 _DRIFTED: Final = "Drifted"
 _NODES: Final = "nodes"
 _IN: Final = "In"
-_AUTO_MODE: Final = "eks.amazonaws.com"
-"""API group of the node classes of EKS Auto Mode."""
-_BUILT_IN: Final = frozenset({"general-purpose", "system"})
-"""The NodePools that EKS Auto Mode brings."""
+_AUTO_MODE_GROUP: Final = "eks.amazonaws.com"
+"""The API group of the NodeClasses of EKS Auto Mode."""
+_BUILT_IN_NODEPOOLS: Final = frozenset({"general-purpose", "system"})
+"""The names of the NodePools that EKS Auto Mode creates itself."""
 _MANAGED_BY: Final = ("app.kubernetes.io/managed-by", "eks")
-_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType({"expireAfter": "720h"})
-"""Of Karpenter's own schema."""
+_KARPENTER_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType({"expireAfter": "720h"})
+"""The defaults that Karpenter's CRD sets in a NodePool's ``spec.template.spec``."""
 _AUTO_MODE_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType(
     {"expireAfter": "336h", "terminationGracePeriod": "24h"}
 )
-_COUNT: Final = re.compile(r"[0-9]{1,9}")
+_COUNT_PATTERN: Final = re.compile(r"[0-9]{1,9}")
 _STATES: Final[dict[str, ClaimState]] = {state.value: state for state in ClaimState}
 
 _ROTATION_SCOPED: Final = {
@@ -71,7 +71,10 @@ _ROTATION_SCOPED: Final = {
     "workloads": names.WORKLOADS,
     "abort": names.ABORT,
 }
-"""Field of the shape to annotation key, for names.CLEARED_AT_THE_END."""
+"""The annotations that are removed when a rotation ends (``names.CLEARED_AT_THE_END``).
+
+Each entry maps a field of :class:`PoolAnnotations` to its annotation key.
+"""
 
 
 _POOL: Final = TypeAdapter(PoolShape)
@@ -81,12 +84,15 @@ _CLAIM_DETAILS: Final = TypeAdapter(ClaimDetails)
 
 
 def parse_nodepool(value: object) -> Pool:
-    """Read a NodePool; raises ShapeError when it isn't one."""
+    """Parse a NodePool, or raise ShapeError if ``value`` is not a valid NodePool."""
     return pool_from(from_object(_POOL, value))
 
 
 def parse_nodeclaim(value: object) -> Claim:
-    """Read a NodeClaim with all its details; raises ShapeError when it isn't one."""
+    """Parse a NodeClaim, including its requirements, capacity, allocatable resources and conditions.
+
+    Raises ShapeError if ``value`` is not a valid NodeClaim.
+    """
     claim = claim_from(from_object(_CLAIM, value))
     details = from_object(_CLAIM_DETAILS, value)
     spec, status = details.get("spec") or {}, details.get("status") or {}
@@ -104,7 +110,10 @@ def parse_nodeclaim(value: object) -> Claim:
 
 
 def claim_from(shape: ClaimShape) -> Claim:
-    """Read a NodeClaim of a request; runs a thousand times a pass, so it looks up each part once."""
+    """Convert a NodeClaim that has passed schema validation to the :class:`Claim` dataclass.
+
+    A sync request can contain a thousand NodeClaims, so this function looks up each field only once.
+    """
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
     labels = meta.get("labels") or {}
@@ -136,44 +145,56 @@ def claim_from(shape: ClaimShape) -> Claim:
         termination_grace_period=parse_span(spec.get("terminationGracePeriod")),
     )
     annotations = meta.get("annotations")
-    return _annotated(claim, annotations) if annotations else claim
+    return _with_annotations(claim, annotations) if annotations else claim
 
 
 def defaults_of(spec: Mapping[str, Any]) -> Mapping[str, str]:
-    """What is filled in where the template of a NodePool says nothing."""
+    """Return the default ``expireAfter`` and ``terminationGracePeriod`` for a NodePool's template spec.
+
+    The NodeClass reference determines whether the defaults of EKS Auto Mode or of Karpenter apply.
+    Karpenter has no default ``terminationGracePeriod``.
+    """
     group = (spec.get("nodeClassRef") or {}).get("group")
-    return _AUTO_MODE_DEFAULTS if group == _AUTO_MODE else _DEFAULTS
+    return _AUTO_MODE_DEFAULTS if group == _AUTO_MODE_GROUP else _KARPENTER_DEFAULTS
 
 
-def _annotated(claim: Claim, annotations: ClaimAnnotations) -> Claim:
-    """Add what we wrote on it, which few claims have."""
-    others = _count(annotations.get("other_failures"))
+def _with_annotations(claim: Claim, annotations: ClaimAnnotations) -> Claim:
+    """Return a copy of ``claim`` with the values of noderotation's annotations filled in.
+
+    This is a separate step because few NodeClaims have these annotations.
+    """
+    other_failures = _parse_count(annotations.get("other_failures"))
     return replace(
         claim,
-        state=_state(annotations.get("state")),
+        state=_parse_state(annotations.get("state")),
         started_at=parse_stamp(annotations.get("started_at")),
         failed_at=parse_stamp(annotations.get("failed_at")),
-        retry_count=_count(annotations.get("retry_count")),
-        # One that can't be read relaxes nothing.
-        other_failures=others if isinstance(others, int) else sys.maxsize,
+        retry_count=_parse_count(annotations.get("retry_count")),
+        # Only failures caused by a lack of capacity relax the successor node's requirements. If
+        # this count is invalid, attribute every failure to another cause, so nothing is relaxed.
+        other_failures=other_failures if isinstance(other_failures, int) else sys.maxsize,
         frozen_attempt=parse_stamp(annotations.get("frozen_attempt")),
         surge_claim=annotations.get("surge_claim") or None,
         due_requested=annotations.get("due") == names.TRUE,
     )
 
 
-def _state(text: str | None) -> ClaimState | Malformed | None:
+def _parse_state(text: str | None) -> ClaimState | Malformed | None:
     return None if text is None else _STATES.get(text) or Malformed(text)
 
 
-def _count(text: str | None) -> int | Malformed:
+def _parse_count(text: str | None) -> int | Malformed:
     if text is None:
         return 0
-    return int(text) if _COUNT.fullmatch(text) else Malformed(text)
+    return int(text) if _COUNT_PATTERN.fullmatch(text) else Malformed(text)
 
 
 def pool_from(shape: PoolShape) -> Pool:
-    """Read a NodePool; raises ShapeError for a quantity that can't be read."""
+    """Convert a NodePool that has passed schema validation to the :class:`Pool` dataclass.
+
+    A lane is one of a NodePool's concurrent rotations. The result has the state of lane 1, and
+    ``siblings`` has the other lanes. Raises ShapeError if a resource quantity is invalid.
+    """
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
     template = spec.get("template") or {}
@@ -196,32 +217,41 @@ def pool_from(shape: PoolShape) -> Pool:
         static=spec.get("replicas") is not None,
         replicas=spec.get("replicas") or 0,
         auto_mode=auto_mode,
-        built_in=auto_mode and (meta["name"] in _BUILT_IN or _MANAGED_BY in labels.items()),
-        nodes_opt_out=_opts_out(template),
-        expire_after=_span("expireAfter", template_spec, defaults),
-        termination_grace_period=_span("terminationGracePeriod", template_spec, defaults),
+        built_in=auto_mode
+        and (meta["name"] in _BUILT_IN_NODEPOOLS or _MANAGED_BY in labels.items()),
+        nodes_opt_out=_has_do_not_disrupt(template),
+        expire_after=_template_duration("expireAfter", template_spec, defaults),
+        termination_grace_period=_template_duration(
+            "terminationGracePeriod", template_spec, defaults
+        ),
         requirements=_template_requirements(template, template_spec),
         taints=taints(template_spec.get("taints")),
         limits=amounts(spec.get("limits"), "spec.limits"),
-        used=_used(status),
-        not_ready=_not_ready(status),
-        not_registering=_not_registering(status),
-        drift_is_held=any(map(_holds_drift, (spec.get("disruption") or {}).get("budgets") or ())),
+        used=_used_resources(status),
+        not_ready=_not_ready_reason(status),
+        not_registering=_registration_problem(status),
+        drift_is_held=any(map(_blocks_drift, (spec.get("disruption") or {}).get("budgets") or ())),
     )
-    further = _further_lanes(meta.get("every_annotation") or {})
-    return _lane(pool, 1, annotations, tuple(_lane(pool, *each) for each in further))
+    extra_lanes = _extra_lane_annotations(meta.get("every_annotation") or {})
+    return _with_lane_state(
+        pool, 1, annotations, tuple(_with_lane_state(pool, *lane) for lane in extra_lanes)
+    )
 
 
-def _further_lanes(annotations: Mapping[str, object]) -> list[tuple[int, PoolAnnotations]]:
-    found: dict[int, dict[str, object]] = {}
+def _extra_lane_annotations(annotations: Mapping[str, object]) -> list[tuple[int, PoolAnnotations]]:
+    """Group a NodePool's ``lane-N.`` annotations by lane number, with that prefix removed.
+
+    A lane is one of a NodePool's concurrent rotations. Lane 1 uses no prefix and is not in the result.
+    """
+    by_lane: dict[int, dict[str, object]] = {}
     for key, value in annotations.items():
         if key in names.LANE_KEYS:
-            number, plain = names.LANE_KEYS[key]
-            found.setdefault(number, {})[plain] = value
-    return [(number, from_object(_ANNOTATIONS, found[number])) for number in sorted(found)]
+            number, base_key = names.LANE_KEYS[key]
+            by_lane.setdefault(number, {})[base_key] = value
+    return [(number, from_object(_ANNOTATIONS, by_lane[number])) for number in sorted(by_lane)]
 
 
-def _lane(
+def _with_lane_state(
     pool: Pool, number: int, annotations: PoolAnnotations, siblings: tuple[Pool, ...] = ()
 ) -> Pool:
     return replace(
@@ -233,9 +263,9 @@ def _lane(
         delete_decided=annotations.get("delete_decided") == names.DRAINING,
         draining_at=parse_stamp(annotations.get("draining_at")),
         surge_wait=annotations.get("surge_wait") or None,
-        mode=_mode(annotations.get("mode")),
-        workloads=_words(annotations.get("workloads")),
-        last_workloads=_words(annotations.get("last_workloads")),
+        mode=_parse_mode(annotations.get("mode")),
+        workloads=_split_commas(annotations.get("workloads")),
+        last_workloads=_split_commas(annotations.get("last_workloads")),
         abort=annotations.get("abort") or None,
         last_rotation_at=parse_stamp(annotations.get("last_rotation_at")),
         leftovers=frozenset(
@@ -244,23 +274,24 @@ def _lane(
     )
 
 
-def _holds_drift(budget: DisruptionBudget) -> bool:
-    # To Karpenter a budget without reasons is for all, and one with an empty list for none.
+def _blocks_drift(budget: DisruptionBudget) -> bool:
+    # Karpenter applies a budget without `reasons` to every reason, and one with an empty list to none.
+    """Return whether a NodePool disruption budget stops Karpenter from ever replacing drifted nodes."""
     reasons = budget.get("reasons")
-    always = not budget.get("schedule") and (reasons is None or _DRIFTED in reasons)
-    return always and str(budget.get("nodes")) in {"0", "0%"}
+    always_applies = not budget.get("schedule") and (reasons is None or _DRIFTED in reasons)
+    return always_applies and str(budget.get("nodes")) in {"0", "0%"}
 
 
-def _words(text: str | None) -> frozenset[str]:
+def _split_commas(text: str | None) -> frozenset[str]:
     return frozenset(text.split(",") if text else ())
 
 
-def _opts_out(template: Template) -> bool:
+def _has_do_not_disrupt(template: Template) -> bool:
     annotations = (template.get("metadata") or {}).get("annotations") or {}
     return annotations.get("do_not_disrupt") == names.TRUE
 
 
-def _span(
+def _template_duration(
     field: Literal["expireAfter", "terminationGracePeriod"],
     spec: TemplateSpec,
     defaults: Mapping[str, str],
@@ -269,36 +300,43 @@ def _span(
     return parse_span(defaults.get(field) if text is None else text)
 
 
-def _mode(text: str | None) -> Mode:
+def _parse_mode(text: str | None) -> Mode:
     return next((mode for mode in Mode if mode == text), Mode.SURGE)
 
 
 def _template_requirements(template: Template, spec: TemplateSpec) -> tuple[Requirement, ...]:
-    """The template's requirements; each of its labels says that the value is just that."""
+    """Return the requirements of a NodePool's template, plus an ``In`` requirement for each label."""
     labels = (template.get("metadata") or {}).get("labels") or {}
     return requirements(spec.get("requirements")) + tuple(
         Requirement(key, _IN, (value,)) for key, value in sorted(labels.items())
     )
 
 
-def _not_ready(status: PoolStatus) -> str | None:
-    for entry in status.get("conditions") or ():
-        if entry["type"] == READY and entry["status"] != HOLDS:
-            why = entry.get("message") or entry.get("reason") or entry["status"]
-            # After each edit Ready is Unknown for a moment, though all that it rests on still holds.
-            edited = all(part.endswith(f"={HOLDS}") for part in why.split(", "))
-            return None if edited and entry["status"] == "Unknown" else why
+def _not_ready_reason(status: PoolStatus) -> str | None:
+    """Return why the NodePool's Ready condition is not True, or None if it is True or absent."""
+    for condition in status.get("conditions") or ():
+        if condition["type"] == READY and condition["status"] != HOLDS:
+            reason = condition.get("message") or condition.get("reason") or condition["status"]
+            # After each edit of the NodePool, Ready is briefly Unknown although its message lists
+            # only conditions that are True. Treat that state as ready.
+            just_edited = all(part.endswith(f"={HOLDS}") for part in reason.split(", "))
+            return None if just_edited and condition["status"] == "Unknown" else reason
     return None
 
 
-def _not_registering(status: PoolStatus) -> str | None:
-    told = {entry["type"]: entry["status"] for entry in status.get("conditions") or ()}
-    why = "the pool's last new nodes didn't join (NodeRegistrationHealthy is False): mend the node class"
-    return why if told.get("NodeRegistrationHealthy") == "False" else None
+def _registration_problem(status: PoolStatus) -> str | None:
+    statuses = {
+        condition["type"]: condition["status"] for condition in status.get("conditions") or ()
+    }
+    message = "the pool's last new nodes didn't join (NodeRegistrationHealthy is False): mend the node class"
+    return message if statuses.get("NodeRegistrationHealthy") == "False" else None
 
 
-def _used(status: PoolStatus) -> Resources:
-    """What the pool uses; the plain count of nodes is newer than the resource of that name."""
+def _used_resources(status: PoolStatus) -> Resources:
+    """Return the resources that a NodePool uses, including its number of nodes under ``nodes``.
+
+    ``status.nodes`` is a newer field than ``status.resources.nodes``, and takes precedence.
+    """
     used = amounts(status.get("resources"), "status.resources")
     count = status.get("nodes")
     return used if count is None else {**used, _NODES: Fraction(count)}

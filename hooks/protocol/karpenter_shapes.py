@@ -1,8 +1,9 @@
-"""The wire shapes of NodePools and NodeClaims (karpenter.sh/v1), as far as a rotation needs them.
+"""Schemas of the NodePool and NodeClaim (karpenter.sh/v1) fields that node rotation reads.
 
-Owns which fields are read at all: what isn't named here never becomes a Python object, which is
-most of a request. Leaves the reading to :mod:`hooks.protocol.karpenter`. The keys of a checked
-annotation map are the field names here, not the keys on the wire.
+Most of a sync request consists of fields that are not listed here, and pydantic creates no Python
+objects for those. :mod:`hooks.protocol.karpenter` converts the validated objects to dataclasses. After
+validation, noderotation's annotations are keyed by the field names declared here (``started_at``), not
+by their Kubernetes keys (``noderotation.io/started-at``).
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from hooks.protocol.metadata import (
 
 
 class ClaimAnnotations(TypedDict, total=False):
-    """Those annotations of a NodeClaim that are ours."""
+    """The annotations that noderotation defines for a NodeClaim."""
 
     state: Annotated[str, Field(alias=names.STATE)]
     started_at: Annotated[str, Field(alias=names.STARTED_AT)]
@@ -37,7 +38,7 @@ class ClaimAnnotations(TypedDict, total=False):
 
 
 class ClaimLabels(TypedDict, total=False):
-    """Those labels of a NodeClaim that say where it belongs, what it is and on which host it is."""
+    """The labels of a NodeClaim that give its NodePool, instance type and hostname."""
 
     pool: Annotated[str, Field(alias=names.NODEPOOL_LABEL)]
     instance_type: Annotated[str, Field(alias=names.INSTANCE_TYPE_LABEL)]
@@ -45,7 +46,7 @@ class ClaimLabels(TypedDict, total=False):
 
 
 class ClaimMeta(TypedDict):
-    """Metadata of a NodeClaim."""
+    """The ``metadata`` of a NodeClaim."""
 
     name: Name
     uid: Name
@@ -57,21 +58,25 @@ class ClaimMeta(TypedDict):
 
 
 class ClaimSpec(TypedDict, total=False):
-    """What a NodeClaim says about its own end."""
+    """The ``spec`` fields of a NodeClaim that set when it expires and how long its drain may take."""
 
     expireAfter: str | None
     terminationGracePeriod: str | None
 
 
 class ClaimStatus(TypedDict, total=False):
-    """How far a NodeClaim is."""
+    """The ``status`` fields of a NodeClaim that every sync reads: the Node's name and the conditions."""
 
     nodeName: str | None
     conditions: list[ConditionShape] | None
 
 
 class ClaimShape(TypedDict):
-    """A NodeClaim in a request, which holds a thousand of them: only what every pass needs."""
+    """The schema of a NodeClaim in a sync request.
+
+    A request can contain a thousand NodeClaims, so the schema lists only the fields that every sync
+    needs.
+    """
 
     metadata: ClaimMeta
     spec: NotRequired[ClaimSpec | None]
@@ -79,13 +84,13 @@ class ClaimShape(TypedDict):
 
 
 class ClaimDetailSpec(TypedDict, total=False):
-    """What only a live read fills."""
+    """The ``spec`` fields that are parsed only when a NodeClaim is fetched from the API server."""
 
     requirements: list[RequirementShape] | None
 
 
 class ClaimDetailStatus(TypedDict, total=False):
-    """What only a live read fills."""
+    """The ``status`` fields that are parsed only when a NodeClaim is fetched from the API server."""
 
     capacity: Quantities | None
     allocatable: Quantities | None
@@ -93,14 +98,17 @@ class ClaimDetailStatus(TypedDict, total=False):
 
 
 class ClaimDetails(TypedDict):
-    """The rest of a NodeClaim, of which a decision needs one or two at most."""
+    """The additional fields that are parsed when a NodeClaim is fetched from the API server.
+
+    :class:`ClaimShape` omits these fields because a sync needs them for at most one or two NodeClaims.
+    """
 
     spec: NotRequired[ClaimDetailSpec | None]
     status: NotRequired[ClaimDetailStatus | None]
 
 
 class PoolAnnotations(TypedDict, total=False):
-    """Those annotations of a NodePool that are ours."""
+    """The annotations that noderotation defines for a NodePool."""
 
     anchor: Annotated[str, Field(alias=names.ACTIVE_ROTATION)]
     anchor_uid: Annotated[str, Field(alias=names.ACTIVE_ROTATION_UID)]
@@ -120,7 +128,7 @@ class PoolAnnotations(TypedDict, total=False):
 
 
 class PoolMeta(TypedDict):
-    """Metadata of a NodePool; one from a file has no UID yet."""
+    """The ``metadata`` of a NodePool. ``uid`` is optional because a NodePool in a manifest file has none."""
 
     name: Name
     uid: NotRequired[str | None]
@@ -129,30 +137,34 @@ class PoolMeta(TypedDict):
     labels: NotRequired[dict[str, str] | None]
     annotations: NotRequired[PoolAnnotations | None]
     every_annotation: NotRequired[Annotated[Any, Field(alias="annotations")]]
-    """The same once more, for the keys of further lanes."""
+    """All annotations of the NodePool, unfiltered.
+
+    Concurrent rotations after the first store their state under keys with a ``lane-N.`` prefix, which
+    the ``annotations`` field drops.
+    """
 
 
 class TemplateAnnotations(TypedDict, total=False):
-    """Those annotations of the pool's nodes that matter to a rotation."""
+    """The annotations in a NodePool's template that affect the rotation of its nodes."""
 
     do_not_disrupt: Annotated[str, Field(alias=names.DO_NOT_DISRUPT)]
 
 
 class TemplateMeta(TypedDict, total=False):
-    """What the pool's nodes are labelled and annotated with."""
+    """A NodePool's ``spec.template.metadata``: the labels and annotations that its nodes get."""
 
     labels: dict[str, str] | None
     annotations: TemplateAnnotations | None
 
 
 class NodeClassRef(TypedDict, total=False):
-    """Who makes the pool's nodes."""
+    """A NodePool's ``nodeClassRef``. The API group identifies the provider, such as EKS Auto Mode."""
 
     group: str | None
 
 
 class TemplateSpec(TypedDict, total=False):
-    """What the pool's nodes are made of."""
+    """The ``spec.template.spec`` of a NodePool."""
 
     expireAfter: str | None
     terminationGracePeriod: str | None
@@ -162,14 +174,14 @@ class TemplateSpec(TypedDict, total=False):
 
 
 class Template(TypedDict, total=False):
-    """The template of the pool's NodeClaims."""
+    """The ``spec.template`` of a NodePool, from which Karpenter creates NodeClaims."""
 
     metadata: TemplateMeta | None
     spec: TemplateSpec | None
 
 
 class DisruptionBudget(TypedDict, total=False):
-    """How many nodes Karpenter may replace at once, for which reasons and when."""
+    """A NodePool disruption budget: how many nodes Karpenter may disrupt at once, when and why."""
 
     nodes: object
     reasons: list[str] | None
@@ -177,13 +189,13 @@ class DisruptionBudget(TypedDict, total=False):
 
 
 class Disruption(TypedDict, total=False):
-    """What Karpenter may do by itself."""
+    """The ``spec.disruption`` of a NodePool, which limits Karpenter's own voluntary disruptions."""
 
     budgets: list[DisruptionBudget] | None
 
 
 class PoolSpec(TypedDict, total=False):
-    """The specification of a NodePool."""
+    """The ``spec`` of a NodePool."""
 
     replicas: StrictInt | None
     limits: Quantities | None
@@ -192,7 +204,7 @@ class PoolSpec(TypedDict, total=False):
 
 
 class PoolStatus(TypedDict, total=False):
-    """What a NodePool uses."""
+    """The ``status`` of a NodePool: its resource usage, number of nodes and conditions."""
 
     resources: Quantities | None
     nodes: StrictInt | None
@@ -200,7 +212,7 @@ class PoolStatus(TypedDict, total=False):
 
 
 class PoolShape(TypedDict):
-    """A NodePool."""
+    """The schema of a NodePool."""
 
     metadata: PoolMeta
     spec: NotRequired[PoolSpec | None]

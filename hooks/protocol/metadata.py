@@ -1,6 +1,7 @@
-"""What every Kubernetes object has: metadata, conditions, owners, taints, requirements.
+"""Schemas and parsers for fields that many kinds of Kubernetes object share.
 
-Owns these shapes and how their strings become values.
+These are names, timestamps, conditions, owner references, resource quantities, taints and selector
+requirements.
 """
 
 from __future__ import annotations
@@ -18,28 +19,31 @@ from hooks.rotation.model.objects import Requirement, Resources, Taint
 from hooks.rotation.model.quantity import parse_quantity
 
 Name = Annotated[str, Field(min_length=1)]
-"""The name of an object; never empty."""
+"""The name or UID of a Kubernetes object, or another string that must not be empty."""
 
 Quantities = dict[str, Any]
-"""Resource name to quantity: a string, or a plain number where a CRD says int-or-string."""
+"""A map from resource name to unparsed quantity.
+
+A quantity is a string such as ``1.5Gi``, or a plain number where a CRD declares int-or-string.
+"""
 
 
 class ConditionShape(TypedDict):
-    """One entry of ``status.conditions``, as far as every pass needs it."""
+    """An entry of ``status.conditions``, with only its type and status."""
 
     type: str
     status: str
 
 
 class ConditionDetail(ConditionShape):
-    """One entry of ``status.conditions`` with its grounds."""
+    """An entry of ``status.conditions``, including its reason and message."""
 
     reason: NotRequired[str | None]
     message: NotRequired[str | None]
 
 
 class OwnerShape(TypedDict):
-    """One entry of ``metadata.ownerReferences``."""
+    """An entry of ``metadata.ownerReferences``."""
 
     kind: str
     name: str
@@ -47,7 +51,7 @@ class OwnerShape(TypedDict):
 
 
 class TaintShape(TypedDict):
-    """One taint."""
+    """A taint of a Node or of a NodePool's template."""
 
     key: str
     effect: str
@@ -55,7 +59,7 @@ class TaintShape(TypedDict):
 
 
 class RequirementShape(TypedDict):
-    """One node selector requirement; ``minValues`` is Karpenter's own."""
+    """A node selector or label selector requirement. ``minValues`` is a Karpenter extension."""
 
     key: str
     operator: str
@@ -68,31 +72,41 @@ HOLDS: Final = "True"
 
 
 def holds(conditions: Iterable[ConditionShape] | None, kind: str) -> bool:
-    """Whether the condition of that type is there and ``True``."""
-    return any(entry["type"] == kind and entry["status"] == HOLDS for entry in conditions or ())
+    """Return whether ``conditions`` has a condition of type ``kind`` whose status is ``True``."""
+    return any(
+        condition["type"] == kind and condition["status"] == HOLDS for condition in conditions or ()
+    )
 
 
 def instant(text: str, field: str) -> datetime:
-    """A time that only the API server writes, so that an unreadable one is a wrong shape."""
-    read = parse_stamp(text)
-    if not isinstance(read, datetime):
+    """Parse an RFC 3339 timestamp, or raise ShapeError for the path ``field`` if it is invalid.
+
+    Use this for timestamps that the API server writes or validates, where an invalid value means that
+    the whole object is invalid.
+    """
+    parsed = parse_stamp(text)
+    if not isinstance(parsed, datetime):
         raise ShapeError(field, f"{text[:64]!r} is not a time such as 2026-01-31T09:30:00Z")
-    return read
+    return parsed
 
 
 def amounts(quantities: Quantities | None, field: str) -> Resources:
-    """Resource amounts; one that can't be read is a wrong shape, for no API server lets it in."""
-    read = {}
+    """Parse a map of resource quantities, such as a container's requests, into exact numbers.
+
+    An invalid quantity raises ShapeError, because the API server would have rejected it. ``field`` is
+    the path of the map, for the error message.
+    """
+    parsed = {}
     for name, text in (quantities or {}).items():
         try:
-            read[name] = parse_quantity(text)
+            parsed[name] = parse_quantity(text)
         except ValueError as error:
             raise ShapeError(f"{field}.{name}", str(error)[:512]) from None
-    return read
+    return parsed
 
 
 def requirements(shapes: Iterable[RequirementShape] | None) -> tuple[Requirement, ...]:
-    """Requirements in the order in which they stand."""
+    """Convert selector requirements to :class:`Requirement` dataclasses, keeping their order."""
     return tuple(
         Requirement(
             shape["key"],
@@ -105,7 +119,7 @@ def requirements(shapes: Iterable[RequirementShape] | None) -> tuple[Requirement
 
 
 def taints(shapes: Iterable[TaintShape] | None) -> tuple[Taint, ...]:
-    """Taints in the order in which they stand."""
+    """Convert taints to :class:`Taint` dataclasses, keeping their order."""
     return tuple(
         Taint(shape["key"], shape["effect"], shape.get("value") or "") for shape in shapes or ()
     )

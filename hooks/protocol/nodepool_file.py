@@ -1,8 +1,8 @@
-"""NodePools as people write them: what the API server makes of one, and what it refuses.
+"""Validation and parsing of NodePool manifests that have not been through the API server.
 
-Owns what happens between a file and the object that Karpenter sees: nulls, texts that aren't
-texts, fields in the wrong place. Leaves what is read of the result, and its defaults, to
-:mod:`hooks.protocol.karpenter`.
+This module does what the API server would do when the manifest is applied: it drops null fields and
+detects invalid values, such as a label that is not a string. It also reports misplaced fields.
+:mod:`hooks.protocol.karpenter` then parses the result and applies the defaults.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ Json = dict[str, Any]
 _INVALID: Final = ObjectCode.NODEPOOL_INVALID
 _TEMPLATE_SPEC: Final = ("spec", "template", "spec")
 _DURATION: Final = "([0-9]+[smh])+"
-_SPANS: Final[Mapping[str, tuple[re.Pattern[str], str, Callable[[object], str]]]] = (
+_DURATION_FIELDS: Final[Mapping[str, tuple[re.Pattern[str], str, Callable[[object], str]]]] = (
     MappingProxyType(
         {
             "expireAfter": (
@@ -47,7 +47,10 @@ _SPANS: Final[Mapping[str, tuple[re.Pattern[str], str, Callable[[object], str]]]
         }
     )
 )
-"""What Karpenter takes, which is less than Go's durations."""
+"""The duration fields of a NodePool's template, each with its pattern, error message and hint function.
+
+The patterns are those of Karpenter's CRD, which accepts only a subset of Go durations.
+"""
 _FIELDS: Final[Fields] = MappingProxyType(
     {
         "": frozenset({"apiVersion", "kind", "metadata", "spec", "status"}),
@@ -75,35 +78,43 @@ _SHAPE: Final = TypeAdapter(PoolShape)
 
 @dataclass(frozen=True, slots=True)
 class PoolFile:
-    """What can be read of a NodePool, what of it is wrong, and which defaults it gets."""
+    """A parsed NodePool manifest: the valid fields, the problems found and the defaults that apply."""
 
     pool: Pool
     findings: tuple[Finding, ...]
     defaults: tuple[tuple[str, str], ...]
-    """Name and value of each duration that the file leaves out."""
+    """The name and default value of each duration field that the manifest omits."""
 
 
 def parse_nodepool_file(value: Mapping[str, Any]) -> PoolFile:
-    """Read a NodePool with a name from a file; nothing else that is wrong with it is an error."""
-    stored = _pruned(value)
-    found = [*_misplaced(stored), *_durations(stored)]
-    for check in (_metadata, _quantities, _shape, _requirements):
+    """Parse a NodePool manifest from a file, and return the NodePool with the problems found in it.
+
+    The manifest must have ``metadata.name``. Any other problem is returned as a finding instead of
+    raised.
+    """
+    stored = _normalize(value)
+    findings = [*_check_misplaced_fields(stored), *_check_durations(stored)]
+    for check in (_check_metadata, _check_quantities, _check_schema, _check_requirements):
         for place, finding in list(check(stored)):
-            found.append(finding)
-            _drop(stored, place)
-    spec = _part(stored, *_TEMPLATE_SPEC)
-    unsaid = tuple((name, text) for name, text in defaults_of(spec).items() if name not in spec)
-    return PoolFile(parse_nodepool(stored), tuple(found), unsaid)
+            findings.append(finding)
+            _delete_field(stored, place)
+    spec = _dict_at(stored, *_TEMPLATE_SPEC)
+    defaults = tuple((name, text) for name, text in defaults_of(spec).items() if name not in spec)
+    return PoolFile(parse_nodepool(stored), tuple(findings), defaults)
 
 
-def _pruned(value: Mapping[str, Any]) -> Json:
-    """The object without its nulls; a label or annotation of its own without a value is empty."""
+def _normalize(value: Mapping[str, Any]) -> Json:
+    """Return a copy of a manifest without its null fields, as the API server would store it.
+
+    A null value in the top-level ``metadata.labels`` or ``metadata.annotations`` becomes an empty
+    string.
+    """
     stored = _without_nulls(value)
     metadata = value.get("metadata")
     for kind in ("labels", "annotations"):
-        texts = metadata.get(kind) if isinstance(metadata, dict) else None
-        if isinstance(texts, dict):
-            filled = {key: "" if text is None else text for key, text in texts.items()}
+        entries = metadata.get(kind) if isinstance(metadata, dict) else None
+        if isinstance(entries, dict):
+            filled = {key: "" if text is None else text for key, text in entries.items()}
             stored["metadata"][kind] = filled
     return stored
 
@@ -116,25 +127,31 @@ def _without_nulls(value: Mapping[str, Any]) -> Json:
     }
 
 
-def _part(value: Json, *place: str) -> Json:
-    """An object inside of another one; an empty one where there is none."""
-    found: Any = value
+def _dict_at(value: Json, *place: str) -> Json:
+    """Return the nested dictionary at the path ``place``, or an empty dictionary if there is none."""
+    current: Any = value
     for step in place:
-        found = found.get(step) if isinstance(found, dict) else None
-    return found if isinstance(found, dict) else {}
+        current = current.get(step) if isinstance(current, dict) else None
+    return current if isinstance(current, dict) else {}
 
 
-def _drop(value: Json, place: Location) -> None:
-    """Leave out a field, or the whole list that it is in."""
-    *above, last = takewhile(lambda step: isinstance(step, str), place)
-    _part(value, *map(str, above)).pop(str(last), None)
+def _delete_field(value: Json, place: Location) -> None:
+    """Delete the field at the path ``place`` from a manifest.
+
+    If the path leads into a list, delete the whole list.
+    """
+    *parents, last = takewhile(lambda step: isinstance(step, str), place)
+    _dict_at(value, *map(str, parents)).pop(str(last), None)
 
 
-def _misplaced(value: Json) -> Iterator[Finding]:
-    """Known fields in another place. Others may be those of a newer Karpenter."""
+def _check_misplaced_fields(value: Json) -> Iterator[Finding]:
+    """Yield a warning for each NodePool field that is at the wrong path or is slightly misspelt.
+
+    Other unknown fields are not reported, because they may belong to a newer version of Karpenter.
+    """
     for place, names in _FIELDS.items():
         steps = tuple(place.split(".")) if place else ()
-        for name in _part(value, *steps):
+        for name in _dict_at(value, *steps):
             advice = "" if name in names else meant(name, place, _FIELDS)
             if advice:
                 field = path((*steps, name))
@@ -142,52 +159,59 @@ def _misplaced(value: Json) -> Iterator[Finding]:
                 yield warning(ObjectCode.UNKNOWN_FIELD, text, field)
 
 
-def _metadata(value: Json) -> Iterator[tuple[Location, Finding]]:
+def _check_metadata(value: Json) -> Iterator[tuple[Location, Finding]]:
     for place in (("metadata",), ("spec", "template", "metadata")):
-        yield from labelled(_INVALID, _part(value, *place), *place)
+        yield from labelled(_INVALID, _dict_at(value, *place), *place)
 
 
-def _durations(value: Json) -> Iterator[Finding]:
-    """Durations that Karpenter's schema refuses; each is made a text that is none for anybody.
+def _check_durations(value: Json) -> Iterator[Finding]:
+    """Yield a finding for each duration in the NodePool's template that Karpenter's CRD would reject.
 
-    So it doesn't become the default, for nobody knows yet what it is to be.
+    Each such value is also wrapped in parentheses in ``value``, so that later code parses it as
+    invalid. Deleting the field instead would apply the default, which may not be what the author
+    intends.
     """
-    spec = _part(value, *_TEMPLATE_SPEC)
-    for name, (grammar, says, guess) in _SPANS.items():
+    spec = _dict_at(value, *_TEMPLATE_SPEC)
+    for name, (pattern, message, suggest) in _DURATION_FIELDS.items():
         text = spec.get(name)
-        if text is None or (isinstance(text, str) and grammar.fullmatch(text)):
+        if text is None or (isinstance(text, str) and pattern.fullmatch(text)):
             continue
         spec[name] = f"({suggestions.shown(text)})"
-        advice = refused(says, text, guess(text))
+        advice = refused(message, text, suggest(text))
         yield problem(_INVALID, (*_TEMPLATE_SPEC, name), advice)
 
 
-def _quantities(value: Json) -> Iterator[tuple[Location, Finding]]:
+def _check_quantities(value: Json) -> Iterator[tuple[Location, Finding]]:
     for place in (("spec", "limits"), ("status", "resources")):
-        for name, amount in _part(value, *place).items():
+        for name, amount in _dict_at(value, *place).items():
             try:
                 parse_quantity(amount)
             except ValueError:
-                says = refused("must be a quantity such as 100 or 1.5Gi", amount)
-                yield (*place, name), problem(_INVALID, (*place, name), says)
+                message = refused("must be a quantity such as 100 or 1.5Gi", amount)
+                yield (*place, name), problem(_INVALID, (*place, name), message)
 
 
-def _requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
-    """Operators and values that are none; their types are right by now."""
-    for index, each in enumerate(_part(value, *_TEMPLATE_SPEC).get("requirements", ())):
-        place, operator = (*_TEMPLATE_SPEC, "requirements", index), each.get("operator")
+def _check_requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
+    """Yield a path and a finding for each invalid operator or value in the template's requirements.
+
+    Call this after the schema check has removed requirements with wrong types.
+    """
+    for index, requirement in enumerate(_dict_at(value, *_TEMPLATE_SPEC).get("requirements", ())):
+        place, operator = (*_TEMPLATE_SPEC, "requirements", index), requirement.get("operator")
         if operator not in _OPERATORS:
-            guess = suggestions.one_of(operator, _OPERATORS)
-            says = refused(f"must be one of {', '.join(_OPERATORS)}", operator, guess)
-            yield place, problem(_INVALID, (*place, "operator"), says)
-        for number, text in enumerate(each.get("values") or ()):
+            hint = suggestions.one_of(operator, _OPERATORS)
+            message = refused(f"must be one of {', '.join(_OPERATORS)}", operator, hint)
+            yield place, problem(_INVALID, (*place, "operator"), message)
+        for value_index, text in enumerate(requirement.get("values") or ()):
             if not _LABEL_VALUE.fullmatch(text):
-                says = refused("must be a label's value: up to 63 letters, digits, - _ and .", text)
-                yield place, problem(_INVALID, (*place, "values", number), says)
+                message = refused(
+                    "must be a label's value: up to 63 letters, digits, - _ and .", text
+                )
+                yield place, problem(_INVALID, (*place, "values", value_index), message)
 
 
-def _shape(value: Json) -> list[tuple[Location, Finding]]:
-    """Everything else that has another type than it should."""
+def _check_schema(value: Json) -> list[tuple[Location, Finding]]:
+    """Return a path and a finding for each field of the manifest that does not match the NodePool schema."""
     try:
         _SHAPE.validate_python(value)
     except ValidationError as error:

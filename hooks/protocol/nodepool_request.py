@@ -1,8 +1,8 @@
-"""The hook API of Metacontroller (v2): what a call for a NodePool says.
+"""Parsing of Metacontroller's sync and customize requests (hook API v2) for a NodePool.
 
-Owns the shape of the requests. Leaves each object to :mod:`hooks.protocol.karpenter`,
-:mod:`hooks.protocol.core` and :mod:`hooks.protocol.policy`, and the answer to :mod:`hooks.sync`.
-``controller`` and ``finalizing`` are tolerated and unused.
+:mod:`hooks.protocol.karpenter`, :mod:`hooks.protocol.core` and :mod:`hooks.protocol.policy` parse the
+objects in a request, and :mod:`hooks.sync` builds the response. The request fields ``controller`` and
+``finalizing`` are ignored.
 
 Recorded requests are in tests/fixtures/recorded.
 """
@@ -33,9 +33,9 @@ V = TypeVar("V")
 
 @dataclass(frozen=True, slots=True)
 class SyncRequest:
-    """A call of ``/sync/nodepool``, every object already a value of the rotation's vocabulary.
+    """A parsed request to ``/sync/nodepool``: the NodePool, its related objects and its placeholder Pods.
 
-    The objects stand in the order of the request, which means nothing.
+    The objects are in the order in which Metacontroller sent them, which is arbitrary.
     """
 
     pool: Pool
@@ -46,13 +46,20 @@ class SyncRequest:
 
 
 class Attachments(TypedDict):
-    """What we own: the placeholders. A group that is missing isn't an empty one."""
+    """The ``attachments`` of a NodePool sync request: the placeholder Pods that noderotation owns.
+
+    The key for Pods is required. A request without the key is invalid, and does not mean "no Pods".
+    """
 
     pods: Annotated[dict[str, PodShape] | None, Field(alias=names.POD_GROUP)]
 
 
 class Related(TypedDict):
-    """What the customize answer asked for. A group that is missing isn't an empty one."""
+    """The ``related`` objects of a NodePool sync request, which the customize hook asked for.
+
+    The key for each kind is required. A request without a key is invalid, and does not mean "no
+    objects".
+    """
 
     policies: Annotated[dict[str, PolicyShape] | None, Field(alias=names.ROTATIONPOLICY_GROUP)]
     claims: Annotated[dict[str, ClaimShape] | None, Field(alias=names.NODECLAIM_GROUP)]
@@ -60,7 +67,7 @@ class Related(TypedDict):
 
 
 class SyncShape(TypedDict):
-    """The body of a sync call."""
+    """The schema of the sync request that Metacontroller sends for a NodePool."""
 
     object: PoolShape
     attachments: Attachments
@@ -68,19 +75,19 @@ class SyncShape(TypedDict):
 
 
 class NamedMeta(TypedDict):
-    """Metadata of which only the name counts."""
+    """The ``metadata`` of an object, of which only ``name`` is read."""
 
     name: Name
 
 
 class NamedShape(TypedDict):
-    """An object of which only the name counts."""
+    """The schema of a Kubernetes object of which only ``metadata.name`` is read."""
 
     metadata: NamedMeta
 
 
 class CustomizeShape(TypedDict):
-    """The body of a customize call."""
+    """The schema of the customize request that Metacontroller sends for a NodePool."""
 
     parent: NamedShape
 
@@ -90,11 +97,12 @@ _CUSTOMIZE: Final = TypeAdapter(CustomizeShape)
 
 
 def parse_sync(body: bytes) -> SyncRequest:
-    """Read the body of ``/sync/nodepool``.
+    """Parse the body of a request to ``/sync/nodepool``.
 
-    Raises ShapeError, with the path of the field, when a part is missing or of the wrong type; a
-    group that the customize answer asks for and that isn't there at all counts as missing, an
-    empty or null one as none. Unreadable annotations and policies are values, not errors.
+    Raises ShapeError, with the path of the field, if a required field is missing or a field has the
+    wrong type. ``related`` must have a key for each kind that the customize hook asks for. An empty or
+    null value means that there are no objects of that kind. Invalid annotations and invalid
+    RotationPolicies do not raise: they are returned as ``Malformed`` and :class:`BrokenPolicy`.
     """
     shape = from_bytes(_SYNC, body)
     related = shape["related"]
@@ -116,12 +124,19 @@ def parse_sync(body: bytes) -> SyncRequest:
 
 
 def parse_customize(body: bytes) -> str:
-    """Read the body of ``/customize/nodepool``: the NodePool's name, on which alone it may depend."""
+    """Return the NodePool's name from the body of a request to ``/customize/nodepool``.
+
+    The customize response must depend only on the name, so nothing else is parsed.
+    """
     return from_bytes(_CUSTOMIZE, body)["parent"]["metadata"]["name"]
 
 
 def grouped(field: str, read: Callable[[S], V], shapes: Mapping[str, S] | None) -> tuple[V, ...]:
-    """Read each object of a group; raises ShapeError with the path from ``field`` on."""
+    """Apply the parser ``read`` to each object in one of Metacontroller's maps from name to object.
+
+    ``field`` is the path of the map in the request. If ``read`` raises ShapeError, this path and the
+    object's name are prefixed to the error's path.
+    """
     values = []
     for key, shape in (shapes or {}).items():
         try:

@@ -1,4 +1,4 @@
-"""Reads those parts of a Pod that say where it may run."""
+"""Parsing of the Pod fields that restrict which nodes a Pod can be scheduled on."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ _OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist")
 
 
 def selector(shape: SelectorShape | None) -> Selector | None:
-    """Null selects nothing, and empty everything."""
+    """Convert a label selector to a :class:`Selector`, or return None if the selector is absent.
+
+    As in Kubernetes, an absent selector matches nothing, and an empty selector matches everything.
+    """
     if shape is None:
         return None
     labels = shape.get("matchLabels") or {}
@@ -38,7 +41,11 @@ def selector(shape: SelectorShape | None) -> Selector | None:
 
 
 def node_terms(required: NodeTerms | None) -> tuple[tuple[Requirement, ...], ...]:
-    """Each alternative as one tuple; a field requirement keeps its key, ``metadata.name``."""
+    """Return one tuple of requirements for each term of a required node affinity.
+
+    A term's ``matchExpressions`` and ``matchFields`` go into the same tuple. A requirement from
+    ``matchFields`` keeps its key, ``metadata.name``.
+    """
     return tuple(
         requirements(term.get("matchExpressions")) + requirements(term.get("matchFields"))
         for term in (required["nodeSelectorTerms"] if required else ())
@@ -46,34 +53,42 @@ def node_terms(required: NodeTerms | None) -> tuple[tuple[Requirement, ...], ...
 
 
 def pod_terms(affinity: PodAffinity | None, meta: ObjectMeta) -> tuple[PodTerm, ...]:
-    """The required terms of a Pod affinity or anti-affinity."""
-    return _terms((affinity or {}).get(REQUIRED) or (), meta, "spec.affinity")
+    """Return the required terms of a Pod affinity or anti-affinity."""
+    return _parse_terms((affinity or {}).get(REQUIRED) or (), meta, "spec.affinity")
 
 
 def spread(spec: PodSpec, meta: ObjectMeta) -> tuple[PodTerm, ...]:
-    """The spread constraints that keep a Pod from being scheduled."""
+    """Return a Pod's hard topology spread constraints, omitting those with ``ScheduleAnyway``."""
     shapes = spec.get("topologySpreadConstraints") or ()
     hard = (shape for shape in shapes if shape.get("whenUnsatisfiable") != "ScheduleAnyway")
-    return _terms(hard, meta, "spec.topologySpreadConstraints")
+    return _parse_terms(hard, meta, "spec.topologySpreadConstraints")
 
 
-def _terms(shapes: Iterable[PodTermShape], meta: ObjectMeta, field: str) -> tuple[PodTerm, ...]:
+def _parse_terms(
+    shapes: Iterable[PodTermShape], meta: ObjectMeta, field: str
+) -> tuple[PodTerm, ...]:
     labels, terms = meta.get("labels") or {}, []
     for shape in shapes:
-        pods = _understood(shape.get("labelSelector"), field)
-        if pods is None:
+        pod_selector = _validated_selector(shape.get("labelSelector"), field)
+        if pod_selector is None:
             continue
-        alike = {(key, labels[key]) for key in shape.get("matchLabelKeys") or () if key in labels}
-        pods = replace(pods, match_labels=tuple(sorted({*pods.match_labels, *alike})))
-        spaces = _understood(shape.get("namespaceSelector"), field)
-        own = () if spaces is not None else (meta.get("namespace") or "",)
-        named = tuple(shape.get("namespaces") or own)
+        shared_labels = {
+            (key, labels[key]) for key in shape.get("matchLabelKeys") or () if key in labels
+        }
+        pod_selector = replace(
+            pod_selector, match_labels=tuple(sorted({*pod_selector.match_labels, *shared_labels}))
+        )
+        namespace_selector = _validated_selector(shape.get("namespaceSelector"), field)
+        default_namespaces = (
+            () if namespace_selector is not None else (meta.get("namespace") or "",)
+        )
+        namespaces = tuple(shape.get("namespaces") or default_namespaces)
         terms.append(
             PodTerm(
                 shape["topologyKey"],
-                pods,
-                named,
-                spaces,
+                pod_selector,
+                namespaces,
+                namespace_selector,
                 max_skew=shape.get("maxSkew") or 1,
                 min_domains=shape.get("minDomains") or 1,
                 honors_node_affinity=shape.get("nodeAffinityPolicy") != "Ignore",
@@ -83,17 +98,18 @@ def _terms(shapes: Iterable[PodTermShape], meta: ObjectMeta, field: str) -> tupl
     return tuple(terms)
 
 
-def _understood(shape: SelectorShape | None, field: str) -> Selector | None:
-    read = selector(shape)
-    for each in read.match_expressions if read else ():
-        if each.operator not in _OPERATORS:
-            says = f"operator {each.operator[:64]!r} is none of {', '.join(_OPERATORS)}"
-            raise ShapeError(field, says)
-    return read
+def _validated_selector(shape: SelectorShape | None, field: str) -> Selector | None:
+    """Parse an optional label selector, and raise ShapeError if it uses an unknown operator."""
+    parsed = selector(shape)
+    for expression in parsed.match_expressions if parsed else ():
+        if expression.operator not in _OPERATORS:
+            message = f"operator {expression.operator[:64]!r} is none of {', '.join(_OPERATORS)}"
+            raise ShapeError(field, message)
+    return parsed
 
 
 def tolerations(spec: PodSpec) -> tuple[Toleration, ...]:
-    """Its tolerations; one with an operator that isn't known here tolerates nothing."""
+    """Return a Pod's tolerations, omitting any with an operator other than Equal or Exists."""
     return tuple(
         Toleration(
             key=shape.get("key") or "",
@@ -107,28 +123,34 @@ def tolerations(spec: PodSpec) -> tuple[Toleration, ...]:
 
 
 def host_ports(spec: PodSpec) -> tuple[HostPort, ...]:
-    """The node's ports that its containers and sidecars take."""
+    """Return the host ports that a Pod's containers and sidecar containers occupy on the node."""
     sidecars = (c for c in spec.get("initContainers") or () if c.get("restartPolicy") == "Always")
     return tuple(
-        HostPort(number, port.get("protocol") or "TCP", _address(port.get("hostIP") or ""))
+        HostPort(
+            number, port.get("protocol") or "TCP", _normalize_host_ip(port.get("hostIP") or "")
+        )
         for container in (*(spec.get("containers") or ()), *sidecars)
         for port in container.get("ports") or ()
         if (number := port.get("containerPort" if spec.get("hostNetwork") else "hostPort"))
     )
 
 
-def _address(text: str) -> str:
-    """Empty for the address that is all zeros."""
+def _normalize_host_ip(text: str) -> str:
+    """Return a ``hostIP`` unchanged, or "" if it is a wildcard address such as ``0.0.0.0`` or ``::``."""
     return text if text.strip("0.:") else ""
 
 
 def volumes(spec: PodSpec, meta: ObjectMeta) -> tuple[Volume, ...]:
-    """Its PersistentVolumeClaims, by their names alone."""
-    found = []
+    """Return the PersistentVolumeClaims that a Pod uses, including those of generic ephemeral volumes.
+
+    A result has the PersistentVolumeClaim's name, but not yet the CSI driver or node affinity of the
+    volume.
+    """
+    result = []
     for shape in spec.get("volumes") or ():
         source = shape.get("persistentVolumeClaim")
         if source is not None:
-            found.append(Volume(source["claimName"]))
+            result.append(Volume(source["claimName"]))
         elif shape.get("ephemeral") is not None:
-            found.append(Volume(f"{meta['name']}-{shape.get('name')}", ephemeral=True))
-    return tuple(found)
+            result.append(Volume(f"{meta['name']}-{shape.get('name')}", ephemeral=True))
+    return tuple(result)

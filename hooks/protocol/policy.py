@@ -1,9 +1,11 @@
-"""RotationPolicies: how the text of one becomes a :class:`Policy`, or what is wrong with it.
+"""Parsing of a RotationPolicy into a :class:`Policy`, or into a :class:`BrokenPolicy` if it is invalid.
 
-Owns that reading, the same for requests, files and live objects. A policy that can't be read is a
-value, never an error: it still wins by its selector where that can be read, and other policies go
-on. Leaves the shape to :mod:`hooks.protocol.policy_shapes`, the wording to
-:mod:`hooks.protocol.problems`, and what a readable policy means to :mod:`hooks.rotation.policy`.
+The same parser handles policies from hook requests, from files and from the API server. An invalid
+policy does not raise an exception, so other policies keep working. If its selector is valid, an invalid
+policy still takes precedence over less specific policies for the NodePools that it selects.
+
+The schema is in :mod:`hooks.protocol.policy_shapes`, the error messages are in
+:mod:`hooks.protocol.problems`, and :mod:`hooks.rotation.policy` interprets valid policies.
 """
 
 from __future__ import annotations
@@ -40,14 +42,14 @@ from hooks.rotation.model.objects import (
 from hooks.rotation.policy.feasibility import blockers_of_policy
 from hooks.rotation.policy.windows import DAYS
 
-_MIDNIGHT: Final = 24 * 60
+_MINUTES_PER_DAY: Final = 24 * 60
 _TOP_LEVEL: Final = frozenset({"apiVersion", "kind", "metadata", "spec", "status"})
 _FIELDS: Final = MappingProxyType({"": _TOP_LEVEL, **fields_of(PolicySpec, "spec")})
 _INVALID: Final = ObjectCode.POLICY_INVALID
-_READ: Final = LRUCache[str, Policy | BrokenPolicy](512)
-_LONGEST_KEPT: Final = 8192
+_CACHE: Final = LRUCache[str, Policy | BrokenPolicy](512)
+_MAX_CACHE_KEY_LENGTH: Final = 8192
 _SELECTOR: Final = "nodePoolSelector"
-_HARMLESS: Final = MappingProxyType(
+_REQUIRED_FIELD_STAND_INS: Final = MappingProxyType(
     {
         _SELECTOR: {},
         "maintenanceWindows": [
@@ -55,11 +57,11 @@ _HARMLESS: Final = MappingProxyType(
         ],
     }
 )
-"""What stands for a required part that can't be read, while the rest is looked at."""
+"""Valid stand-ins for required spec fields that are missing or invalid, so that the rest can be parsed."""
 
 
 class PolicyMeta(TypedDict):
-    """Metadata of a RotationPolicy in a request."""
+    """The ``metadata`` of a RotationPolicy in a hook request."""
 
     name: Name
     uid: NotRequired[str | None]
@@ -67,37 +69,41 @@ class PolicyMeta(TypedDict):
 
 
 class PolicyShape(TypedDict):
-    """A RotationPolicy in a request: its spec is read apart, for a bad one fails no request."""
+    """The schema of a RotationPolicy in a hook request.
+
+    ``spec`` is validated separately, so that one invalid policy does not fail the whole request.
+    """
 
     metadata: PolicyMeta
     spec: NotRequired[Any]
 
 
 def parse_policy(value: Mapping[str, Any]) -> Policy | BrokenPolicy:
-    """Read a RotationPolicy from a request, a file or the API server; all problems are collected.
+    """Parse a RotationPolicy, or return a :class:`BrokenPolicy` with all its problems if it is invalid.
 
-    What the API server would refuse although it can be read is found when the value is looked at:
-    see :func:`hooks.rotation.policy.findings.fatal_findings`.
+    The policy can come from a hook request, a file or the API server. Some values that the API server
+    would reject, such as an empty list of maintenance windows, can still be parsed.
+    :func:`hooks.rotation.policy.findings.fatal_findings` reports those later.
     """
     meta = value.get("metadata")
-    known: Mapping[str, Any] = meta if isinstance(meta, dict) else {}
-    name, uid, generation = (known.get(key) for key in ("name", "uid", "generation"))
-    found = list(_around(value, name))
-    spec, wrong = _read(value.get("spec"))
-    policy = _policy(
+    metadata: Mapping[str, Any] = meta if isinstance(meta, dict) else {}
+    name, uid, generation = (metadata.get(key) for key in ("name", "uid", "generation"))
+    findings = list(_check_outside_spec(value, name))
+    spec, spec_problems = _validate_spec(value.get("spec"))
+    policy = _build_policy(
         name if isinstance(name, str) else "",
         uid if isinstance(uid, str) else "",
         generation if isinstance(generation, int) else 0,
         spec,
     )
-    found += [finding for _, finding in wrong]
-    if not found:
+    findings += [finding for _, finding in spec_problems]
+    if not findings:
         return policy
     return BrokenPolicy(
         name=policy.name,
-        problems=(*found, *blockers_of_policy(policy)),
+        problems=(*findings, *blockers_of_policy(policy)),
         selector=None
-        if any(place[:1] in {(), (_SELECTOR,)} for place, _ in wrong)
+        if any(place[:1] in {(), (_SELECTOR,)} for place, _ in spec_problems)
         else policy.selector,
         uid=policy.uid,
         generation=policy.generation,
@@ -105,59 +111,66 @@ def parse_policy(value: Mapping[str, Any]) -> Policy | BrokenPolicy:
 
 
 def policy_from(shape: PolicyShape) -> Policy | BrokenPolicy:
-    """Read a policy of a request. Each request has all policies, so each is read once, by its text."""
+    """Parse a RotationPolicy from a hook request, using a cache keyed by the policy's content.
+
+    Every sync request contains all policies, so the cache avoids parsing them again on each sync.
+    """
     text = repr(shape)
-    policy = _READ.get(text)
+    policy = _CACHE.get(text)
     if policy is None:
         policy = parse_policy(shape)
-        if len(text) <= _LONGEST_KEPT:
-            _READ.put(text, policy)
+        if len(text) <= _MAX_CACHE_KEY_LENGTH:
+            _CACHE.put(text, policy)
     return policy
 
 
-def _around(value: Mapping[str, Any], name: object) -> Iterator[Finding]:
-    """What is wrong outside of the spec."""
+def _check_outside_spec(value: Mapping[str, Any], name: object) -> Iterator[Finding]:
+    """Yield a finding for each problem outside a policy's ``spec``: unknown fields and invalid metadata."""
     for key in value:
         if key not in _TOP_LEVEL:
             yield problem(_INVALID, (str(key),), unknown(str(key), "", _FIELDS))
     if not isinstance(name, str) or not name:
         yield problem(_INVALID, ("metadata", "name"), "must be given")
-    yield from (found for _, found in labelled(_INVALID, value.get("metadata"), "metadata"))
+    yield from (finding for _, finding in labelled(_INVALID, value.get("metadata"), "metadata"))
 
 
-def _read(spec: object) -> tuple[PolicySpec, list[tuple[Location, Finding]]]:
-    """The spec and what of it can't be read; that part says nothing, or what does no harm."""
+def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Finding]]]:
+    """Validate a RotationPolicy's ``spec``, and return it with the path and finding of each problem.
+
+    In the returned spec, each top-level field that has a problem is replaced by its default, or by a
+    valid stand-in if the field is required.
+    """
     if spec is None:
-        nothing = problem(_INVALID, ("spec",), "must be given")
-        return PolicySpec.model_validate(dict(_HARMLESS)), [((), nothing)]
+        missing = problem(_INVALID, ("spec",), "must be given")
+        return PolicySpec.model_validate(dict(_REQUIRED_FIELD_STAND_INS)), [((), missing)]
     try:
         return PolicySpec.model_validate(spec), []
     except ValidationError as error:
-        wrong = problems(error, _INVALID, _FIELDS, "spec")
-    broken = {place[0] for place, _ in wrong if place}
-    readable = spec.items() if isinstance(spec, dict) else ()
-    rest = {key: part for key, part in readable if key not in broken}
-    return PolicySpec.model_validate({**_HARMLESS, **rest}), wrong
+        spec_problems = problems(error, _INVALID, _FIELDS, "spec")
+    invalid_keys = {place[0] for place, _ in spec_problems if place}
+    items = spec.items() if isinstance(spec, dict) else ()
+    valid_fields = {key: part for key, part in items if key not in invalid_keys}
+    return PolicySpec.model_validate({**_REQUIRED_FIELD_STAND_INS, **valid_fields}), spec_problems
 
 
-def _policy(name: str, uid: str, generation: int, read: PolicySpec) -> Policy:
-    surge, recreate = read.surge, read.strategy == "Recreate"
+def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Policy:
+    surge, recreate = spec.surge, spec.strategy == "Recreate"
     return Policy(
         name=name,
-        selector=_selector(read.node_pool_selector),
-        windows=tuple(_window(window) for window in read.maintenance_windows),
+        selector=_selector(spec.node_pool_selector),
+        windows=tuple(_window(window) for window in spec.maintenance_windows),
         uid=uid,
         generation=generation,
-        age_threshold=None if read.age_threshold == AUTO else parse_duration(read.age_threshold),
-        chances=read.min_rotation_chances,
-        exclusions=tuple(_exclusion(part) for part in read.exclusions or ()),
-        suspend=read.suspend,
-        dry_run=read.dry_run,
+        age_threshold=None if spec.age_threshold == AUTO else parse_duration(spec.age_threshold),
+        chances=spec.min_rotation_chances,
+        exclusions=tuple(_exclusion(part) for part in spec.exclusions or ()),
+        suspend=spec.suspend,
+        dry_run=spec.dry_run,
         ready_timeout=parse_duration(surge.ready_timeout),
         cooldown_after=parse_duration(surge.cooldown_after),
-        failure_pause=_optional(surge.failure_pause),
-        drain_estimate=_optional(surge.drain_estimate),
-        provisioning_estimate=_optional(surge.provisioning_estimate),
+        failure_pause=_optional_duration(surge.failure_pause),
+        drain_estimate=_optional_duration(surge.drain_estimate),
+        provisioning_estimate=_optional_duration(surge.provisioning_estimate),
         retry_backoff=parse_duration(surge.retry_backoff),
         required=tuple(surge.match_node_requirements.required),
         preferred=tuple(surge.match_node_requirements.preferred),
@@ -165,7 +178,7 @@ def _policy(name: str, uid: str, generation: int, read: PolicySpec) -> Policy:
         cordon_at_once=surge.cordon != "WhenReady",
         parallelism=1 if recreate else surge.parallelism or 1,
         recreate=recreate,
-        rotate_drifted=bool(read.rotate_drifted),
+        rotate_drifted=bool(spec.rotate_drifted),
     )
 
 
@@ -183,12 +196,12 @@ def _window(part: MaintenanceWindow) -> Window:
     return Window(
         timezone=part.timezone,
         days=frozenset(DAYS.index(day) for day in part.days),
-        start=_minutes(part.start),
-        end=_minutes(part.end) or _MIDNIGHT,
+        start=_minutes_since_midnight(part.start),
+        end=_minutes_since_midnight(part.end) or _MINUTES_PER_DAY,
     )
 
 
-def _minutes(clock: str) -> int:
+def _minutes_since_midnight(clock: str) -> int:
     hours, minutes = clock.split(":")
     return int(hours) * 60 + int(minutes)
 
@@ -197,5 +210,5 @@ def _exclusion(part: ExclusionPart) -> Exclusion:
     return Exclusion(instant(part.start, "start"), instant(part.end, "end"), part.reason or "")
 
 
-def _optional(text: str | None) -> timedelta | None:
+def _optional_duration(text: str | None) -> timedelta | None:
     return None if text is None else parse_duration(text)

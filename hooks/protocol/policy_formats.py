@@ -1,6 +1,7 @@
-"""The texts of a RotationPolicy: how each kind is spelt, and what people are told when it isn't.
+"""Validated string types for the fields of a RotationPolicy: durations, times, time zones and labels.
 
-Owns the patterns, which the CRD repeats, and the bounds that no pattern can say.
+Each type has a regular expression, which the CRD repeats, and an error message for users. Some types
+also check what a regular expression cannot, such as the range of a duration.
 """
 
 from __future__ import annotations
@@ -17,9 +18,11 @@ from hooks.rotation.model.durations import ZERO, parse_duration, parse_stamp
 from hooks.rotation.policy.zones import is_known_zone
 
 AUTO: Final = "auto"
-_GO: Final = "[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|\u00b5s|\u03bcs|ms|s|m|h))+)"
-DURATION: Final = f"^{_GO}$"
-AGE_THRESHOLD: Final = f"^({AUTO}|{_GO})$"
+_GO_DURATION: Final = (
+    "[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|\u00b5s|\u03bcs|ms|s|m|h))+)"
+)
+DURATION: Final = f"^{_GO_DURATION}$"
+AGE_THRESHOLD: Final = f"^({AUTO}|{_GO_DURATION})$"
 START: Final = "^([01][0-9]|2[0-3]):[0-5][0-9]$"
 END: Final = "^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$"
 ZONE: Final = "^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+)*$"
@@ -32,144 +35,163 @@ LABEL_KEY: Final = (
 )
 LABEL_VALUE: Final = "^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$"
 
-_SHORTEST: Final = timedelta(microseconds=1)
-"""Finer than that a timedelta can't be."""
+_MIN_POSITIVE_DURATION: Final = timedelta(microseconds=1)
+"""The smallest positive duration that a timedelta can represent."""
 
 
-_KEY_GRAMMAR: Final = re.compile(LABEL_KEY)
-_LONGEST_KEY: Final = 317
-"""A prefix of 253 characters, a slash, and a name of 63."""
+_LABEL_KEY_REGEX: Final = re.compile(LABEL_KEY)
+_MAX_LABEL_KEY_LENGTH: Final = 317
+"""The maximum length of a label key: a prefix of 253 characters, a slash and a name of 63 characters."""
 
 
 def is_label_key(text: str) -> bool:
-    """Whether a label can have this key."""
-    return len(text) <= _LONGEST_KEY and _KEY_GRAMMAR.fullmatch(text) is not None
+    """Return whether ``text`` is a valid Kubernetes label key."""
+    return len(text) <= _MAX_LABEL_KEY_LENGTH and _LABEL_KEY_REGEX.fullmatch(text) is not None
 
 
-def _refusal(kind: str, says: str) -> PydanticCustomError:
-    """What must be; ``kind`` is that of :mod:`hooks.protocol.problems`, which tells what was found."""
-    return PydanticCustomError(kind, "{says}", {"says": says})
+def _validation_error(kind: str, message: str) -> PydanticCustomError:
+    """Return a pydantic error of type ``kind`` whose message states what the value must be.
 
-
-def _spelt(pattern: str, longest: int, kind: str, says: str) -> BeforeValidator:
-    """A check of the spelling that says for people what the pattern says for machines.
-
-    It comes before that of the type: who wrote a number needs to know what to write, not only that it
-    is to be a text.
+    :mod:`hooks.protocol.problems` uses ``kind`` to add the actual value and a suggested correction.
     """
-    grammar = re.compile(pattern)
+    return PydanticCustomError(kind, "{says}", {"says": message})
 
-    def check(given: object) -> str:
-        if not isinstance(given, str) or len(given) > longest or not grammar.fullmatch(given):
-            raise _refusal(kind, says)
-        return given
+
+def _pattern_validator(pattern: str, max_length: int, kind: str, message: str) -> BeforeValidator:
+    """Return a validator that rejects a value with ``message`` unless it is a string matching ``pattern``.
+
+    Strings longer than ``max_length`` are rejected too. The validator runs before pydantic's type
+    check, so that a user who wrote a number sees the expected format, not just that a string is
+    required.
+    """
+    regex = re.compile(pattern)
+
+    def check(value: object) -> str:
+        if not isinstance(value, str) or len(value) > max_length or not regex.fullmatch(value):
+            raise _validation_error(kind, message)
+        return value
 
     return BeforeValidator(check)
 
 
-def _duration(least: timedelta, says: str) -> Callable[[str], str]:
-    """A check of a duration's size. Its range is Go's, as in the API server's own rule."""
+def _duration_validator(minimum: timedelta, message: str) -> Callable[[str], str]:
+    """Return a validator that rejects a duration shorter than ``minimum`` with ``message``.
+
+    The validator accepts ``auto``. Like the CRD's validation rule, it rejects a duration beyond Go's
+    limit of about 292 years.
+    """
 
     def check(text: str) -> str:
         try:
-            long_enough = text == AUTO or parse_duration(text) >= least
+            long_enough = text == AUTO or parse_duration(text) >= minimum
         except ValueError:
-            raise _refusal("size", "must be shorter than 292 years") from None
+            raise _validation_error("size", "must be shorter than 292 years") from None
         if not long_enough:
-            raise _refusal("size", says)
+            raise _validation_error("size", message)
         return text
 
     return check
 
 
-def _known_zone(text: str) -> str:
+def _validate_time_zone(text: str) -> str:
     if not is_known_zone(text):
-        raise _refusal("zone", _ZONE_TEXT)
+        raise _validation_error("zone", _TIME_ZONE_MESSAGE)
     return text
 
 
-def _real_instant(text: str) -> str:
+def _validate_timestamp(text: str) -> str:
     if not isinstance(parse_stamp(text), datetime):
-        raise _refusal("size", "must be a time that exists")
+        raise _validation_error("size", "must be a time that exists")
     return text
 
 
-def _schema(pattern: str, longest: int) -> WithJsonSchema:
-    return WithJsonSchema({"type": "string", "maxLength": longest, "pattern": pattern})
+def _string_schema(pattern: str, max_length: int) -> WithJsonSchema:
+    return WithJsonSchema({"type": "string", "maxLength": max_length, "pattern": pattern})
 
 
-_GO_TEXT: Final = "must be a Go duration such as 15m or 1h30m"
-_ZONE_TEXT: Final = "must be a time zone of the IANA database, such as Europe/Berlin"
-_POSITIVE: Final = "must be greater than zero, for example 15m"
+_DURATION_MESSAGE: Final = "must be a Go duration such as 15m or 1h30m"
+_TIME_ZONE_MESSAGE: Final = "must be a time zone of the IANA database, such as Europe/Berlin"
+_POSITIVE_MESSAGE: Final = "must be greater than zero, for example 15m"
 
 PositiveDuration = Annotated[
     str,
-    _spelt(DURATION, 64, "duration", _GO_TEXT),
-    AfterValidator(_duration(_SHORTEST, _POSITIVE)),
-    _schema(DURATION, 64),
+    _pattern_validator(DURATION, 64, "duration", _DURATION_MESSAGE),
+    AfterValidator(_duration_validator(_MIN_POSITIVE_DURATION, _POSITIVE_MESSAGE)),
+    _string_schema(DURATION, 64),
 ]
-"""A Go duration above zero."""
+"""A Go duration string, such as ``15m``, that is greater than zero."""
 
 ZeroOrMore = Annotated[
     str,
-    _spelt(DURATION, 64, "duration", _GO_TEXT),
-    AfterValidator(_duration(ZERO, "must not be negative")),
-    _schema(DURATION, 64),
+    _pattern_validator(DURATION, 64, "duration", _DURATION_MESSAGE),
+    AfterValidator(_duration_validator(ZERO, "must not be negative")),
+    _string_schema(DURATION, 64),
 ]
-"""A Go duration that may be zero."""
+"""A Go duration string, such as ``15m``, that is zero or greater."""
 
 AgeThreshold = Annotated[
     str,
-    _spelt(AGE_THRESHOLD, 64, "age", 'must be "auto" or a Go duration such as 240h'),
-    AfterValidator(_duration(timedelta.min, "must be a duration")),
-    _schema(AGE_THRESHOLD, 64),
+    _pattern_validator(AGE_THRESHOLD, 64, "age", 'must be "auto" or a Go duration such as 240h'),
+    AfterValidator(_duration_validator(timedelta.min, "must be a duration")),
+    _string_schema(AGE_THRESHOLD, 64),
 ]
-"""``auto``, or a Go duration. The CRD refuses one of nothing; here it can be read, and is a finding."""
+"""The value of ``spec.ageThreshold``: ``auto`` or a Go duration.
+
+The CRD rejects a zero or negative duration. This type accepts one, and a later check reports it.
+"""
 
 WindowStart = Annotated[
     str,
-    _spelt(START, 16, "clock", 'must be HH:MM from "00:00" to "23:59", in quotes'),
-    _schema(START, 16),
+    _pattern_validator(START, 16, "clock", 'must be HH:MM from "00:00" to "23:59", in quotes'),
+    _string_schema(START, 16),
 ]
-"""When a window opens, on a wall clock."""
+"""The local time of day, as HH:MM, at which a maintenance window opens."""
 
 WindowEnd = Annotated[
     str,
-    _spelt(END, 16, "clock", 'must be HH:MM from "00:00" to "24:00", in quotes'),
-    _schema(END, 16),
+    _pattern_validator(END, 16, "clock", 'must be HH:MM from "00:00" to "24:00", in quotes'),
+    _string_schema(END, 16),
 ]
-"""When a window closes; both 00:00 and 24:00 are the midnight that follows."""
+"""The local time of day, as HH:MM, at which a maintenance window closes.
+
+Both 00:00 and 24:00 mean the first midnight after the window opens.
+"""
 
 Zone = Annotated[
     str,
-    _spelt(ZONE, 64, "zone", _ZONE_TEXT),
-    AfterValidator(_known_zone),
-    _schema(ZONE, 64),
+    _pattern_validator(ZONE, 64, "zone", _TIME_ZONE_MESSAGE),
+    AfterValidator(_validate_time_zone),
+    _string_schema(ZONE, 64),
 ]
-"""A time zone by its name in the IANA database."""
+"""The name of a time zone in the IANA database, such as ``Europe/Berlin``."""
 
 Instant = Annotated[
     str,
-    _spelt(INSTANT, 35, "instant", "must be an RFC 3339 time such as 2026-12-24T00:00:00Z"),
-    AfterValidator(_real_instant),
+    _pattern_validator(
+        INSTANT, 35, "instant", "must be an RFC 3339 time such as 2026-12-24T00:00:00Z"
+    ),
+    AfterValidator(_validate_timestamp),
     WithJsonSchema({"type": "string", "format": "date-time", "maxLength": 35, "pattern": INSTANT}),
 ]
-"""A time with its zone."""
+"""An RFC 3339 timestamp, which must end in ``Z`` or a UTC offset."""
 
 LabelKey = Annotated[
     str,
-    _spelt(
-        LABEL_KEY, _LONGEST_KEY, "label", "must be a label key such as topology.kubernetes.io/zone"
+    _pattern_validator(
+        LABEL_KEY,
+        _MAX_LABEL_KEY_LENGTH,
+        "label",
+        "must be a label key such as topology.kubernetes.io/zone",
     ),
-    _schema(LABEL_KEY, _LONGEST_KEY),
+    _string_schema(LABEL_KEY, _MAX_LABEL_KEY_LENGTH),
 ]
-"""A label's key."""
+"""A Kubernetes label key."""
 
 LabelValue = Annotated[
     str,
-    _spelt(
+    _pattern_validator(
         LABEL_VALUE, 63, "label", "must be a label value: at most 63 letters, digits, -, _ or ."
     ),
-    _schema(LABEL_VALUE, 63),
+    _string_schema(LABEL_VALUE, 63),
 ]
-"""A label's value; may be empty."""
+"""A Kubernetes label value, which may be empty."""

@@ -1,9 +1,9 @@
-"""The hook API of Metacontroller (v2): what a call for a RotationPolicy says.
+"""Parsing of Metacontroller's sync and customize requests (hook API v2) for a RotationPolicy.
 
-Owns the shape of the requests of a CompositeController, and the reading of the one part of an own
-status that the next one depends on. Leaves the objects to :mod:`hooks.protocol.policy` and
-:mod:`hooks.protocol.karpenter`, and the answer to :mod:`hooks.sync`. ``controller``, ``children``
-and ``finalizing`` are tolerated and unused.
+The requests come from a CompositeController. Of the policy's current status, only the Ready condition
+is parsed, because the next status depends on nothing else in it. The request fields ``controller``,
+``children`` and ``finalizing`` are ignored. :mod:`hooks.protocol.policy` and
+:mod:`hooks.protocol.karpenter` parse the objects, and :mod:`hooks.sync` builds the response.
 
 Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 """
@@ -32,38 +32,45 @@ from hooks.rotation.reports.ready_condition import Shown
 
 @dataclass(frozen=True, slots=True)
 class PolicyRequest:
-    """A call of ``/sync/rotationpolicy``; policies and pools stand in the order of their names."""
+    """A parsed request to ``/sync/rotationpolicy``. ``policies`` and ``pools`` are sorted by name."""
 
     policy: Policy | BrokenPolicy
     policies: tuple[Policy | BrokenPolicy, ...]
-    """All of them, ``policy`` among them."""
+    """All RotationPolicies in the cluster, including the one being synced."""
     pools: tuple[Pool, ...]
     shown: Shown | None
-    """The Ready condition that the policy's status shows; None when there is no readable one."""
+    """The Ready condition in the policy's current status, or None if it is absent or invalid."""
 
 
 class ParentShape(PolicyShape):
-    """The parent: a RotationPolicy with its status, which anybody may have written."""
+    """The ``parent`` of a sync request: the RotationPolicy being synced, with its status.
+
+    The schema accepts any ``status``, because other clients may have written it.
+    """
 
     status: NotRequired[Any]
 
 
 class PolicyRelated(TypedDict):
-    """What the customize answer asked for. A group that is missing isn't an empty one."""
+    """The ``related`` objects of a RotationPolicy sync request, which the customize hook asked for.
+
+    The key for each kind is required. A request without a key is invalid, and does not mean "no
+    objects".
+    """
 
     policies: Annotated[dict[str, PolicyShape] | None, Field(alias=names.ROTATIONPOLICY_GROUP)]
     pools: Annotated[dict[str, PoolShape] | None, Field(alias=names.NODEPOOL_GROUP)]
 
 
 class PolicySyncShape(TypedDict):
-    """The body of a sync call."""
+    """The schema of the sync request that Metacontroller sends for a RotationPolicy."""
 
     parent: ParentShape
     related: PolicyRelated
 
 
 class PolicyCustomizeShape(TypedDict):
-    """The body of a customize call."""
+    """The schema of the customize request that Metacontroller sends for a RotationPolicy."""
 
     parent: PolicyShape
 
@@ -73,38 +80,43 @@ _CUSTOMIZE: Final = TypeAdapter(PolicyCustomizeShape)
 
 
 def parse_policy_sync(body: bytes) -> PolicyRequest:
-    """Read the body of ``/sync/rotationpolicy``.
+    """Parse the body of a request to ``/sync/rotationpolicy``.
 
-    Raises ShapeError as :func:`hooks.protocol.nodepool_request.parse_sync` does. A policy whose spec can't be
-    read is a value, the parent included.
+    Raises ShapeError if a required field is missing or a field has the wrong type, like
+    :func:`hooks.protocol.nodepool_request.parse_sync`. A policy with an invalid spec does not raise: it
+    is returned as a :class:`BrokenPolicy`, even if it is the policy being synced.
     """
     shape = from_bytes(_SYNC, body)
     related = shape["related"]
     policy = parse_policy(shape["parent"])
     policies = grouped(f"related.{names.ROTATIONPOLICY_GROUP}", policy_from, related["policies"])
     pools = grouped(f"related.{names.NODEPOOL_GROUP}", pool_from, related["pools"])
-    # The parent comes from another cache than the related ones, and is what the answer is about.
+    # Metacontroller takes the parent and the related objects from different caches, so its two copies
+    # of this policy can differ. Use the parent, because the response applies to the parent.
     others = [other for other in policies if other.name != policy.name]
     return PolicyRequest(
         policy=policy,
-        policies=tuple(sorted([*others, policy], key=lambda one: one.name)),
+        policies=tuple(sorted([*others, policy], key=lambda item: item.name)),
         pools=tuple(sorted(pools, key=lambda pool: pool.name)),
-        shown=next(_shown(shape["parent"].get("status")), None),
+        shown=next(_ready_conditions(shape["parent"].get("status")), None),
     )
 
 
 def parse_policy_customize(body: bytes) -> Selector | None:
-    """Read the body of ``/customize/rotationpolicy``: the policy's selector, None if unreadable."""
+    """Return the policy's NodePool selector from the body of a request to ``/customize/rotationpolicy``.
+
+    Return None if the selector is missing or invalid.
+    """
     return parse_policy(from_bytes(_CUSTOMIZE, body)["parent"]).selector
 
 
-def _shown(status: object) -> Iterator[Shown]:
+def _ready_conditions(status: object) -> Iterator[Shown]:
     conditions = status.get("conditions") if isinstance(status, dict) else None
-    for entry in conditions if isinstance(conditions, list) else ():
-        if not isinstance(entry, dict) or entry.get("type") != READY:
+    for condition in conditions if isinstance(conditions, list) else ():
+        if not isinstance(condition, dict) or condition.get("type") != READY:
             continue
-        since = entry.get("lastTransitionTime")
-        read = parse_stamp(since) if isinstance(since, str) else None
-        holds = entry.get("status")
-        if isinstance(holds, str) and isinstance(read, datetime):
-            yield Shown(holds, read)
+        since = condition.get("lastTransitionTime")
+        transition_time = parse_stamp(since) if isinstance(since, str) else None
+        ready_status = condition.get("status")
+        if isinstance(ready_status, str) and isinstance(transition_time, datetime):
+            yield Shown(ready_status, transition_time)

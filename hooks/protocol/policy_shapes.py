@@ -1,10 +1,11 @@
-"""The wire shape of a RotationPolicy's spec (noderotation.io/v1alpha1), with bounds and defaults.
+"""The schema of a RotationPolicy's ``spec`` (noderotation.io/v1alpha1), with its limits and defaults.
 
-Owns what a policy may say. It lives twice: ``crds/rotationpolicies.yaml`` says the same to the API
-server, and tests/protocol/test_crd.py holds both together. Only one thing is judged here alone:
-whether a time zone exists, for the API server's zone database may be older, or missing. Leaves the
-checks of single texts to :mod:`hooks.protocol.policy_formats` and the translation to
-:mod:`hooks.protocol.policy`.
+``crds/rotationpolicies.yaml`` defines the same schema for the API server, and
+tests/protocol/test_crd.py verifies that the two agree. Only this schema checks that a time zone exists,
+because the API server's time zone database may be outdated or missing.
+
+The string formats are in :mod:`hooks.protocol.policy_formats`, and :mod:`hooks.protocol.policy`
+converts a validated spec to a dataclass.
 """
 
 from __future__ import annotations
@@ -41,45 +42,52 @@ from hooks.protocol.policy_formats import (
 
 
 def without_nulls(value: object) -> object:
-    """An object without the fields that are null; anything else as it is."""
+    """Return a copy of a dictionary without its None values, or any other value unchanged."""
     if not isinstance(value, dict):
         return value
     return {key: part for key, part in value.items() if part is not None}
 
 
-def _only(value: object, says: str) -> AfterValidator:
-    """The one value that there is. A Literal alone would take 0 for False, and True for 1."""
+def _only_value(value: object, message: str) -> AfterValidator:
+    """Return a validator that rejects everything except ``value`` with the error ``message``.
 
-    def check(given: object) -> object:
-        if given != value:
-            raise PydanticCustomError("only", "{says}", {"says": says})
-        return given
+    A ``Literal`` type is not enough, because it would accept 0 for False and True for 1.
+    """
+
+    def check(actual: object) -> object:
+        if actual != value:
+            raise PydanticCustomError("only", "{says}", {"says": message})
+        return actual
 
     return AfterValidator(check)
 
 
-One = Annotated[int, _only(1, "must be 1"), WithJsonSchema({"type": "integer", "enum": [1]})]
+One = Annotated[int, _only_value(1, "must be 1"), WithJsonSchema({"type": "integer", "enum": [1]})]
 Never = Annotated[
     bool,
-    _only(value=False, says="must be false: it doesn't exist yet"),
+    _only_value(value=False, message="must be false: it doesn't exist yet"),
     WithJsonSchema({"type": "boolean", "enum": [False]}),
 ]
 Day = Literal["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
 
 
 class PolicyPart(BaseModel):
-    """A part of the spec: closed, strict, and blind to null, which the API server drops as well."""
+    """The base class of the models that make up a RotationPolicy's ``spec``.
+
+    The models reject unknown fields and do not coerce types. Like the API server, they drop null
+    fields.
+    """
 
     model_config = ConfigDict(extra="forbid", frozen=True, strict=True)
 
     @model_validator(mode="before")
     @classmethod
-    def _blind_to_null(cls, value: object) -> object:
+    def _drop_nulls(cls, value: object) -> object:
         return without_nulls(value)
 
 
 class MatchExpression(PolicyPart):
-    """One constraint of a selector, as everywhere in Kubernetes."""
+    """An entry of ``matchExpressions`` in a Kubernetes label selector."""
 
     key: LabelKey
     operator: Literal["In", "NotIn", "Exists", "DoesNotExist"]
@@ -89,7 +97,9 @@ class MatchExpression(PolicyPart):
 
     @field_validator("values")
     @classmethod
-    def _where_they_belong(cls, values: list[str] | None, info: ValidationInfo) -> list[str] | None:
+    def _check_values_match_operator(
+        cls, values: list[str] | None, info: ValidationInfo
+    ) -> list[str] | None:
         operator = info.data.get("operator")
         if operator is not None and bool(values) != (operator in {"In", "NotIn"}):
             raise PydanticCustomError("values", "must be given for In and NotIn, and only there")
@@ -97,7 +107,7 @@ class MatchExpression(PolicyPart):
 
 
 class NodePoolSelector(PolicyPart):
-    """Which NodePools are governed; the empty one is a catch-all."""
+    """The label selector for the NodePools that a policy applies to. An empty one selects all of them."""
 
     match_labels: (
         Annotated[dict[str, LabelValue], Field(max_length=64), BeforeValidator(without_nulls)]
@@ -109,14 +119,17 @@ class NodePoolSelector(PolicyPart):
 
     @field_validator("match_labels")
     @classmethod
-    def _keys(cls, labels: dict[str, str] | None) -> dict[str, str] | None:
+    def _check_label_keys(cls, labels: dict[str, str] | None) -> dict[str, str] | None:
         if not all(is_label_key(key) for key in labels or ()):
             raise PydanticCustomError("keys", "must have label keys such as example.com/team")
         return labels
 
 
 class MaintenanceWindow(PolicyPart):
-    """A recurring time in which rotations may start; it belongs to the day on which it starts."""
+    """A weekly time range in which rotations may start.
+
+    ``days`` lists the days on which the window opens, even if the window closes after midnight.
+    """
 
     timezone: Zone
     days: Annotated[list[Day], Field(max_length=7, json_schema_extra={"minItems": 1})]
@@ -125,7 +138,7 @@ class MaintenanceWindow(PolicyPart):
 
     @field_validator("end")
     @classmethod
-    def _not_the_start(cls, end: str, info: ValidationInfo) -> str:
+    def _check_end_differs_from_start(cls, end: str, info: ValidationInfo) -> str:
         if end == info.data.get("start"):
             raise PydanticCustomError(
                 "empty", "must differ from start: a whole day is from 00:00 to 24:00"
@@ -134,7 +147,7 @@ class MaintenanceWindow(PolicyPart):
 
 
 class ExclusionPart(PolicyPart):
-    """A span of time in which nothing starts, whatever the windows say."""
+    """An entry of ``spec.exclusions``: a period in which no rotation starts, even in a maintenance window."""
 
     start: Instant
     end: Instant
@@ -142,7 +155,7 @@ class ExclusionPart(PolicyPart):
 
     @field_validator("end")
     @classmethod
-    def _after_the_start(cls, end: str, info: ValidationInfo) -> str:
+    def _check_end_after_start(cls, end: str, info: ValidationInfo) -> str:
         start = info.data.get("start")
         if start is not None and instant(start, "start") >= instant(end, "end"):
             raise PydanticCustomError("empty", "must be later than start")
@@ -153,20 +166,20 @@ Keys = Annotated[list[LabelKey], Field(max_length=32)]
 
 
 class MatchNodeRequirements(PolicyPart):
-    """Which properties of the old node its successor must, or should, share."""
+    """The keys of the node labels that a replacement node must, or should, share with the old node."""
 
     required: Keys = Field(default=[names.ZONE_LABEL, names.ARCH_LABEL, names.CAPACITY_TYPE_LABEL])
     preferred: Keys = Field(default=[])
 
 
 class ForcefulFallback(PolicyPart):
-    """Whether a node may be deleted without a successor when its deadline is too near."""
+    """The setting that allows deleting a node that is about to expire without a ready replacement node."""
 
     enabled: bool = False
 
 
 class Surge(PolicyPart):
-    """How one rotation proceeds, and how long its parts may take."""
+    """The ``spec.surge`` of a RotationPolicy: how a node is replaced, and the timeouts and pauses to use."""
 
     max_unavailable: One = Field(default=1, alias="maxUnavailable")
     parallelism: Annotated[int, Field(ge=1, le=names.MOST_LANES)] | None = None
@@ -188,20 +201,22 @@ class Surge(PolicyPart):
 
 
 class PrePull(PolicyPart):
-    """Reserved: pulling images in advance doesn't exist yet."""
+    """The ``spec.prePull`` of a RotationPolicy, reserved for image pre-pulling, which is not implemented."""
 
     enabled: Never = False
 
 
 class PolicySpec(PolicyPart):
-    """The spec of a RotationPolicy.
+    """The ``spec`` of a RotationPolicy.
 
-    Of no window, of a K or an ageThreshold below what makes sense everybody can read what they say.
-    The CRD refuses them; here they are values, and :mod:`hooks.rotation.policy.feasibility` finds
-    them. So they block starts alone, while a policy that can't be read ends a rotation in flight.
+    The CRD rejects an empty ``maintenanceWindows``, a ``minRotationChances`` below 1 and an
+    ``ageThreshold`` that is not positive. This model accepts these values because their meaning is
+    clear, and :mod:`hooks.rotation.policy.feasibility` reports them. As a result they only prevent new
+    rotations, whereas a policy that cannot be parsed also ends a rotation in progress.
 
-    A field that 0.1.0 lacks has no default in the CRD: the API server would write it into every policy,
-    and an older replica could read none of them.
+    A field that release 0.1.0 does not know must have no default in the CRD. The API server would write
+    the default into every policy, and a hook server replica of the older release could then parse no
+    policy.
     """
 
     node_pool_selector: NodePoolSelector = Field(alias="nodePoolSelector")

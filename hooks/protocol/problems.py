@@ -1,7 +1,8 @@
-"""What is wrong with an object that people wrote, as findings: the field, what was found, what to write.
+"""Conversion of validation errors in user-written manifests to findings (reports of a problem).
 
-Owns the wording of what pydantic refuses. Leaves the guesses to :mod:`hooks.protocol.suggestions`,
-and requests, which no person writes, to :mod:`hooks.protocol.validation`.
+Each finding gives the field, the invalid value and, if possible, a correction from
+:mod:`hooks.protocol.suggestions`. Errors in hook requests, which are machine-generated, are handled by
+:mod:`hooks.protocol.validation` instead.
 """
 
 from __future__ import annotations
@@ -22,9 +23,9 @@ from hooks.rotation.model.codes import Finding, ObjectCode, fatal
 
 Location = tuple[str | int, ...]
 
-_LABEL: Final = re.compile(f"(?=.{{0,63}}$){LABEL_VALUE}")
-_ANYTHING: Final = re.compile(".*", re.DOTALL)
-_ADVICE: Final[Mapping[str, str]] = MappingProxyType(
+_LABEL_VALUE_REGEX: Final = re.compile(f"(?=.{{0,63}}$){LABEL_VALUE}")
+_ANY_STRING_REGEX: Final = re.compile(".*", re.DOTALL)
+_MESSAGE_TEMPLATES: Final[Mapping[str, str]] = MappingProxyType(
     {
         "missing": "must be given",
         "string_type": "must be a text",
@@ -41,9 +42,12 @@ _ADVICE: Final[Mapping[str, str]] = MappingProxyType(
         "model_type": "must be an object with fields",
     }
 )
-"""By pydantic's kind of error, with what it knows about the case. Our own kinds bring their text."""
+"""The message template for each pydantic error type, to be filled in from the error's context.
 
-_GUESSES: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
+noderotation's custom error types are not listed, because they carry their own message.
+"""
+
+_SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
     {
         "string_type": suggestions.quoted,
         "bool_type": suggestions.truth,
@@ -59,65 +63,92 @@ _GUESSES: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
         "instant": suggestions.instant,
     }
 )
-"""By kind of error: what to write instead. These kinds also show what was found."""
+"""The function that suggests a corrected value, for each pydantic error type.
+
+The messages for these error types also quote the invalid value.
+"""
 
 
 def problems(
     error: ValidationError, code: ObjectCode, fields: Fields, *root: str
 ) -> list[tuple[Location, Finding]]:
-    """Each problem with its place, of a part that stands at ``root`` of its object."""
+    """Return the location and a fatal finding for each error in a pydantic ValidationError.
+
+    ``root`` is the path of the validated part in the manifest, such as ``spec``. The path in each
+    finding includes ``root``, but the location does not.
+    """
     return [
-        (detail["loc"], problem(code, (*root, *detail["loc"]), _told(detail, fields, root)))
+        (
+            detail["loc"],
+            problem(code, (*root, *detail["loc"]), _error_message(detail, fields, root)),
+        )
         for detail in error.errors(include_url=False)
     ]
 
 
-def problem(code: ObjectCode, place: Location, says: str) -> Finding:
-    """A fatal finding about one field; its message begins with the field's path."""
+def problem(code: ObjectCode, place: Location, message: str) -> Finding:
+    """Return a fatal finding whose text is the path of the field at ``place``, followed by ``message``."""
     field = path(place)
-    return fatal(code, f"{field} {says}", field)
+    return fatal(code, f"{field} {message}", field)
 
 
 def labelled(code: ObjectCode, metadata: object, *root: str) -> Iterator[tuple[Location, Finding]]:
-    """The labels and annotations that the API server refuses, each with its place."""
+    """Yield the path and a fatal finding for each label or annotation value the API server would reject.
+
+    ``root`` is the path of ``metadata`` in the manifest.
+    """
     parts = metadata if isinstance(metadata, dict) else {}
-    for kind, grammar, says in (
-        ("labels", _LABEL, "must be a label value: at most 63 letters, digits, -, _ or ."),
-        ("annotations", _ANYTHING, "must be a text"),
+    for kind, pattern, message in (
+        (
+            "labels",
+            _LABEL_VALUE_REGEX,
+            "must be a label value: at most 63 letters, digits, -, _ or .",
+        ),
+        ("annotations", _ANY_STRING_REGEX, "must be a text"),
     ):
         values = parts.get(kind)
         for key, value in values.items() if isinstance(values, dict) else ():
-            # Without a value it is an empty one.
-            if value is None or (isinstance(value, str) and grammar.fullmatch(value)):
+            # The API server stores a null value as an empty string, which is valid.
+            if value is None or (isinstance(value, str) and pattern.fullmatch(value)):
                 continue
             place = (*root, kind, key)
-            yield place, problem(code, place, _no_label(says, value))
+            yield place, problem(code, place, _invalid_label_message(message, value))
 
 
-def _told(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) -> str:
-    context, found = detail.get("ctx", {}), detail["input"]
+def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) -> str:
+    """Return the user-facing message for one pydantic error, without the path of the field."""
+    context, value = detail.get("ctx", {}), detail["input"]
     if detail["type"] == "extra_forbidden":
-        *above, name = (step for step in detail["loc"] if isinstance(step, str))
-        return unknown(name, ".".join((*root, *above)), fields)
-    advice = _ADVICE.get(detail["type"])
-    says = detail["msg"] if advice is None else advice.format(**context)
+        *parents, name = (step for step in detail["loc"] if isinstance(step, str))
+        return unknown(name, ".".join((*root, *parents)), fields)
+    template = _MESSAGE_TEMPLATES.get(detail["type"])
+    message = detail["msg"] if template is None else template.format(**context)
     if detail["type"] == "literal_error":
-        return refused(says, found, suggestions.one_of(found, context["expected"].split("'")[1::2]))
+        return refused(
+            message, value, suggestions.one_of(value, context["expected"].split("'")[1::2])
+        )
     if detail["type"] == "label":
-        return _no_label(says, found)
-    guess = _GUESSES.get(detail["type"])
-    return says if guess is None else refused(says, found, guess(found))
+        return _invalid_label_message(message, value)
+    suggest = _SUGGESTERS.get(detail["type"])
+    return message if suggest is None else refused(message, value, suggest(value))
 
 
-def _no_label(says: str, found: object) -> str:
-    """Of what isn't even a text nobody needs to know which characters it may have."""
-    if isinstance(found, str):
-        return refused(says, found)
-    return refused("must be a text", found, suggestions.quoted(found))
+def _invalid_label_message(message: str, value: object) -> str:
+    """Return the error message for an invalid label or annotation value.
+
+    If the value is not a string, the message asks for a string and omits the rules on allowed
+    characters.
+    """
+    if isinstance(value, str):
+        return refused(message, value)
+    return refused("must be a text", value, suggestions.quoted(value))
 
 
-def refused(says: str, found: object, instead: str = "") -> str:
-    """What must be, what is, and how to get there."""
-    text = f"{says}, not {suggestions.shown(found)}"
-    hints = [hint for hint in (instead, suggestions.of_any_text(found)) if hint]
+def refused(requirement: str, value: object, suggestion: str = "") -> str:
+    """Return an error message that states the ``requirement``, the actual ``value`` and any correction.
+
+    An example is ``must be a duration such as 1h, not '2d': write 48h``.
+    """
+    text = f"{requirement}, not {suggestions.shown(value)}"
+    hints = [hint for hint in (suggestion, suggestions.of_any_text(value)) if hint]
     return f"{text}: {', and '.join(hints)}" if hints else text

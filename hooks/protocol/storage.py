@@ -1,4 +1,7 @@
-"""PersistentVolumeClaims, PersistentVolumes and CSINodes: where a volume can be used, and how many."""
+"""Parsing of PersistentVolumeClaims, PersistentVolumes and CSINodes.
+
+These objects determine which nodes can use a volume, and how many volumes a node can attach.
+"""
 
 from __future__ import annotations
 
@@ -16,11 +19,11 @@ from hooks.protocol.validation import from_object
 from hooks.rotation.model.objects import Requirement, Volume
 
 
-class _Claim(TypedDict, total=False):
+class _PersistentVolumeClaim(TypedDict, total=False):
     volume: Annotated[str | None, Field(validation_alias=AliasPath("spec", "volumeName"))]
 
 
-class _Volume(TypedDict, total=False):
+class _PersistentVolume(TypedDict, total=False):
     driver: Annotated[str, Field(validation_alias=AliasPath("spec", "csi", "driver"))]
     spec: dict[str, object]
     nodes: Annotated[
@@ -40,33 +43,39 @@ class _CSINode(TypedDict, total=False):
     drivers: Annotated[list[_Driver] | None, Field(validation_alias=AliasPath("spec", "drivers"))]
 
 
-_MIGRATED: Final = {
+_IN_TREE_CSI_DRIVERS: Final = {
     "awsElasticBlockStore": "ebs.csi.aws.com",
     "azureDisk": "disk.csi.azure.com",
     "gcePersistentDisk": "pd.csi.storage.gke.io",
 }
-"""In-tree volumes, and the CSI drivers that attach them and against whose limit they count."""
-_CLAIM: Final = TypeAdapter(_Claim)
-_VOLUME: Final = TypeAdapter(_Volume)
+"""The CSI driver for each in-tree volume type. The driver attaches the volume, and its limit applies."""
+_PVC: Final = TypeAdapter(_PersistentVolumeClaim)
+_PV: Final = TypeAdapter(_PersistentVolume)
 _CSI_NODE: Final = TypeAdapter(_CSINode)
 
 
 def parse_volume_name(value: object) -> str | None:
-    """Read which PersistentVolume a PersistentVolumeClaim is bound to."""
-    return from_object(_CLAIM, value).get("volume")
+    """Return the name of the PersistentVolume bound to a PersistentVolumeClaim, or None if it is unbound."""
+    return from_object(_PVC, value).get("volume")
 
 
 def parse_volume(volume: Volume, value: object) -> Volume:
-    """Add what a PersistentVolume says; an old one has its zones in a label."""
-    shape = from_object(_VOLUME, value)
+    """Return a copy of ``volume`` with the CSI driver and node affinity of the PersistentVolume ``value``.
+
+    An older PersistentVolume has no node affinity and lists its zones in a label, which is used
+    instead.
+    """
+    shape = from_object(_PV, value)
     terms = node_terms(shape.get("nodes"))
     if not terms and "zones" in shape:
         terms = ((Requirement(names.ZONE_LABEL, "In", tuple(shape["zones"].split("__"))),),)
-    migrated = (driver for source, driver in _MIGRATED.items() if source in shape.get("spec", ()))
+    migrated = (
+        driver for source, driver in _IN_TREE_CSI_DRIVERS.items() if source in shape.get("spec", ())
+    )
     return replace(volume, driver=shape.get("driver") or next(migrated, ""), node_terms=terms)
 
 
 def parse_volume_limits(value: object) -> Mapping[str, int | None]:
-    """Read a CSINode: its drivers, each with how many volumes it can attach (None: any number)."""
+    """Return how many volumes each driver in a CSINode can attach. A value of None means no limit."""
     drivers = from_object(_CSI_NODE, value).get("drivers") or ()
     return {driver["name"]: driver.get("most") for driver in drivers}

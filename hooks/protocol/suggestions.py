@@ -1,7 +1,7 @@
-"""What somebody probably meant by a value that can't be read, so that a refusal says what to write.
+"""Suggested corrections for invalid values in a manifest, for use in error messages.
 
-Owns the guesses. They are only told, never acted on. Each takes the value that was found and gives a
-phrase such as ``write 336h``, or nothing when there is nothing to guess.
+Each suggestion function takes the invalid value and returns a hint such as ``write 336h``, or an empty
+string if it has no suggestion. Hints are only shown to the user and are never applied.
 """
 
 from __future__ import annotations
@@ -18,16 +18,18 @@ from hooks.rotation.model.durations import ZERO, format_setting
 from hooks.rotation.policy.windows import DAYS
 from hooks.rotation.policy.zones import known_zones
 
-_QUOTES: Final = "\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb\u2039\u203a\u00b4`"
+_TYPOGRAPHIC_QUOTES: Final = (
+    "\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb\u2039\u203a\u00b4`"
+)
 _TEMPLATE: Final = re.compile(r"\{\{|\$\{|\$\(|<%")
-_LONGEST: Final = 64
+_MAX_VALUE_LENGTH: Final = 64
 
-_CLOCK: Final = re.compile(
+_TIME_OF_DAY: Final = re.compile(
     r"([01]?[0-9]|2[0-3])(?:[:.h] ?([0-5]?[0-9])(?::[0-9]{2})?|([0-5][0-9]))?"
     r" ?(?:([ap])\.?m\.?|h|uhr)?"
 )
 _NUMBER: Final = re.compile("0|[1-9][0-9]{0,8}")
-_PART: Final = re.compile(
+_DURATION_PART: Final = re.compile(
     r"([0-9]{1,9}(?:[.,][0-9]{1,9})?) ?"
     r"(w(?:eeks?)?|d(?:ays?)?|h(?:(?:ou)?rs?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?)"
     r"(?![a-z]) ?(?:,|and)? ?"
@@ -43,15 +45,15 @@ _UNITS: Final = MappingProxyType(
         "s": timedelta(seconds=1),
     }
 )
-_INSTANT: Final = re.compile(
+_TIMESTAMP: Final = re.compile(
     r"([0-9]{4}-[0-9]{2}-[0-9]{2})(?:[T ]([0-9]{2}:[0-9]{2})(:[0-9]{2})?)? ?"
     r"(?:(Z|UTC)|([+-][0-9]{2}):?([0-9]{2}))?",
     re.IGNORECASE,
 )
 _DAYS: Final = tuple(day.casefold() for day in DAYS)
-_THROUGH: Final = re.compile(r" ?(?:[-\u2013]|\.\.|\bto\b|\bthrough\b) ?")
-_BARE: Final = ", without quotes"
-_PLACES: Final = MappingProxyType(
+_RANGE_SEPARATOR: Final = re.compile(r" ?(?:[-\u2013]|\.\.|\bto\b|\bthrough\b) ?")
+_WITHOUT_QUOTES: Final = ", without quotes"
+_ZONES_BY_ABBREVIATION: Final = MappingProxyType(
     {
         "PST": "America/Los_Angeles",
         "PDT": "America/Los_Angeles",
@@ -75,47 +77,53 @@ _PLACES: Final = MappingProxyType(
         "NZDT": "Pacific/Auckland",
     }
 )
-"""Where abbreviations that the IANA database doesn't have are used most."""
+"""The most likely IANA time zone for each common abbreviation that the IANA database lacks."""
 
 
-def shown(found: object) -> str:
-    """A value as people recognise it in their file; long ones are cut."""
-    if isinstance(found, str):
-        return repr(found[:_LONGEST])
-    if found is None or isinstance(found, bool):
-        return {None: "null", True: "true", False: "false"}[found]
-    if isinstance(found, (int, float)):
-        return f"{found:.15g}" if abs(found) < 10**_LONGEST else "a huge number"
-    return "a list" if isinstance(found, list) else "an object"
+def shown(value: object) -> str:
+    """Format a manifest value for an error message, so that the user recognises it from the file.
+
+    A long string is truncated. A list or a mapping is described only by its type.
+    """
+    if isinstance(value, str):
+        return repr(value[:_MAX_VALUE_LENGTH])
+    if value is None or isinstance(value, bool):
+        return {None: "null", True: "true", False: "false"}[value]
+    if isinstance(value, (int, float)):
+        return f"{value:.15g}" if abs(value) < 10**_MAX_VALUE_LENGTH else "a huge number"
+    return "a list" if isinstance(value, list) else "an object"
 
 
-def of_any_text(found: object) -> str:
-    """What is wrong with a text whatever was to stand there."""
-    if not isinstance(found, str):
+def of_any_text(value: object) -> str:
+    """Return a hint if a string contains an unrendered template or typographic quotes, and otherwise "".
+
+    These mistakes can occur in any field.
+    """
+    if not isinstance(value, str):
         return ""
-    if _TEMPLATE.search(found):
+    if _TEMPLATE.search(value):
         return "fill in the template first, as with helm template or envsubst"
-    return "use straight quotes" if any(char in _QUOTES for char in found) else ""
+    return "use straight quotes" if any(char in _TYPOGRAPHIC_QUOTES for char in value) else ""
 
 
 def nothing(_: object) -> str:
-    """For what nobody can guess."""
+    """Return an empty hint, for the kinds of error where no correction can be suggested."""
     return ""
 
 
-def listed(found: object) -> str:
-    """For a single value where several may stand."""
-    return f"write [{found[:_LONGEST]}]" if isinstance(found, str) else ""
+def listed(value: object) -> str:
+    """Suggest brackets around a string that was given where a list is expected. Return "" for other types."""
+    return f"write [{value[:_MAX_VALUE_LENGTH]}]" if isinstance(value, str) else ""
 
 
-def quoted(found: object) -> str:
-    """For what YAML reads as a number or a truth value."""
-    return "" if isinstance(found, str) else "put what stands there in quotes"
+def quoted(value: object) -> str:
+    """Suggest quotes around a value that YAML parsed as a number or boolean. Return "" for a string."""
+    return "" if isinstance(value, str) else "put what stands there in quotes"
 
 
-def clock(found: object) -> str:
-    """A time of day such as ``2:00``, ``2am`` or ``0200``."""
-    match = _CLOCK.fullmatch(_plain(found))
+def clock(value: object) -> str:
+    """Suggest the HH:MM form of a time such as ``2:00``, ``2am`` or ``0200``. Return "" if not recognised."""
+    match = _TIME_OF_DAY.fullmatch(_normalize(value))
     if match is None:
         return ""
     hours, minutes = int(match[1]), int(match[2] or match[3] or 0)
@@ -124,112 +132,142 @@ def clock(found: object) -> str:
     return f'write "{hours:02}:{minutes:02}"'
 
 
-def duration(found: object) -> str:
-    """A duration such as ``14d``, ``15 minutes``, ``PT15M`` or a bare number."""
-    text = _plain(found)
+def duration(value: object) -> str:
+    """Suggest the Go duration for a value such as ``14d``, ``15 minutes`` or ``PT15M``.
+
+    For a bare number, suggest adding a unit. Return "" if the value is not recognised.
+    """
+    text = _normalize(value)
     if text != "0" and _NUMBER.fullmatch(text):
         return f"write its unit, too: {text}h, {text}m or {text}s"
     if text.startswith("p") and not _ISO_MONTHS.fullmatch(text):
         text = text[1:].replace("t", "")
-    total, at = ZERO, 0
-    for part in _PART.finditer(text):
-        if part.start() != at:
+    total, position = ZERO, 0
+    for part in _DURATION_PART.finditer(text):
+        if part.start() != position:
             return ""
-        total, at = total + float(part[1].replace(",", ".")) * _UNITS[part[2][0]], part.end()
-    return f"write {format_setting(total)}" if total > ZERO and at == len(text) else ""
+        total, position = total + float(part[1].replace(",", ".")) * _UNITS[part[2][0]], part.end()
+    return f"write {format_setting(total)}" if total > ZERO and position == len(text) else ""
 
 
-def duration_or(found: object, word: str) -> str:
-    """A duration, or the one word that may stand instead."""
-    return f"write {word}" if _plain(found) == word.casefold() else duration(found)
+def duration_or(value: object, word: str) -> str:
+    """Suggest a correction for a field that accepts a duration or the keyword ``word``, such as ``Never``.
+
+    Return "" if the value resembles neither.
+    """
+    return f"write {word}" if _normalize(value) == word.casefold() else duration(value)
 
 
-def age(found: object) -> str:
-    """What may stand in ``ageThreshold``."""
-    return duration_or(found, "auto")
+def age(value: object) -> str:
+    """Suggest ``auto`` or a Go duration for an invalid ``ageThreshold``, or return "" if neither fits."""
+    return duration_or(value, "auto")
 
 
-def zone(found: object) -> str:
-    """A time zone by its abbreviation, its city alone, or misspelt."""
-    if not isinstance(found, str):
+def zone(value: object) -> str:
+    """Suggest an IANA time zone for an abbreviation, a bare city name or a misspelt time zone.
+
+    For a UTC offset, advise using a named time zone. Return "" if the value is not recognised.
+    """
+    if not isinstance(value, str):
         return ""
-    text = found.strip(_QUOTES + " ").replace(" ", "_")
+    text = value.strip(_TYPOGRAPHIC_QUOTES + " ").replace(" ", "_")
     if _OFFSET.fullmatch(text.casefold()):
         return "write the zone of a place, for an offset knows no summer time"
-    if text.upper() in _PLACES:
-        return f"write the zone of a place, as {_PLACES[text.upper()]}"
+    if text.upper() in _ZONES_BY_ABBREVIATION:
+        return f"write the zone of a place, as {_ZONES_BY_ABBREVIATION[text.upper()]}"
     zones = {name.casefold(): name for name in sorted(known_zones(), reverse=True)}
     cities = {name.rpartition("/")[2]: name for name in zones if "/" in name}
-    near = get_close_matches(text.casefold(), [*zones, *cities], 1, 0.8)
-    if not near:
+    matches = get_close_matches(text.casefold(), [*zones, *cities], 1, 0.8)
+    if not matches:
         return ""
-    # The same continent alone makes Munich look like Zurich.
-    city, other = (each.rpartition("/")[2] for each in (text.casefold(), near[0]))
-    if not get_close_matches(city, [other], 1, 0.7):
+    # Compare the cities too: the shared prefix alone makes Europe/Munich look like Europe/Zurich.
+    city, matched_city = (
+        zone_name.rpartition("/")[2] for zone_name in (text.casefold(), matches[0])
+    )
+    if not get_close_matches(city, [matched_city], 1, 0.7):
         return "write the zone that the place is in: most are called after their largest city"
-    return f"write {zones[cities.get(near[0], near[0])]}"
+    return f"write {zones[cities.get(matches[0], matches[0])]}"
 
 
-def instant(found: object) -> str:
-    """A time without its clock, its seconds or its zone."""
-    match = _INSTANT.fullmatch(found.strip()) if isinstance(found, str) else None
+def instant(value: object) -> str:
+    """Suggest the full RFC 3339 form of a timestamp that lacks its time of day, seconds or UTC offset.
+
+    Return "" if the value is not recognised.
+    """
+    match = _TIMESTAMP.fullmatch(value.strip()) if isinstance(value, str) else None
     if match is None:
         return ""
     offset = f"{match[5]}:{match[6]}" if match[5] else "Z"
     return f"write {match[1]}T{match[2] or '00:00'}{match[3] or ':00'}{offset}"
 
 
-def truth(found: object) -> str:
-    """A truth value in quotes, or as a number."""
-    for value, words in (("true", "true yes on 1"), ("false", "false no off 0")):
-        if _plain(found) in words.split():
-            return f"write {value}" + _BARE * isinstance(found, str)
+def truth(value: object) -> str:
+    """Suggest ``true`` or ``false`` for a boolean written as a string or as 0 or 1. Otherwise return ""."""
+    for literal, words in (("true", "true yes on 1"), ("false", "false no off 0")):
+        if _normalize(value) in words.split():
+            return f"write {literal}" + _WITHOUT_QUOTES * isinstance(value, str)
     return ""
 
 
-def whole(found: object) -> str:
-    """A whole number in quotes."""
-    text = _plain(found)
-    return f"write {int(text)}{_BARE}" if _NUMBER.fullmatch(text) else ""
+def whole(value: object) -> str:
+    """Suggest removing the quotes from an integer that was written as a string. Otherwise return ""."""
+    text = _normalize(value)
+    return f"write {int(text)}{_WITHOUT_QUOTES}" if _NUMBER.fullmatch(text) else ""
 
 
-def one_of(found: object, choices: Iterable[str]) -> str:
-    """One of several words, in other letters, longer or misspelt, such as ``Monday`` for ``Mon``."""
-    text = _plain(found)
+def one_of(value: object, choices: Iterable[str]) -> str:
+    """Suggest the entry of ``choices`` that a value resembles, such as ``Mon`` for ``Monday``.
+
+    The value may differ in case, be longer or be misspelt. For a range of weekdays, every day in the
+    range is suggested. Return "" if no choice is similar.
+    """
+    text = _normalize(value)
     words = {choice.casefold(): choice for choice in choices}
-    meant = _several(text, list(words)) or _nearest(text, list(words))
-    return f"write {', '.join(words[word] for word in meant)}" if meant else ""
+    matches = _expand_days(text, list(words)) or _closest_match(text, list(words))
+    return f"write {', '.join(words[word] for word in matches)}" if matches else ""
 
 
-def _nearest(text: str, words: list[str]) -> list[str]:
+def _closest_match(text: str, words: list[str]) -> list[str]:
     return [word for word in words if text.startswith(word)][:1] or get_close_matches(
         text, words, 1
     )
 
 
-def _several(text: str, words: list[str]) -> list[str]:
-    """Days in one text, as ``Fri-Mon`` or ``Sat/Sun``: to name the first alone would lose the others."""
+def _expand_days(text: str, words: list[str]) -> list[str]:
+    """Return all the weekdays in a string such as ``Fri-Mon``, ``Sat/Sun`` or ``weekend``.
+
+    Suggesting only the first day would lose the others. Return an empty list if ``words``, the allowed
+    values, are not the days of the week.
+    """
     if tuple(words) != _DAYS:
         return []
-    spelt = _THROUGH.sub("-", text).replace("weekday", "mon-fri").replace("weekend", "sat-sun")
-    meant: list[str] = []
-    for part in re.findall("[a-z-]+", spelt):
+    normalized = (
+        _RANGE_SEPARATOR.sub("-", text).replace("weekday", "mon-fri").replace("weekend", "sat-sun")
+    )
+    matches: list[str] = []
+    for part in re.findall("[a-z-]+", normalized):
         ends = [words.index(end[:3]) for end in part.split("-") if end[:3] in words]
         if ends:
-            meant += (words * 2)[ends[0] :][: (ends[-1] - ends[0]) % len(words) + 1]
-    return list(dict.fromkeys(meant))
+            matches += (words * 2)[ends[0] :][: (ends[-1] - ends[0]) % len(words) + 1]
+    return list(dict.fromkeys(matches))
 
 
-def field(found: str, names: Iterable[str]) -> str:
-    """The name of a field, misspelt a little; what is new to us and only similar stays as it is."""
+def field(value: str, names: Iterable[str]) -> str:
+    """Suggest the entry of ``names`` that a slightly misspelt field name stands for, or return "".
+
+    The match must be close, so that a new field with a merely similar name is not taken for a typo.
+    """
     words = {name.casefold(): name for name in names}
-    near = get_close_matches(re.sub("[-_ ]", "", found.casefold()), words, 1, 0.8)
-    return f"write {words[near[0]]}" if near else ""
+    matches = get_close_matches(re.sub("[-_ ]", "", value.casefold()), words, 1, 0.8)
+    return f"write {words[matches[0]]}" if matches else ""
 
 
-def _plain(found: object) -> str:
-    """The text without the quotes and blanks that nobody sees, in small letters."""
-    if isinstance(found, bool) or not isinstance(found, (str, int)):
+def _normalize(value: object) -> str:
+    """Return a string or integer as normalised lowercase text, without surrounding quotes or spaces.
+
+    Long text is truncated. Return "" for any other type.
+    """
+    if isinstance(value, bool) or not isinstance(value, (str, int)):
         return ""
-    text = unicodedata.normalize("NFKC", found if isinstance(found, str) else shown(found))
-    return text[:_LONGEST].strip(_QUOTES + "'\" ").casefold()
+    text = unicodedata.normalize("NFKC", value if isinstance(value, str) else shown(value))
+    return text[:_MAX_VALUE_LENGTH].strip(_TYPOGRAPHIC_QUOTES + "'\" ").casefold()

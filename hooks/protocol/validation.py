@@ -1,7 +1,7 @@
-"""How bytes and plain objects are checked against a shape, and how a failure names its field.
+"""Validation of JSON bodies and parsed objects against pydantic schemas.
 
-Owns the two entrances to pydantic and the translation of its errors to :class:`ShapeError`. Leaves
-the shapes to the other modules here, and what the values mean to :mod:`hooks.rotation`.
+A validation failure is raised as :class:`ShapeError` with the path of the invalid field. The schemas
+are in the other modules of this package.
 """
 
 from __future__ import annotations
@@ -15,18 +15,19 @@ from hooks.protocol.errors import ShapeError
 
 T = TypeVar("T")
 
-_LONGEST_FIELD: Final = 512
-"""A path holds keys that the caller chose; an error answer must stay small all the same."""
+_MAX_PATH_LENGTH: Final = 512
+"""The maximum length of a field path. Paths contain client-chosen keys, and errors must stay small."""
 
 
 def from_bytes(adapter: TypeAdapter[T], body: bytes) -> T:
-    """Check a JSON body against a shape, without building the parts that the shape leaves out.
+    """Parse a JSON body and validate it against a schema, skipping fields that the schema does not list.
 
-    Of a key that stands there twice the last one counts, as in Go's and Python's own parsers.
-    Raises ShapeError for everything that isn't JSON of that shape: lone surrogates and more than
-    200 levels of nesting included, wherever they stand. The parser takes NaN and Infinity for
-    numbers; no shape here has a place for them, and looking for them elsewhere costs 7 % of the
-    time of a pass.
+    Raises ShapeError if the body is not JSON or does not match the schema. A lone Unicode surrogate or
+    more than 200 levels of nesting also raises, even in a skipped field. If a key occurs twice, the
+    last value is used, as in Go's and Python's JSON parsers.
+
+    The parser accepts NaN and Infinity as numbers. No schema has a field for such numbers, and
+    searching the rest of the body for them would cost 7% of the time of a sync.
     """
     try:
         return adapter.validate_json(body)
@@ -35,7 +36,7 @@ def from_bytes(adapter: TypeAdapter[T], body: bytes) -> T:
 
 
 def from_object(adapter: TypeAdapter[T], value: object) -> T:
-    """Check an already parsed object against a shape; raises ShapeError when it doesn't fit."""
+    """Validate already parsed JSON against a schema and return the result, or raise ShapeError."""
     try:
         return adapter.validate_python(value)
     except ValidationError as error:
@@ -43,19 +44,19 @@ def from_object(adapter: TypeAdapter[T], value: object) -> T:
 
 
 def path(location: Sequence[str | int]) -> str:
-    """Write a place in a document as operators write it: ``spec.maintenanceWindows[1].start``."""
+    """Format a sequence of keys and list indexes as a path such as ``spec.maintenanceWindows[1].start``."""
     text = ""
     for step in location:
         text += f"[{step}]" if isinstance(step, int) else f".{step}"
-    return text.removeprefix(".")[:_LONGEST_FIELD]
+    return text.removeprefix(".")[:_MAX_PATH_LENGTH]
 
 
 def _shape_error(error: ValidationError) -> ShapeError:
     first = error.errors(include_url=False, include_context=False, include_input=False)[0]
-    return ShapeError(path(first["loc"]) or "body", _worded(first["type"], first["msg"]))
+    return ShapeError(path(first["loc"]) or "body", _error_message(first["type"], first["msg"]))
 
 
-def _worded(kind: str, message: str) -> str:
+def _error_message(kind: str, message: str) -> str:
     if kind == "missing":
         return "is missing"
     return message.replace("Input should be", "should be", 1)
