@@ -1,6 +1,11 @@
-"""The cluster's API: the only package that uses the Kubernetes client.
+"""Calls to the Kubernetes API server. No other package uses the Kubernetes client library.
 
-``errors`` is what can go wrong, ``connection`` how it is talked to, ``verbs`` what the hook server
-may do, ``apply`` how a decision's writes are carried out, ``sweep`` and ``operator`` what an
-operator's commands do with rights of their own.
+The main modules are:
+
+* :mod:`hooks.cluster.errors` defines the exceptions that a call can raise.
+* :mod:`hooks.cluster.connection` sends the requests.
+* :mod:`hooks.cluster.verbs` lists the calls that the hook server may make for a rotation.
+* :mod:`hooks.cluster.apply` sends the writes that a sync has decided on.
+* :mod:`hooks.cluster.sweep` and :mod:`hooks.cluster.operator` serve the CLI commands, which run
+  with the permissions of the user.
 """

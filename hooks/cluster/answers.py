@@ -1,7 +1,7 @@
-"""What the API server's answer means: a JSON object, or one of our errors.
+"""Converts an HTTP response from the API server into a JSON object or an exception.
 
-Owns the one translation from HTTP status and ``Status`` object to :mod:`hooks.cluster.errors`.
-The shapes are those of kube-apiserver v1.36.
+This is the only place that maps an HTTP status code and a Kubernetes ``Status`` object to an
+exception from :mod:`hooks.cluster.errors`. The response formats are those of kube-apiserver v1.36.
 """
 
 from __future__ import annotations
@@ -21,9 +21,10 @@ from hooks.cluster.errors import (
 )
 
 Json: TypeAlias = dict[str, Any]
-"""A JSON object, as parsed."""
+"""A parsed JSON object."""
 
 LONGEST_MESSAGE: Final = 500
+"""The maximum number of characters to keep from an error message of the API server."""
 BAD_REQUEST: Final = 400
 NOT_FOUND: Final = 404
 CONFLICT: Final = 409
@@ -31,52 +32,53 @@ GONE: Final = 410
 TOO_MANY: Final = 429
 SERVER_TROUBLE: Final = 500
 NO_SUCH_KIND: Final = "the server could not find the requested resource"
-"""What kube-apiserver says of a kind that a served group doesn't have."""
+"""The message that kube-apiserver returns when an API group exists but lacks the requested kind."""
 
 
 def json_object(body: bytes) -> Json:
-    """Parse an answer of status 2xx; raises Unavailable when it isn't a JSON object."""
-    parsed = _parsed(body)
+    """Parse the body of a successful (2xx) response. Raise Unavailable if it is not a JSON object."""
+    parsed = _parse_object(body)
     if parsed is None:
         raise Unavailable("the API server answered with something that is not a JSON object")
     return parsed
 
 
 def error_of(path: str, status: int, headers: Mapping[str, str], body: bytes) -> ClusterError:
-    """Say which error the answer for ``path`` is, when its status isn't 2xx."""
-    parsed = _parsed(body) or {}
+    """Return the exception that represents a failed (non-2xx) response to a request for ``path``."""
+    parsed = _parse_object(body) or {}
     message = _one_line(str(parsed.get("message") or body.decode(errors="replace")))
     details = parsed.get("details")
     details = details if isinstance(details, dict) else {}
     if status == NOT_FOUND:
-        return _missing(path, parsed, details, message)
+        return _error_for_404(path, parsed, details, message)
     if status == CONFLICT:
         exists = parsed.get("reason") == "AlreadyExists"
         return AlreadyExists(message) if exists else Conflict(message)
     if status in {GONE, TOO_MANY} or status >= SERVER_TROUBLE or status < BAD_REQUEST:
         text = f"the API server is not available ({status}): {message}"
-        return Unavailable(text, _seconds(headers.get("Retry-After")))
-    return Refused(status, message, _fields(details))
+        return Unavailable(text, _retry_after_seconds(headers.get("Retry-After")))
+    return Refused(status, message, _invalid_fields(details))
 
 
-def _missing(path: str, parsed: Json, details: Json, message: str) -> ClusterError:
-    # Only a Status says that the object is gone: one that names it, or that has words of its own.
-    # "404 page not found", or the general words alone, say that the kind isn't served: then nothing
-    # may be concluded.
-    speaks_of_it = details.get("name") or not message.startswith(NO_SUCH_KIND)
-    if parsed.get("reason") == "NotFound" and speaks_of_it:
+def _error_for_404(path: str, parsed: Json, details: Json, message: str) -> ClusterError:
+    """Return NotFound if a 404 means that the object is missing, or NotServed if its kind is."""
+    # An object is known to be missing only if the response is a Status that names the object or has
+    # a specific message. A plain "404 page not found", or the generic message alone, means that the
+    # kind is not served. Such a response says nothing about whether the object exists.
+    is_about_object = details.get("name") or not message.startswith(NO_SUCH_KIND)
+    if parsed.get("reason") == "NotFound" and is_about_object:
         return NotFound(message)
     return NotServed(f"the API server does not serve {path}: {message}")
 
 
-def _fields(details: Json) -> tuple[str, ...]:
+def _invalid_fields(details: Json) -> tuple[str, ...]:
     causes = details.get("causes")
     if not isinstance(causes, list):
         return ()
     return tuple(str(cause.get("field", "")) for cause in causes if isinstance(cause, dict))
 
 
-def _parsed(body: bytes) -> Json | None:
+def _parse_object(body: bytes) -> Json | None:
     try:
         parsed = json.loads(body)
     except (ValueError, RecursionError):
@@ -88,8 +90,8 @@ def _one_line(text: str) -> str:
     return " ".join(text.split())[:LONGEST_MESSAGE]
 
 
-def _seconds(header: str | None) -> int | None:
-    # The header may also be a date, which the API server never sends: no number is known then.
+def _retry_after_seconds(header: str | None) -> int | None:
+    # Retry-After may also contain a date. The API server never sends one, so a date is ignored.
     if header is None or not header.strip().isdecimal():
         return None
     return int(header) or None

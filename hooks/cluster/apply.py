@@ -1,8 +1,9 @@
-"""Sends the writes of a pass, in order, each guarded by what is so at that moment.
+"""Sends the writes of a NodePool sync to the API server, in order.
 
-Owns the guarding reads, the retries on conflict, and the one ``match`` over the kinds of writes.
-The first write whose guard refuses ends the pass. What may be written is decided in
-:mod:`hooks.rotation`; Events are :mod:`hooks.cluster.events`'s.
+:mod:`hooks.rotation` decides what to write. Before each patch or delete, this module reads the
+affected objects again and checks that the write is still valid. A patch that conflicts with another
+update is retried. The first write that fails its check ends the sync. Events are created by
+:mod:`hooks.cluster.events`.
 """
 
 from __future__ import annotations
@@ -34,13 +35,16 @@ from hooks.rotation.model.writes import (
 from hooks.rotation.state.node_marks import NodeChange, protect_change, unprotect_change
 
 ATTEMPTS: Final = 4
-"""A conflicting patch is computed again on the live object three times at most."""
+"""How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 
-_Change: TypeAlias = Callable[[Node], NodeChange | None]
+_ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
 
 
 class Applier:
-    """Applies writes through one API view, whose deadline no write may outlive."""
+    """Sends the patches, deletes and Events of a NodePool sync to the API server.
+
+    No write continues past the deadline of ``api``.
+    """
 
     def __init__(self, api: Api, reader: LiveReader, recorder: EventRecorder) -> None:
         self._api = api
@@ -48,9 +52,10 @@ class Applier:
         self._recorder = recorder
 
     def apply(self, writes: Sequence[Write]) -> Reason | None:
-        """Send the writes until one refuses, and return why it did; None when all have landed.
+        """Send the writes in order, and stop at the first one that cannot go ahead.
 
-        Errors: ClusterError; the writes before the failing one have landed.
+        Return the reason why that write was abandoned, or None if all writes succeeded. Raise
+        ClusterError if an API call fails. In both cases the earlier writes stay in effect.
         """
         for write in writes:
             refusal = self._send(write)
@@ -67,11 +72,11 @@ class Applier:
                     node, lambda n: protect_change(n, claim, cordon=cordon, avoid=avoid)
                 )
             case Unprotect(node, claim):
-                return self._patch_node(node, lambda n: _release(n, claim))
+                return self._patch_node(node, lambda n: _unprotect_change_for(n, claim))
             case DeleteCandidate():
-                return self._delete(write)
+                return self._delete_rotated_claim(write)
             case Reap():
-                return self._reap(write)
+                return self._delete_unused_claim(write)
             case Announce():
                 self._recorder.record(write)
                 return None
@@ -79,12 +84,16 @@ class Applier:
     def _patch_claim(self, write: PatchClaim) -> Reason | None:
         for _ in range(ATTEMPTS):
             pool = self._reader.pool(write.guard.pool)
-            live = self._api.get_nodeclaim(write.claim)
-            claim = parse_live(parse_nodeclaim, f"NodeClaim {write.claim}", live) if live else None
+            current = self._api.get_nodeclaim(write.claim)
+            claim = (
+                parse_live(parse_nodeclaim, f"NodeClaim {write.claim}", current)
+                if current
+                else None
+            )
             refusal = claim_guard(write.guard, write.claim, write.uid, pool, claim)
-            if refusal is not None or live is None:
+            if refusal is not None or current is None:
                 return refusal or Reason.CLAIM_GONE
-            operations = amend(live, annotations=dict(write.changes))
+            operations = amend(current, annotations=dict(write.changes))
             if not operations:
                 return None
             try:
@@ -96,20 +105,22 @@ class Applier:
             return None
         return Reason.CONFLICT
 
-    def _patch_node(self, name: str, change: _Change) -> Reason | None:
+    def _patch_node(self, name: str, compute_change: _ComputeNodeChange) -> Reason | None:
         for _ in range(ATTEMPTS):
-            live = self._api.get_node(name)
-            wanted = (
-                change(parse_live(parse_node, f"Node {name}", live)) if live is not None else None
+            current = self._api.get_node(name)
+            change = (
+                compute_change(parse_live(parse_node, f"Node {name}", current))
+                if current is not None
+                else None
             )
-            # A Node that is gone needs nothing, and neither does one that is as it should be.
-            if live is None or wanted is None:
+            # There is nothing to patch if the Node was deleted or is already in the desired state.
+            if current is None or change is None:
                 return None
             operations = amend(
-                live,
-                annotations=wanted.annotations,
-                labels=wanted.labels,
-                unschedulable=wanted.unschedulable,
+                current,
+                annotations=change.annotations,
+                labels=change.labels,
+                unschedulable=change.unschedulable,
             )
             try:
                 self._api.patch_node(name, operations)
@@ -120,7 +131,7 @@ class Applier:
             return None
         return Reason.CONFLICT
 
-    def _delete(self, write: DeleteCandidate) -> Reason | None:
+    def _delete_rotated_claim(self, write: DeleteCandidate) -> Reason | None:
         refusal, claim = delete_guard(self._reader, write)
         if refusal is not None or claim is None:
             return refusal or Reason.CLAIM_GONE
@@ -134,21 +145,26 @@ class Applier:
             return Reason.CONFLICT
         return None
 
-    def _reap(self, write: Reap) -> Reason | None:
-        victim = reap_victim(self._reader, write)
-        if victim is None:
+    def _delete_unused_claim(self, write: Reap) -> Reason | None:
+        unused = reap_victim(self._reader, write)
+        if unused is None:
             return None
         try:
             self._api.delete_nodeclaim(
-                victim.name, uid=victim.uid, resource_version=victim.resource_version
+                unused.name, uid=unused.uid, resource_version=unused.resource_version
             )
         except (NotFound, Conflict):
-            # In doubt, don't reap: an empty node is Karpenter's to consolidate.
+            # The NodeClaim was deleted or changed after the check, so leave it alone. Karpenter
+            # consolidates the node if it stays empty.
             return None
         return None
 
 
-def _release(node: Node, claim: str) -> NodeChange | None:
+def _unprotect_change_for(node: Node, claim: str) -> NodeChange | None:
+    """Return the change that removes noderotation's markers for NodeClaim ``claim`` from a Node.
+
+    Return None if the Node has no markers, or if they belong to the rotation of another NodeClaim.
+    """
     if node.surge_for is not None and node.surge_for != claim:
         return None
     return unprotect_change(node)

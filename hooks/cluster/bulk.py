@@ -1,7 +1,7 @@
-"""Changes many objects one by one and keeps account of each: the mechanics of a sweep.
+"""Patches or deletes many objects one at a time, and records the result for each object.
 
-Owns conflicts, dry runs and per-item errors. Leaves what is to be changed to
-:mod:`hooks.cluster.sweep`.
+This module handles conflicts, dry runs and errors on individual objects. :mod:`hooks.cluster.sweep`
+decides which objects to change.
 """
 
 from __future__ import annotations
@@ -17,9 +17,10 @@ from hooks.cluster.resources import Resource
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """A kind as people call it, and where it lives.
+    """The name of a Kubernetes kind, such as ``NodePool``, and the API path of its objects.
 
-    ``custom`` tells that a CRD brings it, so that it may have gone before we are swept.
+    ``custom`` is true for a kind that a CRD defines. That CRD may already be uninstalled when the
+    cleanup runs.
     """
 
     name: str
@@ -29,7 +30,11 @@ class Kind:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """What was done to one object: the keys that changed, none where it was deleted itself."""
+    """A record of one object that was patched or deleted.
+
+    ``keys`` lists the annotations, labels and fields that were changed. It is empty if the object
+    was deleted.
+    """
 
     kind: str
     name: str
@@ -39,7 +44,10 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """What could not be done, and why. ``name`` is ``*`` where not even a list came back."""
+    """A record of one object that could not be patched or deleted, with the error message.
+
+    ``name`` is ``*`` if the objects of this kind could not even be listed.
+    """
 
     kind: str
     name: str
@@ -49,9 +57,10 @@ class Failure:
 
 @dataclass(slots=True)
 class BulkEditor:
-    """Sweeps through one connection; ``attempts`` bounds the patches of one object.
+    """Patches and deletes objects, and collects the results in ``changes`` and ``failures``.
 
-    In a dry run nothing is written and ``changes`` are those that it would have made.
+    ``attempts`` is the maximum number of times that a conflicting patch is tried on one object. In
+    a dry run nothing is written, and ``changes`` lists what would have changed.
     """
 
     connection: Connection
@@ -63,9 +72,10 @@ class BulkEditor:
     def collect(
         self, kind: Kind, keys: Collection[str], namespace: str | None = None
     ) -> list[Json] | None:
-        """List the objects with any of these annotations or labels; None if that failed.
+        """Return the objects of a kind that have an annotation or label with one of the ``keys``.
 
-        Of a custom kind that isn't served there is nothing.
+        Return an empty list if the kind is a custom resource whose CRD is not installed. If listing
+        fails for another reason, record the failure and return None.
         """
         try:
             items = self.connection.items(kind.resource.every(namespace))
@@ -76,26 +86,32 @@ class BulkEditor:
             self.failures.append(Failure(kind.name, "*", str(error)))
             return None
 
-    def amend(self, kind: Kind, seen: Json, wanted: Callable[[Json], list[Json]]) -> None:
-        """Patch an object with what ``wanted`` computes from it as it was seen."""
-        name, namespace = _place(seen)
+    def amend(self, kind: Kind, obj: Json, make_patch: Callable[[Json], list[Json]]) -> None:
+        """Apply the JSON Patch that ``make_patch`` computes for an object, and record the result.
+
+        An object that no longer exists is skipped.
+        """
+        name, namespace = _name_and_namespace(obj)
         try:
-            ops = self._amended(kind, seen, wanted, self.attempts)
+            ops = self._patch_with_retries(kind, obj, make_patch, self.attempts)
         except NotFound:
             return
         except ClusterError as error:
             self.failures.append(Failure(kind.name, name, str(error), namespace))
             return
         if ops:
-            self.changes.append(Change(kind.name, name, namespace, _touched(ops)))
+            self.changes.append(Change(kind.name, name, namespace, _changed_keys(ops)))
 
-    def delete(self, kind: Kind, seen: Json) -> None:
-        """Delete exactly the object that was seen."""
-        name, namespace = _place(seen)
+    def delete(self, kind: Kind, obj: Json) -> None:
+        """Delete an object, provided that its UID is unchanged, and record the result.
+
+        An object that no longer exists is skipped.
+        """
+        name, namespace = _name_and_namespace(obj)
         try:
             if not self.dry_run:
                 path = kind.resource.one(name, namespace)
-                self.connection.delete(path, uid=seen["metadata"]["uid"])
+                self.connection.delete(path, uid=obj["metadata"]["uid"])
         except NotFound:
             return
         except ClusterError as error:
@@ -103,34 +119,37 @@ class BulkEditor:
             return
         self.changes.append(Change(kind.name, name, namespace))
 
-    def _amended(
-        self, kind: Kind, seen: Json, wanted: Callable[[Json], list[Json]], attempts: int
+    def _patch_with_retries(
+        self, kind: Kind, obj: Json, make_patch: Callable[[Json], list[Json]], attempts: int
     ) -> list[Json]:
-        ops = wanted(seen)
+        ops = make_patch(obj)
         if not ops or self.dry_run:
             return ops
-        path = kind.resource.one(*_place(seen))
+        path = kind.resource.one(*_name_and_namespace(obj))
         try:
             self.connection.patch(path, ops)
         except Conflict:
             if attempts <= 1:
                 raise
-            return self._amended(kind, self.connection.get(path), wanted, attempts - 1)
+            return self._patch_with_retries(
+                kind, self.connection.get(path), make_patch, attempts - 1
+            )
         return ops
 
 
 def carries(item: Json, keys: Collection[str]) -> bool:
-    """Whether an object carries any of these annotations or labels."""
+    """Return whether an object has an annotation or label with one of the ``keys``."""
     meta = item["metadata"]
     present = (meta.get("annotations") or {}).keys() | (meta.get("labels") or {}).keys()
     return not present.isdisjoint(keys)
 
 
-def _place(item: Json) -> tuple[str, str | None]:
+def _name_and_namespace(item: Json) -> tuple[str, str | None]:
     meta = item["metadata"]
     return meta["name"], meta.get("namespace")
 
 
-def _touched(ops: list[Json]) -> tuple[str, ...]:
-    last = (op["path"].rpartition("/")[2] for op in ops if op["op"] != "test")
-    return tuple(dict.fromkeys(key.replace("~1", "/").replace("~0", "~") for key in last))
+def _changed_keys(ops: list[Json]) -> tuple[str, ...]:
+    """Return the annotation keys, label keys and field names that a JSON Patch changes."""
+    escaped_keys = (op["path"].rpartition("/")[2] for op in ops if op["op"] != "test")
+    return tuple(dict.fromkeys(key.replace("~1", "/").replace("~0", "~") for key in escaped_keys))

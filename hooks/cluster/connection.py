@@ -1,10 +1,11 @@
-"""The one connection of the process to the API server: JSON in, JSON out, no hidden retry.
+"""The connection to the API server, which sends and receives plain JSON objects.
 
-Owns the deadline of a pass and the translation of every failure into :mod:`hooks.cluster.errors`.
-Leaves paths to :mod:`hooks.cluster.resources`, verbs to :mod:`hooks.cluster.verbs`, sockets to
-:mod:`hooks.cluster.wire`. The client library finds the cluster and sets up TLS; the calls go
-straight to its connection pool, so that no typed model, thread pool or retry of the library stands
-between.
+This module enforces the deadline of a sync and converts every failure into an exception from
+:mod:`hooks.cluster.errors`. API paths are in :mod:`hooks.cluster.resources`, the individual calls
+in :mod:`hooks.cluster.verbs`, and socket handling in :mod:`hooks.cluster.wire`.
+
+The Kubernetes client library only finds the cluster and sets up TLS. Requests go directly to the
+library's connection pool, which avoids its typed models, its thread pool and its hidden retries.
 """
 
 from __future__ import annotations
@@ -30,11 +31,11 @@ from hooks.cluster.patches import failed_test
 from hooks.cluster.wire import Answer, Request, TooSlowError, exchange, may_repeat
 
 CALL_LIMIT: Final = 10.0
-"""Seconds that one call may take when no nearer deadline bounds it."""
+"""The timeout of one API call in seconds. An earlier deadline shortens it."""
 PAGE: Final = 500
-"""Objects asked for at a time."""
+"""The number of objects to request in each page of a list."""
 CONNECTIONS: Final = 32
-"""Idle connections that are kept; more threads than this would only open new ones."""
+"""The maximum number of idle connections to keep. Additional threads open temporary connections."""
 UNPROCESSABLE: Final = 422
 OK: Final = range(200, 300)
 JSON: Final = "application/json"
@@ -44,9 +45,10 @@ NO_QUERY: Mapping[str, str] = MappingProxyType({})
 
 @dataclass(frozen=True, slots=True)
 class Connection:
-    """A pool of connections to one API server, shared by all threads of the process.
+    """A pool of HTTP connections to one API server, shared by all threads of the process.
 
-    ``deadline`` is a value of ``clock`` (seconds, monotonic) from which on nothing is sent.
+    ``clock`` is a monotonic clock in seconds. No request is sent once ``clock`` reaches
+    ``deadline``.
     """
 
     host: str
@@ -56,38 +58,51 @@ class Connection:
     deadline: float = math.inf
 
     def within(self, deadline: float) -> Connection:
-        """Give the same pool with another deadline."""
+        """Return a copy that shares this connection pool but has a different deadline."""
         return replace(self, deadline=deadline)
 
     def close(self) -> None:
-        """Close all idle connections."""
+        """Close all idle connections in the pool."""
         self.http.clear()
 
     def get(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Json:
-        """Read one object; raises NotFound, NotServed, Refused, Unavailable or OutOfTime."""
+        """Read and return the object at an API path.
+
+        Raise NotFound, NotServed, Refused, Unavailable or OutOfTime if the request fails.
+        """
         return self._call("GET", path, query=query)
 
     def items(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Iterator[Json]:
-        """Read a collection page by page; a page that fails ends it with an error."""
-        more = ""
+        """Yield every object of the collection at an API path, fetching one page at a time.
+
+        If a page cannot be fetched, the iteration raises a ClusterError.
+        """
+        continue_token = ""
         while True:
-            asked = {**query, "limit": str(PAGE), **({"continue": more} if more else {})}
-            page = self.get(path, asked)
+            page_query = {
+                **query,
+                "limit": str(PAGE),
+                **({"continue": continue_token} if continue_token else {}),
+            }
+            page = self.get(path, page_query)
             yield from page.get("items") or ()
-            more = (page.get("metadata") or {}).get("continue") or ""
-            if not more:
+            continue_token = (page.get("metadata") or {}).get("continue") or ""
+            if not continue_token:
                 return
 
     def create(self, path: str, body: Json) -> Json:
-        """Create an object; raises AlreadyExists when the name is taken."""
+        """Create an object and return it. Raise AlreadyExists if its name is taken."""
         return self._call("POST", path, body=body)
 
     def patch(self, path: str, ops: Sequence[Json], *, ask: bool = True) -> Json:
-        """Apply a JSON Patch; raises Conflict when one of its tests fails.
+        """Apply a JSON Patch and return the patched object. Raise Conflict if a ``test`` operation fails.
 
-        The server answers a failed test with the same bare 422 as a pointer that leads nowhere,
-        naming no field, so the tests are held against the live object then. Without ``ask`` it is
-        taken for a failed test: for a caller that reads the object again itself.
+        The API server returns the same 422, with no field named, for a failed ``test`` and for a
+        path that does not exist in the object. To distinguish the two, this method reads the object
+        and evaluates the ``test`` operations itself.
+
+        With ``ask=False`` that read is skipped, and every such 422 raises Conflict. Use this if the
+        caller reads the object again anyway.
         """
         try:
             return self._call("PATCH", path, body=list(ops), content_type=JSON_PATCH)
@@ -102,7 +117,10 @@ class Connection:
             raise Conflict(f"{path}: {failed['path']} is not {failed['value']!r}") from refused
 
     def delete(self, path: str, *, uid: str, resource_version: str | None = None) -> None:
-        """Delete exactly the object of this UID; raises NotFound, or Conflict if it is another."""
+        """Delete the object at an API path, provided that its UID and optional resourceVersion match.
+
+        Raise NotFound if the object does not exist, and Conflict if a precondition does not match.
+        """
         preconditions = {"uid": uid}
         if resource_version is not None:
             preconditions["resourceVersion"] = resource_version
@@ -124,40 +142,44 @@ class Connection:
         if body is not None:
             headers["Content-Type"] = content_type
             payload = json.dumps(body).encode()
-        answer = self._send(Request(method, url, headers, payload))
-        if answer.status not in OK:
-            raise error_of(path, answer.status, answer.headers, answer.body)
-        return json_object(answer.body)
+        response = self._send(Request(method, url, headers, payload))
+        if response.status not in OK:
+            raise error_of(path, response.status, response.headers, response.body)
+        return json_object(response.body)
 
     def _send(self, request: Request, *, repeated: bool = False) -> Answer:
         authorization = self.authorization()
         if authorization:
             request = replace(request, headers={**request.headers, "Authorization": authorization})
-        left = self.deadline - self.clock()
-        if left <= 0:
+        remaining = self.deadline - self.clock()
+        if remaining <= 0:
             raise OutOfTime("the time of this pass is over, nothing more is sent")
         try:
-            return exchange(self.http, request, min(left, CALL_LIMIT), self.clock)
+            return exchange(self.http, request, min(remaining, CALL_LIMIT), self.clock)
         except (HTTPError, OSError, ValueError) as error:
             if not repeated and may_repeat(request.method, error):
-                # What was tried once has failed: without time for a repeat it isn't "nothing sent".
+                # OutOfTime would mean that nothing was sent, but one attempt has already failed. If
+                # there is no time for a retry, report that failure as Unavailable.
                 with suppress(OutOfTime):
                     return self._send(request, repeated=True)
             raise Unavailable(
-                f"cannot reach the API server at {self.host}: {_why(error)}"
+                f"cannot reach the API server at {self.host}: {_describe_error(error)}"
             ) from error
 
 
 def connect(access: Access, *, clock: Callable[[], float] = time.monotonic) -> Connection:
-    """Make the connection; nothing is sent yet. One for each process is enough."""
+    """Return a Connection to the API server, without sending a request yet.
+
+    A process needs only one Connection.
+    """
     configuration = access.configuration
     configuration.connection_pool_maxsize = CONNECTIONS
-    make: Callable[..., RESTClientObject] = RESTClientObject
-    pool = make(configuration).pool_manager
+    make_client: Callable[..., RESTClientObject] = RESTClientObject
+    pool = make_client(configuration).pool_manager
     return Connection(configuration.host.rstrip("/"), pool, access.authorization, clock)
 
 
-def _why(error: Exception) -> str:
+def _describe_error(error: Exception) -> str:
     if isinstance(error, ReadTimeoutError | TooSlowError):
         return "no answer in time"
     return " ".join(str(error).split()) or type(error).__name__

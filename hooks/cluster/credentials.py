@@ -1,9 +1,11 @@
-"""Where the API server is, and how we prove to it who we are.
+"""Finds the address of the API server and the credentials to authenticate with.
 
-Owns the reading of kubeconfig, context, service account and token files. Leaves the calls to
-:mod:`hooks.cluster.connection`. A token file is read again for each call: a ServiceAccount's token
-rotates under the running process. The client library (37.0.2) reads the in-cluster one at most
-once a minute and a kubeconfig's ``tokenFile`` only once (kubernetes-client 1768).
+This module reads kubeconfig files, service account files and token files.
+:mod:`hooks.cluster.connection` sends the requests.
+
+A token file is read again for every request, because a ServiceAccount token is rotated while the
+process runs. The client library (37.0.2) is not enough for this: it reads the in-cluster token at
+most once a minute, and a kubeconfig's ``tokenFile`` only once (kubernetes-client issue 1768).
 """
 
 from __future__ import annotations
@@ -24,45 +26,45 @@ from hooks.cluster.errors import NotConfigured
 SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})
 
-# The library's classes are untyped; their signatures are checked by the tests instead.
-_merged: Callable[..., Any] = KubeConfigMerger
-_loader: Callable[..., Any] = KubeConfigLoader
-_in_cluster: Callable[..., Any] = InClusterConfigLoader
+# These classes of the client library have no type annotations, so tests check their signatures.
+_kubeconfig_merger: Callable[..., Any] = KubeConfigMerger
+_kubeconfig_loader: Callable[..., Any] = KubeConfigLoader
+_in_cluster_loader: Callable[..., Any] = InClusterConfigLoader
 
 Authorization = Callable[[], str | None]
-"""Gives the value of the Authorization header for the next call, None for none."""
+"""A function that returns the Authorization header for the next request, or None to omit the header."""
 
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """How to reach one API server: address and TLS, and the header to send with each call."""
+    """The address and TLS settings of an API server, and the source of the Authorization header."""
 
     configuration: Configuration
     authorization: Authorization
 
 
 class TokenFile:
-    """A bearer token in a file, read anew at each call.
+    """Provides the Authorization header from a bearer token file, which is read again on every call.
 
-    While the file is missing, empty or unreadable, the last good token goes on being used.
+    If the file is missing, empty or invalid, the last valid token is used.
     """
 
     def __init__(self, path: Path) -> None:
-        """Remember the path; nothing is read yet."""
+        """Store the path of the token file without reading the file yet."""
         self._path = path
-        self._last = ""
+        self._last_token = ""
 
     def __call__(self) -> str:
-        """Return the header's value; raises NotConfigured when there never was a token."""
+        """Return ``Bearer <token>``. Raise NotConfigured if no valid token has ever been read."""
         try:
             token = self._path.read_text(encoding="ascii").strip()
         except (OSError, UnicodeDecodeError):
             token = ""
         if token and len(token.split()) == 1:
-            self._last = token
-        if not self._last:
+            self._last_token = token
+        if not self._last_token:
             raise NotConfigured(f"there is no bearer token in {self._path}")
-        return f"Bearer {self._last}"
+        return f"Bearer {self._last_token}"
 
 
 def find_access(
@@ -72,21 +74,22 @@ def find_access(
     environ: Mapping[str, str] | None = None,
     service_account: Path = SERVICE_ACCOUNT,
 ) -> Access:
-    """Find a cluster as kubectl does.
+    """Return the address and credentials of the cluster, looking in the same places as kubectl.
 
-    In this order: ``kubeconfig``, $KUBECONFIG, ~/.kube/config if it exists, the Pod's own service
-    account. Raises NotConfigured with one line that says what is missing.
+    The order is: the ``kubeconfig`` argument, $KUBECONFIG, ~/.kube/config if it exists, and the
+    service account of the Pod that this process runs in. Raise NotConfigured, with a one-line
+    explanation, if the configuration is missing or invalid.
     """
     env = os.environ if environ is None else environ
-    files = kubeconfig or env.get("KUBECONFIG") or _default_file(env)
+    files = kubeconfig or env.get("KUBECONFIG") or _default_kubeconfig(env)
     try:
         if files or context:
-            return _from_files(files or "~/.kube/config", context)
-        return _from_pod(env, service_account)
+            return _from_kubeconfig(files or "~/.kube/config", context)
+        return _from_service_account(env, service_account)
     except NotConfigured:
         raise
     except Exception as error:
-        # The loaders let parser errors, KeyError and the like through for a broken file.
+        # For an invalid file, the client library raises parser errors, KeyError and others.
         reason = " ".join(str(error).split()) or type(error).__name__
         if not files:
             raise NotConfigured(
@@ -99,22 +102,22 @@ def find_access(
 
 
 def open_access(url: str) -> Access:
-    """Reach a server of our own on loopback, which asks nobody who they are."""
+    """Return the settings for a local API server that needs no credentials, such as the simulator."""
     configuration = Configuration()
     configuration.host = url
-    _go_direct_to_loopback(configuration)
+    _skip_proxy_for_loopback(configuration)
     return Access(configuration, lambda: None)
 
 
-def _default_file(env: Mapping[str, str]) -> str | None:
+def _default_kubeconfig(env: Mapping[str, str]) -> str | None:
     path = Path(env.get("HOME") or "/") / ".kube" / "config"
     return str(path) if path.is_file() else None
 
 
-def _from_pod(env: Mapping[str, str], service_account: Path) -> Access:
+def _from_service_account(env: Mapping[str, str], service_account: Path) -> Access:
     configuration = Configuration()
     token = service_account / "token"
-    _in_cluster(
+    _in_cluster_loader(
         token_filename=str(token),
         cert_filename=str(service_account / "ca.crt"),
         try_refresh_token=False,
@@ -123,39 +126,40 @@ def _from_pod(env: Mapping[str, str], service_account: Path) -> Access:
     return Access(configuration, TokenFile(token))
 
 
-def _from_files(files: str, context: str | None) -> Access:
-    merged = _merged(files).config
+def _from_kubeconfig(files: str, context: str | None) -> Access:
+    merged = _kubeconfig_merger(files).config
     if merged is None:
         raise NotConfigured(f"there is no kubeconfig at {files}")
     configuration = Configuration()
-    loader = _loader(config_dict=merged, active_context=context, config_base_path=None)
+    loader = _kubeconfig_loader(config_dict=merged, active_context=context, config_base_path=None)
     loader.load_and_set(configuration)
-    chosen = loader.current_context["context"]
-    cluster = merged["clusters"].get_with_name(chosen["cluster"])["cluster"]
+    selected_context = loader.current_context["context"]
+    cluster = merged["clusters"].get_with_name(selected_context["cluster"])["cluster"]
     if not cluster.safe_get("proxy-url"):
-        _go_direct_to_loopback(configuration)
-    if not chosen.get("user"):
+        _skip_proxy_for_loopback(configuration)
+    if not selected_context.get("user"):
         return Access(configuration, lambda: None)
-    entry = merged["users"].get_with_name(chosen["user"])
+    entry = merged["users"].get_with_name(selected_context["user"])
     user: Mapping[str, Any] = entry.safe_get("user") or {}
     if user.get("tokenFile"):
-        # A relative path starts at the file that names it.
+        # A relative path is resolved against the directory of the kubeconfig file that contains it.
         base = Path(entry.path).resolve().parent
         return Access(configuration, TokenFile(base / user["tokenFile"]))
     if user.get("exec") and not (configuration.api_key or configuration.cert_file):
         raise NotConfigured(f"the credential plugin {user['exec'].get('command')} gave nothing")
-    return Access(configuration, lambda: _given(configuration))
+    return Access(configuration, lambda: _authorization_header(configuration))
 
 
-def _given(configuration: Configuration) -> str | None:
-    # Runs the loader's refresh hook, which calls a credential plugin again when it must.
+def _authorization_header(configuration: Configuration) -> str | None:
+    # This runs the client library's refresh hook, which calls the credential plugin again if
+    # needed.
     try:
         return configuration.get_api_key_with_prefix("BearerToken")
     except Exception as error:
         raise NotConfigured(f"cannot renew the credentials: {error}") from error
 
 
-def _go_direct_to_loopback(configuration: Configuration) -> None:
-    # As Go's clients do: a proxy of the environment is never asked for this very machine.
+def _skip_proxy_for_loopback(configuration: Configuration) -> None:
+    # Like Go clients, ignore the proxy from the environment for a loopback address.
     if urlsplit(configuration.host).hostname in LOOPBACK:
         configuration.proxy = None

@@ -1,8 +1,8 @@
-"""What a graceful drain may do on the cluster: these verbs and nothing else.
+"""The API calls that the graceful drain makes, and the format of its Deployment patch and Events.
 
-Owns the list of verbs, which the RBAC of the webhook and of the hook server mirrors, and how its two
-writes look on the wire. Leaves the transport to :mod:`hooks.cluster.connection` and when to write
-what to :mod:`hooks.drain`. Objects go in and out as plain JSON.
+The graceful drain makes no other calls, and the RBAC rules of the eviction webhook and the hook
+server mirror this list. Objects are passed as plain JSON. :mod:`hooks.drain` decides what to write
+and when, and :mod:`hooks.cluster.connection` sends the requests.
 """
 
 from __future__ import annotations
@@ -22,97 +22,112 @@ from hooks.drain.writes import Announcement, PatchDeployment
 
 
 class DrainApi(Protocol):
-    """The verbs of one request. Each raises a :class:`hooks.cluster.errors.ClusterError`."""
+    """The API calls that the graceful drain can make while it handles one request.
+
+    Every call raises a :class:`hooks.cluster.errors.ClusterError` if it fails.
+    """
 
     def within(self, deadline: float) -> DrainApi:
-        """Give the same verbs, refusing with OutOfTime from ``deadline`` (time.monotonic) on."""
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+
+        ``deadline`` is a value of ``time.monotonic``.
+        """
 
     def briefly(self, seconds: float) -> DrainApi:
-        """Give the same verbs, with a deadline at most ``seconds`` from now."""
+        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
-        """Read a Pod; None when the API server says that it doesn't exist."""
+        """Return the named Pod, or None if it does not exist."""
 
     def get_replicaset(self, namespace: str, name: str) -> Json | None:
-        """Read a ReplicaSet; None when it doesn't exist."""
+        """Return the named ReplicaSet, or None if it does not exist."""
 
     def get_deployment(self, namespace: str, name: str) -> Json | None:
-        """Read a Deployment; None when it doesn't exist."""
+        """Return the named Deployment, or None if it does not exist."""
 
     def get_node(self, name: str) -> Json | None:
-        """Read a Node; None when it doesn't exist."""
+        """Return the named Node, or None if it does not exist."""
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
-        """Read the Pods of a namespace that have all these labels."""
+        """Return the Pods of a namespace that have all of the given labels."""
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
-        """Read the Events of one reason about Nodes of this name."""
+        """Return the Events with the given reason about any Node with the given name."""
 
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
-        """Apply a JSON Patch; raises NotFound, or Conflict when a test of it fails.
+        """Apply a JSON Patch to a Deployment and return the patched Deployment.
 
-        It costs one call: a patch that the server can't apply for another reason is a Conflict
-        too, so the caller reads the Deployment again and goes by what it finds.
+        Raise NotFound if the Deployment does not exist, and Conflict if a ``test`` operation fails.
+        To keep this to one API call, a patch that the API server cannot apply for another reason
+        also raises Conflict. After a Conflict, the caller must read the Deployment and decide
+        again.
         """
 
     def create_event(self, namespace: str, body: Json) -> bool:
-        """Create an Event; False when one of that name is there already."""
+        """Create an Event. Return False if an Event with the same name already exists."""
 
 
 @dataclass(frozen=True, slots=True)
 class DrainVerbs:
-    """The verbs on a real API server."""
+    """Implements :class:`DrainApi`, the API calls of the graceful drain, on a real API server."""
 
     connection: Connection
 
     def within(self, deadline: float) -> DrainVerbs:
-        """See :meth:`DrainApi.within`."""
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+
+        ``deadline`` is a value of ``time.monotonic``.
+        """
         return DrainVerbs(self.connection.within(deadline))
 
     def briefly(self, seconds: float) -> DrainVerbs:
-        """See :meth:`DrainApi.briefly`."""
+        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
         return DrainVerbs(Verbs(self.connection).briefly(seconds).connection)
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
-        """See :meth:`DrainApi.get_pod`."""
+        """Return the named Pod, or None if it does not exist."""
         return found(lambda: self.connection.get(PODS.one(name, namespace)))
 
     def get_replicaset(self, namespace: str, name: str) -> Json | None:
-        """See :meth:`DrainApi.get_replicaset`."""
+        """Return the named ReplicaSet, or None if it does not exist."""
         return found(lambda: self.connection.get(REPLICASETS.one(name, namespace)))
 
     def get_deployment(self, namespace: str, name: str) -> Json | None:
-        """See :meth:`DrainApi.get_deployment`."""
+        """Return the named Deployment, or None if it does not exist."""
         return found(lambda: self.connection.get(DEPLOYMENTS.one(name, namespace)))
 
     def get_node(self, name: str) -> Json | None:
-        """See :meth:`DrainApi.get_node`."""
+        """Return the named Node, or None if it does not exist."""
         return Verbs(self.connection).get_node(name)
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
-        """See :meth:`DrainApi.list_labelled_pods`."""
+        """Return the Pods of a namespace that have all of the given labels."""
         query = {"labelSelector": ",".join(f"{key}={value}" for key, value in labels.items())}
         return list(self.connection.items(PODS.every(namespace), query))
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
-        """See :meth:`DrainApi.list_node_events`."""
-        about = f"involvedObject.kind=Node,involvedObject.name={field_value(name)}"
-        query = {"fieldSelector": f"{about},reason={reason}"}
+        """Return the Events with the given reason about any Node with the given name."""
+        node_selector = f"involvedObject.kind=Node,involvedObject.name={field_value(name)}"
+        query = {"fieldSelector": f"{node_selector},reason={reason}"}
         return list(self.connection.items(events("v1").every(names.EVENT_NAMESPACE), query))
 
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
-        """See :meth:`DrainApi.patch_deployment`."""
+        """Apply a JSON Patch to a Deployment and return the patched Deployment.
+
+        See :meth:`DrainApi.patch_deployment` for the errors.
+        """
         return self.connection.patch(DEPLOYMENTS.one(name, namespace), ops, ask=False)
 
     def create_event(self, namespace: str, body: Json) -> bool:
-        """See :meth:`DrainApi.create_event`; it takes a second at most."""
+        """Create an Event, with a timeout of one second. Return False if the Event already exists."""
         return Verbs(self.connection).create_event(namespace, body)
 
 
 def send(api: DrainApi, write: PatchDeployment, observed: Json) -> None:
-    """Send the one patch, computed on the Deployment as it was ``observed``; errors as the verb's.
+    """Patch a Deployment with the annotations and the restart timestamp that ``write`` specifies.
 
-    One that would change nothing isn't sent.
+    The patch is computed from ``observed``, the Deployment as it was last read. A patch that would
+    change nothing is not sent. See :meth:`DrainApi.patch_deployment` for the errors.
     """
     operations = amend(
         observed, annotations=dict(write.annotations), restarted_at=write.restarted_at
@@ -122,7 +137,7 @@ def send(api: DrainApi, write: PatchDeployment, observed: Json) -> None:
 
 
 def event_body(announcement: Announcement) -> Json:
-    """The events.k8s.io/v1 Event, which lives beside its Deployment."""
+    """Return the events.k8s.io/v1 Event about a Deployment, to be created in the Deployment's namespace."""
     return {
         "apiVersion": "events.k8s.io/v1",
         "kind": "Event",

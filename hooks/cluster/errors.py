@@ -1,7 +1,7 @@
-"""Everything that can go wrong between us and the Kubernetes API, in our own words.
+"""The exceptions that a call to the Kubernetes API can raise.
 
-Owns the hierarchy. No exception of ``kubernetes`` or ``urllib3`` leaves :mod:`hooks.cluster`:
-whoever catches :class:`ClusterError` has caught all of it, and the hook answers 503 then.
+No exception from ``kubernetes`` or ``urllib3`` escapes :mod:`hooks.cluster`, so catching
+:class:`ClusterError` catches every failure. A hook responds with HTTP 503 to such an error.
 """
 
 from __future__ import annotations
@@ -10,34 +10,38 @@ from hooks.rotation.model.reader import Unanswered
 
 
 class ClusterError(Unanswered):
-    """The API couldn't do, or didn't do, what was asked; the text is one line for a person."""
+    """The base class of all errors from a call to the Kubernetes API. The message is one readable line."""
 
 
 class NotConfigured(ClusterError):
-    """There is no usable kubeconfig, service account or credential to reach a cluster with."""
+    """There is no usable kubeconfig, service account or credential for connecting to a cluster."""
 
 
 class NotFound(ClusterError):
-    """The API server itself says that this one object doesn't exist."""
+    """The API server confirmed that the requested object does not exist."""
 
 
 class NotServed(ClusterError):
-    """The API server has no such path: the kind isn't installed, which says nothing of an object."""
+    """The API server does not serve the requested path, for example because a CRD is not installed.
+
+    Unlike NotFound, this error does not prove that a particular object is missing.
+    """
 
 
 class Conflict(ClusterError):
-    """The object isn't what the write rested on: a 409, or a JSON Patch whose ``test`` failed."""
+    """A write failed because the object had changed: HTTP 409, or a failed ``test`` in a JSON Patch."""
 
 
 class AlreadyExists(Conflict):
-    """An object of that name is there already, so nothing was created."""
+    """An object was not created because another object with the same name exists."""
 
 
 class Refused(ClusterError):
-    """The API server says no (400, 401, 403, 422, ...): asking again won't help.
+    """The API server rejected the request (400, 401, 403, 422, ...), and a retry will not help.
 
-    ``status`` is the HTTP status, ``message`` the server's own words, ``fields`` are the fields
-    that it found invalid (none for another reason).
+    ``status`` is the HTTP status code, and ``message`` is the API server's message. ``fields``
+    lists the fields that failed validation, and is empty if the request was rejected for another
+    reason.
     """
 
     status: int
@@ -45,7 +49,7 @@ class Refused(ClusterError):
     fields: tuple[str, ...]
 
     def __init__(self, status: int, message: str, fields: tuple[str, ...] = ()) -> None:
-        """Keep the parts; the text names status and message."""
+        """Store the HTTP status, message and invalid fields, and build the error text from the first two."""
         super().__init__(f"the API server refused it ({status}): {message}")
         self.status = status
         self.message = message
@@ -53,23 +57,24 @@ class Refused(ClusterError):
 
 
 class MalformedObject(ClusterError):
-    """An object came back that doesn't have its kind's shape, so nothing may be decided on it."""
+    """The API server returned an object that cannot be parsed as its kind, so the object cannot be used."""
 
 
 class Unavailable(ClusterError):
-    """The API gave no usable answer (429, 5xx, time-out, no connection, not JSON); ask again later.
+    """The API server gave no usable response, and the request can be retried later.
 
-    A write that ends like this may have landed or not. ``retry_after`` is the number of seconds
-    that the server asked for, None when it named none.
+    The causes include HTTP 429, HTTP 5xx, a timeout, a failed connection and a body that is not
+    JSON. A write that fails with this error may still have been applied. ``retry_after`` is the
+    number of seconds that the API server asked the client to wait, or None if it specified none.
     """
 
     retry_after: int | None
 
     def __init__(self, message: str, retry_after: int | None = None) -> None:
-        """Keep the wait beside the text."""
+        """Store the error message and the number of seconds to wait before a retry."""
         super().__init__(message)
         self.retry_after = retry_after
 
 
 class OutOfTime(ClusterError):
-    """The pass's deadline is over, so this call wasn't sent at all."""
+    """The API call was not sent, because the deadline of the sync or webhook request had passed."""

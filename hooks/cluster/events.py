@@ -1,11 +1,11 @@
-"""Creates Events, each once: what was created is remembered, and a repeat costs no call.
+"""Creates Kubernetes Events without creating the same Event twice.
 
-What an API server that isn't available didn't take is tried again after a while; what it refuses is
-not, as it would be refused each time.
+The names of created Events are cached, so a repeated Event costs no API call. If the API server is
+unavailable, the Event is retried in a later sync. An Event that the API server rejects is not
+retried, because it would be rejected again.
 
-Owns the memory, the limits and the shape of an Event of a rotation (that of a graceful drain is
-:mod:`hooks.cluster.drain`'s). What an Event is about and when it is due is decided in
-:mod:`hooks.rotation`.
+This module also builds the Event objects for rotations. :mod:`hooks.cluster.drain` builds those for
+graceful drains, and :mod:`hooks.rotation` decides which rotation Events to emit and when.
 """
 
 from __future__ import annotations
@@ -23,71 +23,84 @@ from hooks.rotation.model.durations import format_stamp
 from hooks.rotation.model.writes import Announce
 
 LONGEST_NOTE: Final = 1000
-"""In bytes; the API server refuses more than 1024."""
+"""The maximum length of an Event's ``note`` in bytes. The API server rejects more than 1024."""
 LONGEST_MEMORY: Final = 100_000
-"""How many names are remembered; the oldest go first."""
+"""The maximum number of Event names to cache. The least recently used name is dropped first."""
 PAUSE: Final = 10
-"""How many passes an Event waits for its next attempt."""
+"""The number of syncs to wait before retrying an Event when the API server was unavailable."""
 MOST_AT_ONCE: Final = 20
-"""How many Events a pass creates after its writes; the next pass goes on with the others."""
+"""The maximum number of Events that a sync creates after its writes. The next sync creates the rest."""
 
 
 class EventApi(Protocol):
-    """What a recorder needs of an API view; see :class:`hooks.cluster.verbs.Api`."""
+    """The part of :class:`hooks.cluster.verbs.Api` that :class:`EventRecorder` needs to create Events."""
 
     def briefly(self, seconds: float) -> EventApi:
-        """Give the same, with a deadline at most ``seconds`` from now."""
+        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
 
     def create_event(self, namespace: str, body: Json) -> bool:
-        """Create an Event; False when one of that name is there already."""
+        """Create an Event. Return False if an Event with the same name already exists."""
 
 
 class EventCache:
-    """The names of the Events that this process created, found there or may not create.
+    """Remembers which Events need no further API call, which have failed, and which have been counted.
 
-    Beside them, of which it has counted the transition: that happens once, also when an Event comes
-    only at a later attempt. After a failed one it is passed over ``pause`` times: an Event API that
-    hangs holds up no pass for long.
+    An Event needs no further call if this process created it, found that it exists, or had it
+    rejected by the API server.
+
+    After a temporary failure, the Event is skipped the next ``pause`` times that it is requested.
+    An Event API that hangs therefore does not delay every sync.
+
+    An Event can stand for a state change that the metrics count, such as a completed rotation. The
+    change is counted once, even if creating the Event takes several attempts.
     """
 
     def __init__(self, pause: int = 0) -> None:
         self._pause = pause
-        self._names: LRUCache[str, str] = LRUCache(LONGEST_MEMORY)
-        self._failed: LRUCache[str, int] = LRUCache(LONGEST_MEMORY)
+        self._done: LRUCache[str, str] = LRUCache(LONGEST_MEMORY)
+        self._remaining_skips: LRUCache[str, int] = LRUCache(LONGEST_MEMORY)
         self._counted: LRUCache[str, str] = LRUCache(LONGEST_MEMORY)
 
     def knows(self, name: str) -> bool:
-        """Whether it needs no further call; what is asked for stays in mind."""
-        return self._names.get(name) is not None
+        """Return whether the Event with this name is cached as needing no further API call.
+
+        The lookup marks the name as recently used, which keeps it in the cache.
+        """
+        return self._done.get(name) is not None
 
     def is_due(self, name: str) -> bool:
-        """Whether it is to be created now; asking passes over what has failed."""
+        """Return whether the caller should try to create the Event with this name now.
+
+        Return False if the Event needs no further API call, or is paused after a failed attempt.
+        Each call for a paused Event shortens the pause by one.
+        """
         if self.knows(name):
             return False
-        pause = self._failed.get(name)
-        if not pause:
+        skips = self._remaining_skips.get(name)
+        if not skips:
             return True
-        self._failed.put(name, pause - 1)
+        self._remaining_skips.put(name, skips - 1)
         return False
 
     def remember(self, name: str) -> None:
-        """Keep the name."""
-        self._names.put(name, name)
+        """Record that the Event with this name needs no further API call."""
+        self._done.put(name, name)
 
     def fail(self, name: str) -> None:
-        """Keep in mind that it couldn't be created just now."""
-        self._failed.put(name, self._pause)
+        """Record that creating the Event failed temporarily, so that the next attempts are skipped."""
+        self._remaining_skips.put(name, self._pause)
 
     def count(self, name: str) -> bool:
-        """Whether it has not been counted until now."""
+        """Mark the Event as counted in the metrics, and return True if it was not already marked."""
         return self._counted.put(name, name) is None
 
 
 class EventRecorder:
-    """Records the Events of one pass, through its API view.
+    """Creates the Events of one sync, and collects the names of those that the metrics should count.
 
-    ``counted`` are the names of those Events that nobody else had created before (or that could not
-    be created at all: a transition counts even when the Event API fails, once in each process).
+    ``counted`` contains the names of the Events that did not exist before. It includes Events that
+    could not be created, so that a state change is counted even when the Event API fails. Each
+    process counts an Event at most once.
     """
 
     def __init__(self, api: EventApi, cache: EventCache) -> None:
@@ -96,31 +109,37 @@ class EventRecorder:
         self.counted: set[str] = set()
 
     def record(self, write: Announce) -> None:
-        """Create one Event; a failing Event API is no error. Raises OutOfTime: nothing was sent."""
+        """Create the Event that ``write`` describes, unless the cache says to skip it.
+
+        API errors are ignored, except for OutOfTime, which means that no request was sent.
+        """
         self.create(event_body(write))
 
     def create(self, body: Json) -> None:
-        """As :meth:`record`, for an Event whose body is made already."""
+        """Create an Event from a complete Event object, unless the cache says to skip it.
+
+        API errors are ignored, except for OutOfTime, which means that no request was sent.
+        """
         self._create(self._api, body)
 
-    def record_if_in_time(self, announces: Iterable[Announce]) -> None:
-        """Create what tells of a pass that is over; all of it in a second, or later, or not at all.
+    def record_if_in_time(self, events: Iterable[Announce]) -> None:
+        """Create the Events that report on a finished sync, spending at most one second on all of them.
 
-        Never raises. What there was no time for is due again in the next pass.
+        This method never raises. Events that it has no time for are left for the next sync.
         """
-        due = [one for one in announces if self._cache.is_due(one.name)]
+        due = [event for event in events if self._cache.is_due(event.name)]
         if not due:
             return
         api = self._api.briefly(EVENT_TIME)
         try:
-            for one in due[:MOST_AT_ONCE]:
-                if not self._create(api, event_body(one)):
+            for event in due[:MOST_AT_ONCE]:
+                if not self._create(api, event_body(event)):
                     return
         except OutOfTime:
             return
 
     def _create(self, api: EventApi, body: Json) -> bool:
-        """Create it if it is due; whether the Event API works."""
+        """Create an Event unless the cache says to skip it. Return False only if the API call failed."""
         name = body["metadata"]["name"]
         if not self._cache.is_due(name):
             return True
@@ -140,7 +159,10 @@ class EventRecorder:
 
 
 def event_body(write: Announce) -> Json:
-    """The events.k8s.io/v1 Event; one about a cluster-scoped object lives in ``default``."""
+    """Return the events.k8s.io/v1 Event about a NodePool or NodeClaim that ``write`` describes.
+
+    These kinds are cluster-scoped, so the Event belongs in the ``default`` namespace.
+    """
     regarding = {
         "apiVersion": "karpenter.sh/v1",
         "kind": write.kind,
@@ -161,7 +183,7 @@ def event_body(write: Announce) -> Json:
 
 
 def stamped(at: datetime, note: str) -> Json:
-    """The fields of an Event that look the same whatever it is about."""
+    """Return the fields that all Events share: ``eventTime``, ``reportingController`` and ``note``."""
     return {
         "eventTime": format_stamp(at).removesuffix("Z") + ".000000Z",
         "reportingController": names.REPORTING_CONTROLLER,

@@ -1,7 +1,7 @@
-"""The cluster as an operator's commands see it, with the operator's own rights.
+"""The reads and patches that the CLI commands make, with the permissions of the user who runs them.
 
-Owns the reads and the few patches of the commands. The hook server never uses it: its rights are
-those of :mod:`hooks.cluster.verbs`.
+The hook server never uses this module. Its permissions cover the calls in
+:mod:`hooks.cluster.verbs`.
 """
 
 from __future__ import annotations
@@ -20,17 +20,18 @@ from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, ROTATIONPOLICIES, Res
 from hooks.cluster.sweep import Swept, sweep_all
 
 ATTEMPTS: Final = 4
-"""A conflicting patch is computed again on the live object three times at most."""
+"""How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 
 Wanted: TypeAlias = Callable[[Json], Mapping[str, str | None]]
-"""Gives, for an object as it is now, the annotations to set or (None) to remove."""
+"""A function that takes the current object and returns the annotations to set. None removes a key."""
 
 
 class OperatorCluster:
-    """One cluster, found as kubectl finds it. A context manager, so that it closes its sockets.
+    """A client for the CLI commands, which finds the cluster in the same way as kubectl.
 
-    Every method raises a :class:`hooks.cluster.errors.ClusterError`, whose text is one clear line;
-    so does making it, when there is no usable kubeconfig.
+    Use it as a context manager, so that its connections are closed. Every method raises a
+    :class:`hooks.cluster.errors.ClusterError` with a one-line message if it fails. The constructor
+    raises one if there is no usable kubeconfig.
     """
 
     def __init__(self, kubeconfig: str | None = None, context: str | None = None) -> None:
@@ -43,41 +44,44 @@ class OperatorCluster:
         self.connection.close()
 
     def list_policies(self) -> list[Json]:
-        """Read all RotationPolicies."""
+        """Return all RotationPolicies in the cluster."""
         return self._list(ROTATIONPOLICIES)
 
     def list_nodepools(self) -> list[Json]:
-        """Read all NodePools."""
+        """Return all NodePools in the cluster."""
         return self._list(NODEPOOLS)
 
     def list_nodeclaims(self, pool: str | None = None) -> list[Json]:
-        """Read the NodeClaims, those of one NodePool or all."""
+        """Return the NodeClaims of the named NodePool, or all NodeClaims if ``pool`` is None."""
         return self._list(NODECLAIMS, pool)
 
     def get_nodepool(self, name: str) -> Json:
-        """Read a NodePool; raises NotFound when it doesn't exist."""
-        with _named(NODEPOOLS):
+        """Return the named NodePool. Raise NotFound if it does not exist."""
+        with _hint_if_not_found(NODEPOOLS):
             return self.connection.get(NODEPOOLS.one(name))
 
     def get_nodeclaim(self, name: str) -> Json | None:
-        """Read a NodeClaim; None when it doesn't exist."""
+        """Return the named NodeClaim, or None if it does not exist."""
         try:
             return self.connection.get(NODECLAIMS.one(name))
         except NotFound:
             return None
 
     def annotate_nodepool(self, name: str, wanted: Wanted) -> None:
-        """Change a NodePool's annotations, computed again when somebody else was faster."""
-        with _named(NODEPOOLS):
+        """Set the annotations that ``wanted`` computes from the current NodePool, retrying on a conflict."""
+        with _hint_if_not_found(NODEPOOLS):
             self._annotate(NODEPOOLS.one(name), wanted)
 
     def annotate_nodeclaim(self, name: str, wanted: Wanted) -> None:
-        """Change a NodeClaim's annotations, computed again when somebody else was faster."""
-        with _named(NODECLAIMS):
+        """Set the annotations that ``wanted`` computes from the current NodeClaim, retrying on a conflict."""
+        with _hint_if_not_found(NODECLAIMS):
             self._annotate(NODECLAIMS.one(name), wanted)
 
     def sweep(self, namespace: str, *, dry_run: bool = False) -> Swept:
-        """Remove all that the software left behind; see :func:`hooks.cluster.sweep.sweep_all`."""
+        """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
+
+        See :func:`hooks.cluster.sweep.sweep_all` for the details.
+        """
         return sweep_all(self.connection, namespace, dry_run=dry_run)
 
     def _list(self, resource: Resource, pool: str | None = None) -> list[Json]:
@@ -89,8 +93,8 @@ class OperatorCluster:
             raise NotServed(f"the cluster does not serve {resource.plural} of {group}") from error
 
     def _annotate(self, path: str, wanted: Wanted, attempts: int = ATTEMPTS) -> None:
-        live = self.connection.get(path)
-        ops = amend(live, annotations=wanted(live))
+        current = self.connection.get(path)
+        ops = amend(current, annotations=wanted(current))
         if not ops:
             return
         try:
@@ -102,8 +106,11 @@ class OperatorCluster:
 
 
 @contextmanager
-def _named(kind: Resource) -> Iterator[None]:
-    """Say where the right name is: people give that of a policy, or of a Node."""
+def _hint_if_not_found(kind: Resource) -> Iterator[None]:
+    """Extend a NotFound error with the ``kubectl get`` command that lists the valid names.
+
+    Users often pass the name of a RotationPolicy or a Node instead of a NodePool or a NodeClaim.
+    """
     try:
         yield
     except NotFound as error:

@@ -1,4 +1,4 @@
-"""Reading an object that the API server gave, without loading the client that fetched it."""
+"""Parses objects that were read from the API server, without importing the Kubernetes client."""
 
 from __future__ import annotations
 
@@ -12,9 +12,11 @@ Value = TypeVar("Value")
 
 
 def parse_live(parse: Callable[[dict[str, Any]], Value], what: str, live: dict[str, Any]) -> Value:
-    """Parse one live object; raises MalformedObject, naming it, where the shape is wrong.
+    """Parse an object that was read from the API server. Raise MalformedObject if it is invalid.
 
-    A wrong shape in a request is the caller's fault; here it is the cluster that can't be used.
+    ``what`` names the object in the error message, for example "NodePool api". The parser's
+    ShapeError is converted because it would blame the sender of the hook request, whereas here the
+    invalid data came from the cluster.
     """
     try:
         return parse(live)

@@ -1,7 +1,7 @@
-"""JSON Patches of marks: from the object as observed to what it should carry.
+"""Builds the JSON Patches that change annotations, labels and a few other fields of an object.
 
-Owns the pointers and the order of operations. Every patch opens with a test of the observed
-resourceVersion, so it can't land on an object that has changed since. Pure.
+Every patch begins with a ``test`` of the resourceVersion that was read, so the patch fails if the
+object has changed since then. This module makes no API calls.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ NOTHING: Mapping[str, str | None] = MappingProxyType({})
 
 
 def pointer(*keys: str) -> str:
-    """Write a JSON pointer; a key may hold slashes and tildes (RFC 6901)."""
+    """Return the JSON Pointer for a path of keys, escaping slashes and tildes as RFC 6901 requires."""
     return "".join("/" + key.replace("~", "~0").replace("/", "~1") for key in keys)
 
 
@@ -28,25 +28,26 @@ def amend(
     unschedulable: bool | None = None,
     restarted_at: str | None = None,
 ) -> list[Json]:
-    """Compute the patch that sets, or with None removes, these keys; [] when nothing changes.
+    """Return the JSON Patch that sets the given annotations, labels and fields on ``observed``.
 
-    ``unschedulable`` sets or removes a Node's ``spec.unschedulable``. ``restarted_at`` is set on a
-    Deployment's Pod template, as ``kubectl rollout restart`` does. Removing what isn't there is no
-    change.
+    An annotation or label with the value None is removed if it is present. ``unschedulable`` sets
+    (True) or removes (False) a Node's ``spec.unschedulable``. ``restarted_at`` is set on a
+    Deployment's Pod template, as ``kubectl rollout restart`` does. Return an empty list if nothing
+    would change.
     """
     changes = [
-        *_changes(observed, "annotations", annotations),
-        *_changes(observed, "labels", labels),
-        *(() if unschedulable is None else _cordon(observed, cordoned=unschedulable)),
-        *(() if restarted_at is None else _restart(observed, restarted_at)),
+        *_metadata_ops(observed, "annotations", annotations),
+        *_metadata_ops(observed, "labels", labels),
+        *(() if unschedulable is None else _cordon_ops(observed, cordoned=unschedulable)),
+        *(() if restarted_at is None else _restart_ops(observed, restarted_at)),
     ]
     return [_version_test(observed), *changes] if changes else []
 
 
 def failed_test(ops: Sequence[Json], live: Json) -> Json | None:
-    """Return the first ``test`` of a patch that doesn't hold on the live object, else None."""
+    """Return the first ``test`` operation of a JSON Patch that fails on an object, or None if all pass."""
     for op in ops:
-        if op["op"] == "test" and _at(live, op["path"]) != op["value"]:
+        if op["op"] == "test" and _value_at(live, op["path"]) != op["value"]:
             return op
     return None
 
@@ -56,13 +57,13 @@ def _version_test(observed: Json) -> Json:
     return {"op": "test", "path": pointer("metadata", "resourceVersion"), "value": version}
 
 
-def _changes(observed: Json, group: str, wanted: Mapping[str, str | None]) -> list[Json]:
+def _metadata_ops(observed: Json, group: str, desired: Mapping[str, str | None]) -> list[Json]:
     present: Mapping[str, str] = observed["metadata"].get(group) or {}
-    values = {key: value for key, value in wanted.items() if value is not None}
+    values = {key: value for key, value in desired.items() if value is not None}
     if values and not present:
         return [{"op": "add", "path": pointer("metadata", group), "value": values}]
     changes = []
-    for key, value in wanted.items():
+    for key, value in desired.items():
         path = pointer("metadata", group, key)
         if value is None and key in present:
             changes.append({"op": "remove", "path": path})
@@ -71,7 +72,7 @@ def _changes(observed: Json, group: str, wanted: Mapping[str, str | None]) -> li
     return changes
 
 
-def _cordon(observed: Json, *, cordoned: bool) -> list[Json]:
+def _cordon_ops(observed: Json, *, cordoned: bool) -> list[Json]:
     path = pointer("spec", "unschedulable")
     present = (observed.get("spec") or {}).get("unschedulable")
     if cordoned and observed.get("spec") is None:
@@ -81,28 +82,28 @@ def _cordon(observed: Json, *, cordoned: bool) -> list[Json]:
     return [] if present is None else [{"op": "remove", "path": path}]
 
 
-def _restart(observed: Json, at: str) -> list[Json]:
+def _restart_ops(observed: Json, at: str) -> list[Json]:
     template = (observed.get("spec") or {}).get("template") or {}
     meta = template.get("metadata") or {}
     present = meta.get("annotations") or {}
-    steps = ["spec", "template", "metadata"]
+    keys = ["spec", "template", "metadata"]
     value: object = at
     if present.get(names.POD_TEMPLATE_RESTARTED_AT) == at:
         return []
     if present:
-        steps += ["annotations", names.POD_TEMPLATE_RESTARTED_AT]
+        keys += ["annotations", names.POD_TEMPLATE_RESTARTED_AT]
     elif meta:
-        steps, value = [*steps, "annotations"], {names.POD_TEMPLATE_RESTARTED_AT: at}
+        keys, value = [*keys, "annotations"], {names.POD_TEMPLATE_RESTARTED_AT: at}
     else:
         value = {"annotations": {names.POD_TEMPLATE_RESTARTED_AT: at}}
-    return [{"op": "add", "path": pointer(*steps), "value": value}]
+    return [{"op": "add", "path": pointer(*keys), "value": value}]
 
 
-def _at(document: Json, path: str) -> object:
-    found: object = document
+def _value_at(document: Json, path: str) -> object:
+    value: object = document
     for token in path.split("/")[1:]:
         key = token.replace("~1", "/").replace("~0", "~")
-        if not isinstance(found, dict) or key not in found:
+        if not isinstance(value, dict) or key not in value:
             return None
-        found = found[key]
-    return found
+        value = value[key]
+    return value

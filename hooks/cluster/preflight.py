@@ -1,7 +1,8 @@
-"""Whether this cluster can be worked with at all: asked once at the start, and for /readyz.
+"""Checks that the hook server can work with the cluster, at startup and for ``/readyz``.
 
-Owns the questions and the one line that says what to do. Asks with no more rights than the passes
-need: discovery, which every authenticated user may read, and ``get`` on NodePools and NodeClaims.
+A failed check produces a one-line message that says what to do. The checks need no permissions
+beyond those of a sync: they use API discovery, which every authenticated user may read, and ``get``
+on NodePools and NodeClaims.
 """
 
 from __future__ import annotations
@@ -20,24 +21,34 @@ from hooks.cluster.resources import (
 )
 
 PROBE: Final = "noderotation-preflight"
-"""A name to ask for: that it isn't there is a good answer, since rights are checked first."""
+"""The object name to request when checking the ``get`` permission.
 
-_WANTED: Final = (
+The object does not need to exist. The API server checks permissions first, so NotFound proves that
+the permission is granted.
+"""
+
+_REQUIRED_RESOURCES: Final = (
     (KARPENTER, (NODECLAIMS, NODEPOOLS), "install Karpenter v1 or later"),
     (POLICIES, (ROTATIONPOLICIES,), "apply the CRD in crds/"),
 )
 
 
 def preflight(connection: Connection) -> str | None:
-    """Say in one line what is missing and what to do about it; None when all is well."""
+    """Check that the required CRDs are installed and that NodePools and NodeClaims can be read.
+
+    Return a one-line message that says what is wrong and how to fix it, or None if all checks pass.
+    """
     try:
-        return _missing_kind(connection) or _missing_right(connection)
+        return _missing_kind(connection) or _missing_permission(connection)
     except ClusterError as error:
         return str(error)
 
 
 def unreachable(connection: Connection) -> str | None:
-    """Say in one line why the API server doesn't answer its cheapest authenticated read, or None."""
+    """Return a one-line error message if the API server cannot be reached, or None if it responds.
+
+    The check reads ``/version``, which is the cheapest authenticated request.
+    """
     try:
         connection.get("/version")
     except ClusterError as error:
@@ -46,31 +57,31 @@ def unreachable(connection: Connection) -> str | None:
 
 
 def is_ready(connection: Connection) -> bool:
-    """Whether the API server answers that read."""
+    """Return whether the API server responds successfully to a request for ``/version``."""
     return unreachable(connection) is None
 
 
 def _missing_kind(connection: Connection) -> str | None:
-    for group_path, wanted, remedy in _WANTED:
-        served = _served(connection, group_path)
-        for resource in wanted:
+    for group_path, required, remedy in _REQUIRED_RESOURCES:
+        served = _served_resources(connection, group_path)
+        for resource in required:
             if resource.plural not in served:
                 group = group_path.removeprefix("/apis/")
                 return f"the cluster does not serve {resource.plural} of {group}: {remedy}"
     return None
 
 
-def _served(connection: Connection, group_path: str) -> frozenset[str]:
+def _served_resources(connection: Connection, group_path: str) -> frozenset[str]:
     try:
-        listed = connection.get(group_path)
+        discovery = connection.get(group_path)
     except (NotFound, NotServed):
         return frozenset()
-    return frozenset(entry["name"] for entry in listed.get("resources") or ())
+    return frozenset(entry["name"] for entry in discovery.get("resources") or ())
 
 
-def _missing_right(connection: Connection) -> str | None:
+def _missing_permission(connection: Connection) -> str | None:
     for resource in (NODEPOOLS, NODECLAIMS):
-        refused = _refusal(connection, resource)
+        refused = _probe_permission(connection, resource)
         if refused is not None:
             return (
                 f"may not read {resource.plural}: {refused.message}; "
@@ -79,7 +90,7 @@ def _missing_right(connection: Connection) -> str | None:
     return None
 
 
-def _refusal(connection: Connection, resource: Resource) -> Refused | None:
+def _probe_permission(connection: Connection, resource: Resource) -> Refused | None:
     try:
         connection.get(resource.one(PROBE))
     except NotFound:

@@ -1,8 +1,8 @@
-"""The live reads that a decision may ask for, as values of the rotation's own vocabulary.
+"""Reads objects from the API server and parses them into the types that the rotation logic uses.
 
-Owns nothing but the joining of :mod:`hooks.cluster.verbs` with the readings of
-:mod:`hooks.protocol`. Reads nothing ahead and keeps nothing that can change: a guard must see what is
-so now.
+This module combines the calls in :mod:`hooks.cluster.verbs` with the parsers in
+:mod:`hooks.protocol`. It does not prefetch, and it caches nothing that can change, because the
+checks before a write must see the current state of the cluster.
 """
 
 from __future__ import annotations
@@ -34,16 +34,20 @@ Value = TypeVar("Value")
 VolumeCache: TypeAlias = LRUCache[tuple[str, str, str], Volume]
 
 TOO_MANY: Final = 500
-"""So many Nodes, or Pods of a namespace, aren't read: they would all be in memory at once."""
+"""The size at which listing all Nodes, or all Pods of a namespace, is abandoned to limit memory use."""
 MOMENT: Final = 2.0
-"""Seconds for all reads of what is only told: the writes of the pass must still find their time."""
+"""The total number of seconds allowed for optional reads, such as those that add detail to an Event.
+
+The limit leaves the sync enough time for its writes.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class LiveReader:
-    """Implements :class:`hooks.rotation.model.reader.Reader`; ``namespace`` holds the placeholders.
+    """Implements :class:`hooks.rotation.model.reader.Reader` by reading from the API server.
 
-    Every method raises a :class:`hooks.cluster.errors.ClusterError` when the API doesn't answer.
+    ``namespace`` is the namespace of the placeholder Pods. Every method raises a
+    :class:`hooks.cluster.errors.ClusterError` if its API call fails.
     """
 
     api: Api
@@ -52,88 +56,109 @@ class LiveReader:
     enabled_annotation: str = ""
 
     def briefly(self) -> LiveReader:
-        """Give the same reads, which all together take a moment at most."""
+        """Return a reader for optional reads, which together may take at most :data:`MOMENT` seconds."""
         return replace(self, api=self.api.briefly(MOMENT))
 
     def pool(self, name: str) -> Pool | None:
-        """Read the NodePool as it is now."""
-        return _parsed(parse_nodepool, f"NodePool {name}", self.api.get_nodepool(name))
+        """Read the named NodePool from the API server. Return None if it does not exist."""
+        return _parse_optional(parse_nodepool, f"NodePool {name}", self.api.get_nodepool(name))
 
     def claim(self, name: str) -> Claim | None:
-        """Read the NodeClaim as it is now."""
-        return _parsed(parse_nodeclaim, f"NodeClaim {name}", self.api.get_nodeclaim(name))
+        """Read the named NodeClaim from the API server. Return None if it does not exist."""
+        return _parse_optional(parse_nodeclaim, f"NodeClaim {name}", self.api.get_nodeclaim(name))
 
     def node(self, name: str) -> Node | None:
-        """Read the Node as it is now."""
-        return _parsed(parse_node, f"Node {name}", self.api.get_node(name))
+        """Read the named Node from the API server. Return None if it does not exist."""
+        return _parse_optional(parse_node, f"Node {name}", self.api.get_node(name))
 
     def pods_on(self, node: str) -> tuple[Pod, ...]:
-        """Read all Pods that are bound to the Node, of every namespace."""
+        """Return the Pods of all namespaces that are bound to the named Node."""
         return tuple(
             parse_live(parse_any_pod, f"a Pod on Node {node}", pod)
             for pod in self.api.list_pods_on(node)
         )
 
     def placeholder(self, name: str) -> Pod | None:
-        """Read the placeholder of that name in our namespace."""
-        return _parsed(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
+        """Read the named placeholder Pod from noderotation's namespace. Return None if it does not exist."""
+        return _parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
 
     def budgets(self) -> tuple[Budget, ...]:
-        """Read all PodDisruptionBudgets, of every namespace."""
-        return self._all(parse_budget, "a PodDisruptionBudget", resources.PODDISRUPTIONBUDGETS)
+        """Return the PodDisruptionBudgets of all namespaces."""
+        return self._list(parse_budget, "a PodDisruptionBudget", resources.PODDISRUPTIONBUDGETS)
 
     def pools(self) -> tuple[Pool, ...]:
-        """Read all NodePools."""
-        return self._all(parse_nodepool, "a NodePool", resources.NODEPOOLS)
+        """Return all NodePools in the cluster."""
+        return self._list(parse_nodepool, "a NodePool", resources.NODEPOOLS)
 
     def all_nodes(self) -> tuple[Node, ...]:
-        """Read all Nodes."""
-        return self._all(parse_node, "a Node", resources.NODES, most=TOO_MANY)
+        """Return all Nodes. Raise TooMany if there are :data:`TOO_MANY` or more."""
+        return self._list(parse_node, "a Node", resources.NODES, most=TOO_MANY)
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """Read all Pods of one namespace."""
+        """Return all Pods of a namespace. Raise TooMany if there are :data:`TOO_MANY` or more."""
         fields = f"metadata.namespace={resources.field_value(namespace)}"
-        return self._all(parse_any_pod, "a Pod", resources.PODS, fields, TOO_MANY)
+        return self._list(parse_any_pod, "a Pod", resources.PODS, fields, TOO_MANY)
 
     def pending_pods(self) -> tuple[Pod, ...]:
-        """Read all Pods that don't run yet."""
-        return self._all(parse_any_pod, "a Pod", resources.PODS, "status.phase=Pending")
+        """Return the Pods of all namespaces that are in the Pending phase."""
+        return self._list(parse_any_pod, "a Pod", resources.PODS, "status.phase=Pending")
 
     def daemon_sets(self) -> tuple[Pod, ...]:
-        """Read the Pod that each DaemonSet would make."""
+        """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node.
+
+        Return an empty tuple if the hook server lacks the permission to list DaemonSets.
+        """
         kind = resources.DAEMONSETS
-        return _if_allowed(lambda: self._all(parse_daemon_set, "a DaemonSet", kind)) or ()
+        return _if_allowed(lambda: self._list(parse_daemon_set, "a DaemonSet", kind)) or ()
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
-        """Read a Pod's volume, once: while that Pod lives its claim is bound to no other."""
+        """Return a Pod's volume with the details from its PersistentVolume filled in.
+
+        Return ``volume`` unchanged if the PersistentVolumeClaim is unbound, or if the claim or the
+        PersistentVolume is missing or may not be read. A successful lookup is cached, because the
+        claim cannot be bound to another PersistentVolume while the Pod exists.
+        """
         key = (pod.key, pod.uid, volume.claim)
-        known = self.volumes.get(key)
-        if known is not None:
-            return known
-        claim = self._one(resources.PERSISTENTVOLUMECLAIMS, volume.claim, pod.namespace)
-        name = _parsed(parse_volume_name, f"PersistentVolumeClaim {volume.claim}", claim)
-        live = self._one(resources.PERSISTENTVOLUMES, name) if name else None
-        if live is None:
+        cached = self.volumes.get(key)
+        if cached is not None:
+            return cached
+        claim = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, volume.claim, pod.namespace)
+        name = _parse_optional(parse_volume_name, f"PersistentVolumeClaim {volume.claim}", claim)
+        obj = self._get_optional(resources.PERSISTENTVOLUMES, name) if name else None
+        if obj is None:
             return volume
-        read = parse_live(partial(parse_volume, volume), f"PersistentVolume {name}", live)
-        self.volumes.put(key, read)
-        return read
+        resolved = parse_live(partial(parse_volume, volume), f"PersistentVolume {name}", obj)
+        self.volumes.put(key, resolved)
+        return resolved
 
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
-        """Read the CSINode."""
-        return _parsed(parse_volume_limits, f"CSINode {node}", self._one(resources.CSINODES, node))
+        """Return the maximum number of volumes that each CSI driver can attach to the Node.
 
-    def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Read whether its controller is there, and whether the Deployment shows anything against it."""
-        if self._one(resources.DECORATORCONTROLLERS, names.DRAIN_CONTROLLER) is None:
-            return False
-        live = self._one(resources.DEPLOYMENTS, deployment, namespace) if deployment else None
-        found = _parsed(parse_deployment, f"Deployment {deployment}", live)
-        return found is None or not (
-            obstacle(found) or is_opted_out(found, self.enabled_annotation)
+        The limits come from the CSINode object. Return None if the CSINode is missing or may not be
+        read.
+        """
+        return _parse_optional(
+            parse_volume_limits, f"CSINode {node}", self._get_optional(resources.CSINODES, node)
         )
 
-    def _all(
+    def is_rolled(self, namespace: str, deployment: str) -> bool:
+        """Return whether the graceful drain would start a new Pod before this Deployment's Pod is evicted.
+
+        Return False if the graceful drain's DecoratorController is not found, if the Deployment has
+        opted out, or if the Deployment's settings prevent a new Pod from starting first. A
+        Deployment that is missing or may not be read is assumed to allow the rollout.
+        """
+        if self._get_optional(resources.DECORATORCONTROLLERS, names.DRAIN_CONTROLLER) is None:
+            return False
+        obj = (
+            self._get_optional(resources.DEPLOYMENTS, deployment, namespace) if deployment else None
+        )
+        parsed = _parse_optional(parse_deployment, f"Deployment {deployment}", obj)
+        return parsed is None or not (
+            obstacle(parsed) or is_opted_out(parsed, self.enabled_annotation)
+        )
+
+    def _list(
         self,
         parse: Callable[[Json], Value],
         what: str,
@@ -141,17 +166,20 @@ class LiveReader:
         fields: str = "",
         most: int | None = None,
     ) -> tuple[Value, ...]:
-        found = self.api.list_all(kind, fields, most)
-        if len(found) == most:
+        items = self.api.list_all(kind, fields, most)
+        if len(items) == most:
             raise TooMany(f"there are {most} {kind.plural} or more")
-        return tuple(parse_live(parse, what, live) for live in found)
+        return tuple(parse_live(parse, what, obj) for obj in items)
 
-    def _one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
+    def _get_optional(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         return _if_allowed(lambda: self.api.get_one(kind, name, namespace))
 
 
 def _if_allowed(read: Callable[[], Value]) -> Value | None:
-    """None where the right or the kind is lacking: a new image must work with an older ClusterRole."""
+    """Return the result of ``read``, or None if the read is forbidden or the kind is not served.
+
+    This lets a new image keep working with an older ClusterRole that lacks a permission.
+    """
     try:
         return read()
     except NotServed:
@@ -162,5 +190,5 @@ def _if_allowed(read: Callable[[], Value]) -> Value | None:
         return None
 
 
-def _parsed(parse: Callable[[object], Value], what: str, live: Json | None) -> Value | None:
-    return None if live is None else parse_live(parse, what, live)
+def _parse_optional(parse: Callable[[object], Value], what: str, obj: Json | None) -> Value | None:
+    return None if obj is None else parse_live(parse, what, obj)

@@ -1,7 +1,8 @@
-"""Where each kind that we touch lives in the API: paths, and nothing that could leave them.
+"""The API paths of the Kubernetes kinds that noderotation uses.
 
-Owns the list of kinds. A name comes from annotations and request bodies, so it is held to what
-Kubernetes lets stand in a path: a DELETE to ``/nodeclaims/`` would delete the whole collection.
+Object names come from annotations and request bodies, so each name is validated before it becomes
+part of a path. For example, a DELETE with an empty name would go to ``/nodeclaims/`` and delete
+every NodeClaim.
 """
 
 from __future__ import annotations
@@ -16,28 +17,28 @@ from hooks.cluster.errors import NotFound
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """One kind: its group's path (``/apis/karpenter.sh/v1``) and its plural name."""
+    """A Kubernetes resource: the path of its API group (``/apis/karpenter.sh/v1``) and its plural name."""
 
     group_path: str
     plural: str
 
     def every(self, namespace: str | None = None) -> str:
-        """Give the path of the collection, of one namespace or of the whole cluster."""
+        """Return the API path of all objects in a namespace, or in the cluster if ``namespace`` is None."""
         if namespace is None:
             return f"{self.group_path}/{self.plural}"
-        return f"{self.group_path}/namespaces/{_segment(namespace)}/{self.plural}"
+        return f"{self.group_path}/namespaces/{_path_segment(namespace)}/{self.plural}"
 
     def one(self, name: str, namespace: str | None = None) -> str:
-        """Give the path of one object; raises NotFound for a name that no object can have."""
-        return f"{self.every(namespace)}/{_segment(name)}"
+        """Return the API path of one object. Raise NotFound if the name is not a valid path segment."""
+        return f"{self.every(namespace)}/{_path_segment(name)}"
 
 
 def field_value(value: str) -> str:
-    r"""Escape a value for a field selector, in which ``\``, ``,`` and ``=`` have a meaning."""
+    r"""Escape ``\``, ``,`` and ``=`` in a value, so that the value can be used in a field selector."""
     return value.replace("\\", "\\\\").replace(",", "\\,").replace("=", "\\=")
 
 
-def _segment(name: str) -> str:
+def _path_segment(name: str) -> str:
     if name in {"", ".", ".."} or "/" in name or "%" in name:
         raise NotFound(f"no object can have the name {name!r}")
     return quote(name, safe="")
@@ -64,5 +65,5 @@ DECORATORCONTROLLERS: Final = Resource(
 
 
 def events(api_version: str) -> Resource:
-    """Give the Event kind of the body's own apiVersion (``v1`` or ``events.k8s.io/v1``)."""
+    """Return the Event resource for an apiVersion, which is either ``v1`` or ``events.k8s.io/v1``."""
     return Resource("/api/v1" if api_version == "v1" else f"/apis/{api_version}", "events")

@@ -1,11 +1,14 @@
-"""Removes what dead rotations, or the whole software, left behind on a cluster.
+"""Removes the annotations, labels and placeholder Pods that noderotation has left in a cluster.
 
-Owns the two sweeps: :func:`sweep_stale` when the hook server starts, and :func:`sweep_all` for
-uninstalling. Leaves to :mod:`hooks.rotation.cleanup.orphans` what is left over, to
-:mod:`hooks.cluster.bulk` how it goes, and to the callers the telling. Every patch tests the
-resourceVersion that it was computed from; a Pod is deleted by UID; an operator's own marks are
-never touched. Deployments and their ReplicaSets are swept for uninstalling only: the hook server
-may not list them, and what is on them may be in use.
+There are two cleanups. :func:`sweep_stale` runs when the hook server starts, and removes what
+belongs to no active rotation. :func:`sweep_all` removes everything when noderotation is
+uninstalled. :mod:`hooks.rotation.cleanup.orphans` decides what is orphaned,
+:mod:`hooks.cluster.bulk` makes the changes, and the caller reports the result.
+
+Every patch tests the resourceVersion that it was computed from, and Pods are deleted by UID.
+Annotations and cordons that a user has set are never changed. Only :func:`sweep_all` cleans up
+Deployments and ReplicaSets, because the hook server may not list them and their annotations may
+still be in use.
 """
 
 from __future__ import annotations
@@ -49,70 +52,79 @@ DEPLOYMENT: Final = Kind(names.DEPLOYMENT, DEPLOYMENTS)
 REPLICASET: Final = Kind("ReplicaSet", REPLICASETS)
 
 STALE_LIMIT: Final = 60.0
-"""Seconds that the sweep at the start may take; what is left then is left."""
+"""The time limit of the cleanup at startup, in seconds. Objects that are not reached are left unchanged."""
 ATTEMPTS: Final = 4
-"""A conflicting patch is computed again on the live object three times at most."""
+"""How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 MARKS: Final = (names.SURGE_FOR, names.DO_NOT_DISRUPT_OWNED, names.CORDONED)
-"""Keys that tell that a Node or a placeholder is ours."""
+"""The annotation and label keys that show that noderotation marked a Node or created a placeholder Pod."""
 DRAIN_KEYS: Final = (
     names.DRAIN_RESTARTED_AT,
     names.DRAIN_ROLLED_FOR,
     names.DRAIN_LAST_POD_UID,
     names.DRAIN_WITHDRAWN_AT,
 )
-"""All that the graceful drain writes on Deployments. A rollout-timeout is the operator's own word.
+"""The annotations of the graceful drain that are removed from Deployments on uninstall.
 
-``restartedAt`` in a Pod template stays as well: a template without it is another one, so that
-removing it would roll the Deployment out.
+The ``rollout-timeout`` annotation stays, because the user sets it. The ``restartedAt`` annotation
+in the Pod template also stays, because removing it would change the template and start a rollout.
 """
 
 
 class StillActive(ClusterError):
-    """The controller is still there and would bring back whatever a sweep removes."""
+    """The cleanup was refused because the DecoratorController still exists and would undo it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Swept:
-    """The outcome of a sweep, item by item."""
+    """The result of a cleanup: the objects that were changed, and those that could not be changed."""
 
     changes: tuple[Change, ...] = ()
     failures: tuple[Failure, ...] = ()
 
 
 def sweep_stale(connection: Connection, namespace: str, now: datetime) -> Swept:
-    """Remove what no anchor refers to; raises nothing, every error is a failure of the outcome.
+    """Clean up the placeholder Pods, Nodes and NodeClaims that belong to no active rotation.
 
-    A rotation that the original Go controller began is taken over: its placeholder goes, and its
-    Nodes are labelled. The artifacts are listed before the anchors, so that a rotation which starts
-    in between is seen by its anchor. Each object gets one attempt: what has changed since is in
-    use, and stays. What a vanished anchor left on its pool is removed by the answer of the pool's
-    next pass.
+    A rotation is active if a NodePool's ``active-rotation`` annotation names its NodeClaim. Stale
+    placeholder Pods are deleted, stale markers are removed from Nodes, and NodeClaims that wrongly
+    appear to be in rotation are marked as failed. Leftover annotations on a NodePool are removed by
+    the next sync of that NodePool instead.
+
+    The NodePools are listed last, so that a rotation that starts during the listing is seen as
+    active. Each object gets one attempt, because an object that has changed since the listing is in
+    use. This function does not raise: errors are returned as failures in the result.
+
+    A rotation that the original Go controller (node-rotation-controller) started is taken over: its
+    placeholder Pod is deleted, and its Nodes get the ``surge-for`` label.
     """
     editor = BulkEditor(connection.within(connection.clock() + STALE_LIMIT), attempts=1)
     pods = editor.collect(POD, MARKS, namespace) or []
     nodes = editor.collect(NODE, MARKS) or []
     claims = editor.collect(NODECLAIM, (names.STATE,)) or []
-    anchored = editor.collect(NODEPOOL, POOL_KEYS)
-    pools = None if anchored is None else _read_pools(editor, anchored)
-    if anchored is None or pools is None:
-        # Without the anchors nothing is known to be stale.
-        return _outcome(editor)
+    annotated_pools = editor.collect(NODEPOOL, POOL_KEYS)
+    pools = None if annotated_pools is None else _parse_pools(editor, annotated_pools)
+    if annotated_pools is None or pools is None:
+        # Without the NodePools' active-rotation annotations, nothing can be identified as stale.
+        return _result(editor)
     for pod in pods:
-        if _is_of_the_original(pod) or is_stale(_placeholder_mark(pod), pools):
-            _delete(editor, pod)
+        if _is_from_go_controller(pod) or is_stale(_placeholder_mark(pod), pools):
+            _delete_placeholder(editor, pod)
     for node in nodes:
-        editor.amend(NODE, node, lambda seen: _unfrozen_or_related(seen, pools))
+        editor.amend(NODE, node, lambda obj: _unprotect_or_label_patch(obj, pools))
     for claim in claims:
-        editor.amend(NODECLAIM, claim, lambda seen: _if_forgotten(seen, pools, now))
-    return _outcome(editor)
+        editor.amend(NODECLAIM, claim, lambda obj: _fail_if_orphaned_patch(obj, pools, now))
+    return _result(editor)
 
 
 def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) -> Swept:
-    """Remove everything of ours: first the anchors, each pool's in one update, then the marks.
+    """Remove all of noderotation's annotations, labels and placeholder Pods, in order to uninstall it.
 
-    ``namespace`` is where the placeholders are. On Deployments the tracking of a rollout under way
-    goes, too: the rollout itself is Kubernetes' and goes on. Raises StillActive while the controller exists
-    (not in a dry run), and another ClusterError when even that can't be found out.
+    The NodePools are cleaned first, each with a single patch, and then the other objects.
+    ``namespace`` is the namespace of the placeholder Pods. The annotations that track a running
+    Deployment rollout are also removed, and Kubernetes continues that rollout.
+
+    Unless this is a dry run, raise StillActive if noderotation's DecoratorController still exists,
+    or another ClusterError if that check fails.
     """
     if not dry_run and is_active(connection):
         raise StillActive(
@@ -122,23 +134,23 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
         )
     editor = BulkEditor(connection, ATTEMPTS, dry_run=dry_run)
     for pool in editor.collect(NODEPOOL, POOL_KEYS) or []:
-        editor.amend(NODEPOOL, pool, lambda seen: amend(seen, annotations=_without(POOL_KEYS)))
+        editor.amend(NODEPOOL, pool, lambda obj: amend(obj, annotations=_removals(POOL_KEYS)))
     for pod in editor.collect(POD, MARKS, namespace) or []:
-        _delete(editor, pod)
+        _delete_placeholder(editor, pod)
     for node in editor.collect(NODE, MARKS) or []:
-        editor.amend(NODE, node, lambda seen: _unfrozen(seen, _node(seen)))
+        editor.amend(NODE, node, lambda obj: _unprotect_patch(obj, _parse_node(obj)))
     for claim in editor.collect(NODECLAIM, CLAIM_KEYS) or []:
-        editor.amend(NODECLAIM, claim, lambda seen: amend(seen, annotations=_without(CLAIM_KEYS)))
-    # The Deployment controller copies a Deployment's annotations to its ReplicaSets, and never takes
-    # them back; a rollback with kubectl would bring them to the Deployment again.
+        editor.amend(NODECLAIM, claim, lambda obj: amend(obj, annotations=_removals(CLAIM_KEYS)))
+    # The Deployment controller copies a Deployment's annotations to its ReplicaSets and never
+    # removes them there. `kubectl rollout undo` would copy them back to the Deployment.
     for kind in (DEPLOYMENT, REPLICASET):
-        for one in editor.collect(kind, DRAIN_KEYS) or []:
-            editor.amend(kind, one, lambda seen: amend(seen, annotations=_without(DRAIN_KEYS)))
-    return _outcome(editor)
+        for workload in editor.collect(kind, DRAIN_KEYS) or []:
+            editor.amend(kind, workload, lambda obj: amend(obj, annotations=_removals(DRAIN_KEYS)))
+    return _result(editor)
 
 
 def is_active(connection: Connection) -> bool:
-    """Whether Metacontroller still holds our DecoratorController."""
+    """Return whether noderotation's DecoratorController for NodePools exists in the cluster."""
     try:
         connection.get(DECORATORCONTROLLERS.one(names.DECORATOR_CONTROLLER))
     except (NotFound, NotServed):
@@ -146,20 +158,20 @@ def is_active(connection: Connection) -> bool:
     return True
 
 
-def _outcome(editor: BulkEditor) -> Swept:
+def _result(editor: BulkEditor) -> Swept:
     return Swept(tuple(editor.changes), tuple(editor.failures))
 
 
-def _delete(editor: BulkEditor, pod: Json) -> None:
+def _delete_placeholder(editor: BulkEditor, pod: Json) -> None:
     if not pod["metadata"].get("deletionTimestamp"):
         editor.delete(POD, pod)
 
 
-def _read_pools(editor: BulkEditor, seen: Sequence[Json]) -> list[Pool] | None:
+def _parse_pools(editor: BulkEditor, objects: Sequence[Json]) -> list[Pool] | None:
     try:
         return [
             lane
-            for pool in seen
+            for pool in objects
             for lane in lanes_of(
                 parse_live(parse_nodepool, f"NodePool {pool['metadata']['name']}", pool)
             )
@@ -169,11 +181,12 @@ def _read_pools(editor: BulkEditor, seen: Sequence[Json]) -> list[Pool] | None:
         return None
 
 
-def _is_of_the_original(pod: Json) -> bool:
-    """Whether the original Go controller made a placeholder: labelled with its pool, owned by nobody.
+def _is_from_go_controller(pod: Json) -> bool:
+    """Return whether a placeholder Pod was created by the original Go controller, not by noderotation.
 
-    Metacontroller doesn't know such a one as an attachment. As long as it is there, none of ours can
-    be created for the same claim, for it would have the same name.
+    Such a Pod has a NodePool label and no owner, so Metacontroller does not treat it as an
+    attachment. While the Pod exists, noderotation cannot create its own placeholder Pod for the
+    same NodeClaim, because both Pods would have the same name.
     """
     meta = pod["metadata"]
     return names.NODEPOOL_LABEL in (meta.get("labels") or {}) and not meta.get("ownerReferences")
@@ -189,41 +202,42 @@ def _placeholder_mark(pod: Json) -> Mark:
     )
 
 
-def _node(seen: Json) -> Node:
-    return parse_live(parse_node, f"Node {seen['metadata']['name']}", seen)
+def _parse_node(obj: Json) -> Node:
+    return parse_live(parse_node, f"Node {obj['metadata']['name']}", obj)
 
 
-def _unfrozen(seen: Json, node: Node) -> list[Json]:
+def _unprotect_patch(obj: Json, node: Node) -> list[Json]:
     change = unprotect_change(node)
     if change is None:
         return []
     return amend(
-        seen,
+        obj,
         annotations=change.annotations,
         labels=change.labels,
         unschedulable=change.unschedulable,
     )
 
 
-def _unfrozen_or_related(seen: Json, pools: Sequence[Pool]) -> list[Json]:
-    """Unfreeze a Node that no anchor refers to; any other gets the label by which answers find it.
+def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
+    """Return the patch that removes a Node's markers if the Node belongs to no active rotation.
 
-    Only the original Go controller marked Nodes without one.
+    For a Node of an active rotation, return the patch that adds the ``surge-for`` label if needed.
+    Metacontroller selects Nodes by this label, and the original Go controller does not set it.
     """
-    node = _node(seen)
+    node = _parse_node(obj)
     if is_stale(mark_of(node), pools):
-        return _unfrozen(seen, node)
+        return _unprotect_patch(obj, node)
     if node.surge_for is None:
         return []
-    return amend(seen, labels={names.SURGE_FOR: label_value(node.surge_for)})
+    return amend(obj, labels={names.SURGE_FOR: label_value(node.surge_for)})
 
 
-def _if_forgotten(seen: Json, pools: Sequence[Pool], now: datetime) -> list[Json]:
-    claim = parse_live(parse_nodeclaim, f"NodeClaim {seen['metadata']['name']}", seen)
+def _fail_if_orphaned_patch(obj: Json, pools: Sequence[Pool], now: datetime) -> list[Json]:
+    claim = parse_live(parse_nodeclaim, f"NodeClaim {obj['metadata']['name']}", obj)
     if not is_forgotten(claim, pools):
         return []
-    return amend(seen, annotations=attempt_over(ClaimState.FAILED, now))
+    return amend(obj, annotations=attempt_over(ClaimState.FAILED, now))
 
 
-def _without(keys: Iterable[str]) -> dict[str, str | None]:
+def _removals(keys: Iterable[str]) -> dict[str, str | None]:
     return dict.fromkeys(sorted(keys))

@@ -1,7 +1,7 @@
-"""What the hook server may do on the cluster for a rotation: these verbs and nothing else.
+"""The API calls that the hook server makes to rotate nodes.
 
-Owns the list of verbs, which the RBAC of the hook server mirrors. Leaves the transport to
-:mod:`hooks.cluster.connection`. Objects go in and out as plain JSON.
+A rotation makes no other calls, and the RBAC rules of the hook server mirror this list. Objects are
+passed as plain JSON. :mod:`hooks.cluster.connection` sends the requests.
 """
 
 from __future__ import annotations
@@ -25,116 +25,156 @@ from hooks.cluster.resources import (
 )
 
 EVENT_TIME: Final = 1.0
-"""Seconds that the creation of one Event may take."""
+"""The timeout for creating one Event, in seconds."""
 
 
 class Api(Protocol):
-    """The verbs of one pass. Each raises a :class:`hooks.cluster.errors.ClusterError`."""
+    """The API calls that the hook server can make during a NodePool sync.
+
+    Every call raises a :class:`hooks.cluster.errors.ClusterError` if it fails.
+    """
 
     def within(self, deadline: float) -> Api:
-        """Give the same verbs, refusing with OutOfTime from ``deadline`` (time.monotonic) on."""
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+
+        ``deadline`` is a value of ``time.monotonic``.
+        """
 
     def briefly(self, seconds: float) -> Api:
-        """Give the same verbs, with a deadline at most ``seconds`` from now."""
+        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
 
     def get_nodepool(self, name: str) -> Json | None:
-        """Read a NodePool; None when the API server says that it doesn't exist."""
+        """Return the named NodePool, or None if it does not exist."""
 
     def get_nodeclaim(self, name: str) -> Json | None:
-        """Read a NodeClaim; None when it doesn't exist."""
+        """Return the named NodeClaim, or None if it does not exist."""
 
     def get_node(self, name: str) -> Json | None:
-        """Read a Node; None when it doesn't exist."""
+        """Return the named Node, or None if it does not exist."""
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
-        """Read one Pod (the placeholder); None when it doesn't exist."""
+        """Return the named Pod, or None if it does not exist."""
 
     def list_pods_on(self, node: str) -> list[Json]:
-        """Read all Pods that are bound to the Node, of every namespace."""
+        """Return the Pods of all namespaces that are bound to the named Node."""
 
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
-        """Read one object of a kind that is only ever read; None when it doesn't exist."""
+        """Return the named object of the given kind, or None if it does not exist.
+
+        This method serves the kinds that the hook server only reads.
+        """
 
     def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
-        """Read all of a kind that a field selector selects, of every namespace; or the first ``most``."""
+        """Return the objects of a kind, in all namespaces, that match the field selector ``fields``.
+
+        If ``most`` is given, return at most that many objects.
+        """
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
-        """Apply a JSON Patch; raises NotFound, or Conflict when a test of it fails."""
+        """Apply a JSON Patch to a NodeClaim and return the patched NodeClaim.
+
+        Raise NotFound if the NodeClaim does not exist, and Conflict if a ``test`` operation fails.
+        """
 
     def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
-        """Apply a JSON Patch; raises NotFound, or Conflict when a test of it fails."""
+        """Apply a JSON Patch to a Node and return the patched Node.
+
+        Raise NotFound if the Node does not exist, and Conflict if a ``test`` operation fails.
+        """
 
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
-        """Delete it if both still hold; raises NotFound or Conflict otherwise."""
+        """Delete a NodeClaim, provided that its UID and resourceVersion match.
+
+        Raise NotFound if the NodeClaim does not exist, and Conflict if either value differs.
+        """
 
     def create_event(self, namespace: str, body: Json) -> bool:
-        """Create an Event; False when one of that name is there already."""
+        """Create an Event. Return False if an Event with the same name already exists."""
 
 
 @dataclass(frozen=True, slots=True)
 class Verbs:
-    """The verbs on a real API server."""
+    """Implements :class:`Api`, the API calls of a NodePool sync, on a real API server."""
 
     connection: Connection
 
     def within(self, deadline: float) -> Verbs:
-        """See :meth:`Api.within`."""
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+
+        ``deadline`` is a value of ``time.monotonic``.
+        """
         return replace(self, connection=self.connection.within(deadline))
 
     def briefly(self, seconds: float) -> Verbs:
-        """See :meth:`Api.briefly`."""
-        soon = self.connection.clock() + seconds
-        return self.within(min(self.connection.deadline, soon))
+        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
+        deadline = self.connection.clock() + seconds
+        return self.within(min(self.connection.deadline, deadline))
 
     def get_nodepool(self, name: str) -> Json | None:
-        """See :meth:`Api.get_nodepool`."""
+        """Return the named NodePool, or None if it does not exist."""
         return found(lambda: self.connection.get(NODEPOOLS.one(name)))
 
     def get_nodeclaim(self, name: str) -> Json | None:
-        """See :meth:`Api.get_nodeclaim`."""
+        """Return the named NodeClaim, or None if it does not exist."""
         return found(lambda: self.connection.get(NODECLAIMS.one(name)))
 
     def get_node(self, name: str) -> Json | None:
-        """See :meth:`Api.get_node`."""
+        """Return the named Node, or None if it does not exist."""
         return found(lambda: self.connection.get(NODES.one(name)))
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
-        """See :meth:`Api.get_pod`."""
+        """Return the named Pod, or None if it does not exist."""
         return found(lambda: self.connection.get(PODS.one(name, namespace)))
 
     def list_pods_on(self, node: str) -> list[Json]:
-        """See :meth:`Api.list_pods_on`."""
+        """Return the Pods of all namespaces that are bound to the named Node."""
         if not node:
-            # An empty value would select the Pods that are bound nowhere.
+            # An empty node name would select all unscheduled Pods.
             return []
         return self.list_all(PODS, f"spec.nodeName={field_value(node)}")
 
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
-        """See :meth:`Api.get_one`."""
+        """Return the named object of the given kind, or None if it does not exist.
+
+        This method serves the kinds that the hook server only reads.
+        """
         return found(lambda: self.connection.get(kind.one(name, namespace)))
 
     def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
-        """See :meth:`Api.list_all`."""
+        """Return the objects of a kind, in all namespaces, that match the field selector ``fields``.
+
+        If ``most`` is given, return at most that many objects.
+        """
         query = {"fieldSelector": fields} if fields else {}
         return list(islice(self.connection.items(kind.every(), query), most))
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
-        """See :meth:`Api.patch_nodeclaim`."""
+        """Apply a JSON Patch to a NodeClaim and return the patched NodeClaim.
+
+        Raise NotFound if the NodeClaim does not exist, and Conflict if a ``test`` operation fails.
+        """
         return self.connection.patch(NODECLAIMS.one(name), ops)
 
     def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
-        """See :meth:`Api.patch_node`."""
+        """Apply a JSON Patch to a Node and return the patched Node.
+
+        Raise NotFound if the Node does not exist, and Conflict if a ``test`` operation fails.
+        """
         return self.connection.patch(NODES.one(name), ops)
 
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
-        """See :meth:`Api.delete_nodeclaim`."""
+        """Delete a NodeClaim, provided that its UID and resourceVersion match.
+
+        Raise NotFound if the NodeClaim does not exist, and Conflict if either value differs.
+        """
         path = NODECLAIMS.one(name)
         self.connection.delete(path, uid=uid, resource_version=resource_version)
 
     def create_event(self, namespace: str, body: Json) -> bool:
-        """See :meth:`Api.create_event`.
+        """Create an Event. Return False if an Event with the same name already exists.
 
-        It takes a second at most: a hanging Event API must leave time for the writes that follow.
+        The timeout is one second, so that an Event API that hangs leaves time for the following
+        writes.
         """
         connection = self.briefly(EVENT_TIME).connection
         try:
@@ -145,7 +185,7 @@ class Verbs:
 
 
 def found(read: Callable[[], Json]) -> Json | None:
-    """Give what a read answers; None when the API server says that there is no such object."""
+    """Return the object that ``read`` fetches, or None if ``read`` raises NotFound."""
     try:
         return read()
     except NotFound:

@@ -1,7 +1,7 @@
-"""One HTTP exchange with the API server: sent once, read to its end, within a limit of time.
+"""Sends one HTTP request to the API server and reads the complete response within a time limit.
 
-Owns sockets, time-outs and what may be sent a second time. Leaves the meaning of the answer to
-:mod:`hooks.cluster.answers`.
+This module handles sockets and timeouts, and decides which failed requests are safe to retry.
+:mod:`hooks.cluster.answers` interprets the response.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from urllib3.exceptions import ConnectTimeoutError, HTTPError, NewConnectionErro
 from urllib3.response import BaseHTTPResponse
 
 CONNECT_LIMIT: Final = 3.0
-"""Seconds to wait for a connection, so that there is time left to try once more."""
+"""The timeout for opening a connection, in seconds. It is short enough to leave time for one retry."""
 CHUNK: Final = 65536
 
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """What goes out: ``payload`` None means no body."""
+    """An HTTP request to the API server. ``payload`` is None if the request has no body."""
 
     method: str
     url: str
@@ -32,7 +32,7 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What came back, whatever its status."""
+    """An HTTP response from the API server, with any status code."""
 
     status: int
     headers: Mapping[str, str]
@@ -40,7 +40,7 @@ class Answer:
 
 
 class TooSlowError(HTTPError):
-    """The answer was still coming in when the time was over."""
+    """The time limit expired while the response body was still being received."""
 
 
 def exchange(
@@ -49,12 +49,12 @@ def exchange(
     limit: float,
     clock: Callable[[], float] = time.monotonic,
 ) -> Answer:
-    """Send the request once and read the whole answer; ``limit`` is in seconds.
+    """Send an HTTP request once and return the complete response, within ``limit`` seconds.
 
-    Follows no redirect and repeats nothing. Raises urllib3's errors, which stay inside of
-    :mod:`hooks.cluster`.
+    Redirects are not followed, and nothing is retried. This function raises urllib3's exceptions,
+    which the caller must not let escape from :mod:`hooks.cluster`.
     """
-    end = clock() + limit
+    deadline = clock() + limit
     response = http.request(
         request.method,
         request.url,
@@ -65,31 +65,32 @@ def exchange(
         preload_content=False,
     )
     try:
-        body = _read(response, end, clock)
+        body = _read_body(response, deadline, clock)
     except BaseException:
-        # Half an answer is left in the socket: it must not go back into the pool.
+        # Part of the response is still unread, so the connection must not be reused.
         response.close()
         raise
     response.release_conn()
     return Answer(response.status, response.headers, body)
 
 
-def _read(response: BaseHTTPResponse, end: float, clock: Callable[[], float]) -> bytes:
-    # A time-out of the socket holds for one receive only. An answer that trickles in would go on
-    # for ever, so the clock is asked after each.
+def _read_body(response: BaseHTTPResponse, deadline: float, clock: Callable[[], float]) -> bytes:
+    # The socket timeout applies to each read separately, so a response that arrives slowly could
+    # take forever. Check the overall deadline after every chunk.
     chunks = []
     while chunk := response.read1(CHUNK):
         chunks.append(chunk)
-        if clock() > end:
+        if clock() > deadline:
             raise TooSlowError("the answer came in too slowly")
     return b"".join(chunks)
 
 
 def may_repeat(method: str, error: Exception) -> bool:
-    """Whether the request may be sent once more after this error.
+    """Return whether it is safe to send a request again after it failed with ``error``.
 
-    Any, when no connection came about. A read also when the server closed a connection that had
-    lain idle; a write may have been carried out all the same then.
+    Any request can be retried if no connection was established. A GET can also be retried if the
+    server closed an idle connection. A write cannot, because the server may already have applied
+    it.
     """
     if isinstance(error, NewConnectionError | ConnectTimeoutError):
         return True

@@ -1,1 +1,1 @@
-"""What people and machines are told of a pass, after its writes have landed."""
+"""Log lines and Prometheus metrics. The results of a sync are reported after its writes are applied."""

@@ -1,6 +1,6 @@
-"""Counts the calls to the API server by verb, resource and result, on their way through.
+"""Counts the calls to the API server by verb, resource and result.
 
-Owns the words for results. Leaves the calls to :mod:`hooks.cluster.verbs`.
+This module defines the values of the ``result`` label. :mod:`hooks.cluster.verbs` makes the calls.
 """
 
 from __future__ import annotations
@@ -29,62 +29,65 @@ RESULTS: Final = (
     (errors.OutOfTime, "outOfTime"),
     (errors.ClusterError, "unavailable"),
 )
-"""Error class and result; the first that fits."""
+"""The value of the ``result`` label for each exception class. The first matching entry is used."""
 
 
 @dataclass(frozen=True, slots=True)
 class CountedApi:
-    """Implements :class:`hooks.cluster.verbs.Api` by another one, and counts what comes of it."""
+    """Wraps a :class:`hooks.cluster.verbs.Api` and counts every API call in the Prometheus metrics."""
 
     api: Api
     metrics: Metrics
 
     def within(self, deadline: float) -> CountedApi:
-        """See :meth:`Api.within`."""
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+
+        ``deadline`` is a value of ``time.monotonic``.
+        """
         return replace(self, api=self.api.within(deadline))
 
     def briefly(self, seconds: float) -> CountedApi:
-        """See :meth:`Api.briefly`."""
+        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
         return replace(self, api=self.api.briefly(seconds))
 
     def get_nodepool(self, name: str) -> Json | None:
-        """See :meth:`Api.get_nodepool`."""
+        """Return the named NodePool, or None if it does not exist, and count the API call."""
         return self._read("nodepools", lambda: self.api.get_nodepool(name))
 
     def get_nodeclaim(self, name: str) -> Json | None:
-        """See :meth:`Api.get_nodeclaim`."""
+        """Return the named NodeClaim, or None if it does not exist, and count the API call."""
         return self._read("nodeclaims", lambda: self.api.get_nodeclaim(name))
 
     def get_node(self, name: str) -> Json | None:
-        """See :meth:`Api.get_node`."""
+        """Return the named Node, or None if it does not exist, and count the API call."""
         return self._read("nodes", lambda: self.api.get_node(name))
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
-        """See :meth:`Api.get_pod`."""
+        """Return the named Pod, or None if it does not exist, and count the API call."""
         return self._read("pods", lambda: self.api.get_pod(namespace, name))
 
     def list_pods_on(self, node: str) -> list[Json]:
-        """See :meth:`Api.list_pods_on`."""
+        """Return the Pods that are bound to the named Node, and count the API call."""
         return self._count("list", "pods", lambda: self.api.list_pods_on(node))
 
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
-        """See :meth:`Api.get_one`."""
+        """Return the named object of a kind, or None if it does not exist, and count the API call."""
         return self._read(kind.plural, lambda: self.api.get_one(kind, name, namespace))
 
     def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
-        """See :meth:`Api.list_all`."""
+        """Return up to ``most`` objects that match the field selector ``fields``, and count the API call."""
         return self._count("list", kind.plural, lambda: self.api.list_all(kind, fields, most))
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
-        """See :meth:`Api.patch_nodeclaim`."""
+        """Apply a JSON Patch to a NodeClaim, count the API call, and return the patched NodeClaim."""
         return self._count("patch", "nodeclaims", lambda: self.api.patch_nodeclaim(name, ops))
 
     def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
-        """See :meth:`Api.patch_node`."""
+        """Apply a JSON Patch to a Node, count the API call, and return the patched Node."""
         return self._count("patch", "nodes", lambda: self.api.patch_node(name, ops))
 
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
-        """See :meth:`Api.delete_nodeclaim`."""
+        """Delete a NodeClaim if its UID and resourceVersion match, and count the API call."""
         self._count(
             "delete",
             "nodeclaims",
@@ -92,7 +95,7 @@ class CountedApi:
         )
 
     def create_event(self, namespace: str, body: Json) -> bool:
-        """See :meth:`Api.create_event`."""
+        """Create an Event and count the API call. Return False if the Event already exists."""
         return self._count(
             "create",
             "events",
@@ -114,7 +117,7 @@ class CountedApi:
 
 
 def there(found: Json | None) -> str:
-    """Word for what a read gave."""
+    """Return the ``result`` label for a read: ``notFound`` if it returned None, otherwise ``ok``."""
     return NOT_FOUND if found is None else OK
 
 
@@ -125,12 +128,16 @@ def counting(
     call: Callable[[], T],
     result: Callable[[T], str] = lambda _: OK,
 ) -> T:
-    """Make the call, and count it by what ``result`` says of its answer, or by its error."""
+    """Make an API call, count it in the metrics, and return its response.
+
+    ``result`` converts the response into the value of the ``result`` label. If the call raises a
+    ClusterError, the label is taken from :data:`RESULTS` and the error is raised again.
+    """
     try:
-        answer = call()
+        response = call()
     except errors.ClusterError as error:
-        kind = next(word for kind, word in RESULTS if isinstance(error, kind))
+        kind = next(label for kind, label in RESULTS if isinstance(error, kind))
         metrics.called(verb, resource, kind)
         raise
-    metrics.called(verb, resource, result(answer))
-    return answer
+    metrics.called(verb, resource, result(response))
+    return response

@@ -1,7 +1,7 @@
-"""When the webhook's certificate ends, as a metric.
+"""Exports the expiry time of the eviction webhook's TLS certificate as a Prometheus metric.
 
-Owns that number's place. Leaves its name to :mod:`hooks.telemetry.definitions`, and reading it to
-:mod:`hooks.server.expiry`.
+:mod:`hooks.telemetry.definitions` names the metric, and :mod:`hooks.server.expiry` reads the time
+from the certificate.
 """
 
 from __future__ import annotations
@@ -19,16 +19,19 @@ from hooks.telemetry import definitions
 
 @dataclass(frozen=True, slots=True)
 class CertificateEnd(Collector):
-    """``not_after`` tells the end in seconds since 1970, None when there is nothing to tell."""
+    """A Prometheus collector for the expiry time of the eviction webhook's TLS certificate.
+
+    ``not_after`` returns the expiry as a Unix timestamp, or None if the expiry is unknown.
+    """
 
     not_after: Callable[[], float | None]
 
     @override
     def collect(self) -> Iterator[Family]:
-        """What prometheus_client asks for at each scrape."""
+        """Yield the certificate expiry gauge for a scrape. It has no sample if the expiry is unknown."""
         metric = definitions.CERTIFICATE_NOT_AFTER
         family = GaugeMetricFamily(metric.name, metric.meaning)
-        end = self.not_after()
-        if end is not None:
-            family.add_metric((), end)
+        expires_at = self.not_after()
+        if expires_at is not None:
+            family.add_metric((), expires_at)
         yield family

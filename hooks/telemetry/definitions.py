@@ -1,7 +1,7 @@
-"""Every metric that ``/metrics`` shows: its name, labels and meaning.
+"""The name, type, labels and help text of every metric that ``/metrics`` exports.
 
-Owns the spelling; the docs, the alert rules and the dashboard are held against it. Leaves the numbers
-to the other modules here.
+Tests check the documentation, the alert rules and the dashboard against these definitions. The
+other modules of this package provide the values.
 """
 
 from __future__ import annotations
@@ -10,7 +10,10 @@ from typing import Final, NamedTuple
 
 
 class Metric(NamedTuple):
-    """One metric: ``kind`` is gauge, counter or histogram."""
+    """The definition of a Prometheus metric.
+
+    ``kind`` is ``gauge``, ``counter`` or ``histogram``, and ``meaning`` is the help text.
+    """
 
     name: str
     kind: str
@@ -126,7 +129,7 @@ POOL_GAUGES: Final = (
     NEXT_WINDOW,
     DEADLINE_SLACK,
 )
-"""What is recomputed at every pass of a pool."""
+"""The gauges that are recomputed in every sync of a NodePool."""
 METRICS_OF_HOOKS: Final = (
     *POOL_GAUGES,
     REASON,
@@ -139,6 +142,6 @@ METRICS_OF_HOOKS: Final = (
     ROLLOUTS,
     ROLLOUT_DURATION,
 )
-"""All that the hook server exports."""
+"""All metrics that the hook server exports."""
 METRICS_OF_EVICTION: Final = (EVICTIONS, CERTIFICATE_NOT_AFTER)
-"""What the webhook's own deployment exports beside those of its hooks and calls."""
+"""The metrics that the eviction webhook exports in addition to its request and API call metrics."""

@@ -1,7 +1,7 @@
-"""A histogram's numbers: how many values there were up to each bound.
+"""Stores the bucket counts and the sum of a Prometheus histogram.
 
-Not prometheus_client's own histogram: that one can't be left out of a scrape as a whole together
-with the other series of its pool, and exports the time of its making beside them.
+prometheus_client's own Histogram is not used, for two reasons. It cannot be dropped from a scrape
+together with the other series of a deleted NodePool, and it also exports its creation time.
 """
 
 from __future__ import annotations
@@ -11,7 +11,10 @@ from itertools import accumulate
 
 
 class Distribution:
-    """Counts values by the lowest of the ``bounds`` (sorted) that isn't below them."""
+    """The bucket counts and the sum of one histogram series.
+
+    ``bounds`` are the inclusive upper bounds of the buckets, in ascending order.
+    """
 
     def __init__(self, bounds: tuple[float, ...]) -> None:
         self._labels = [*(repr(float(bound)) for bound in bounds), "+Inf"]
@@ -20,10 +23,10 @@ class Distribution:
         self.total = 0.0
 
     def observe(self, value: float) -> None:
-        """Count one value."""
+        """Count a value in its histogram bucket, and add the value to the sum."""
         self._counts[bisect_left(self._bounds, value)] += 1
         self.total += value
 
     def buckets(self) -> list[tuple[str, float]]:
-        """(bound as Prometheus writes it, how many values up to it), the last one +Inf."""
+        """Return each bucket's ``le`` label and cumulative count, ending with the ``+Inf`` bucket."""
         return list(zip(self._labels, map(float, accumulate(self._counts)), strict=True))

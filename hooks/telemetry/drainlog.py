@@ -1,7 +1,7 @@
-"""Log lines of graceful drains: what was answered to whom, and what became of a rollout.
+"""Logs the graceful drain's responses to eviction requests, and the start and end of its rollouts.
 
-Owns the lines, and the memory that keeps one from being repeated: evictors ask again every few
-seconds and get the same answer.
+A client whose eviction is denied retries every few seconds and gets the same response. This module
+therefore remembers what it has logged, and does not repeat a line.
 """
 
 from __future__ import annotations
@@ -19,34 +19,36 @@ from hooks.drain.writes import Finding
 from hooks.lru import LRUCache
 
 LONGEST_MEMORY: Final = 10_000
-"""How many things are remembered; the oldest go first."""
+"""The maximum number of entries kept to suppress repeated lines. The least recently used is dropped."""
 EVENTS: Final[Mapping[Answer, str]] = MappingProxyType(
     {Answer.ALLOW: "eviction allowed", Answer.DENY: "eviction denied"}
 )
 ENDS: Final[Mapping[Outcome, str]] = MappingProxyType(
     {Outcome.COMPLETED: "rollout complete", Outcome.TIMEOUT: "rollout timed out"}
 )
-"""Event of a line about an end; all others are that tracking was cleared."""
+"""The log event name for each outcome of a rollout. Other outcomes are logged as "tracking cleared"."""
 WARNINGS: Final = frozenset(
     {Outcome.TIMEOUT, Outcome.IMPOSSIBLE, Outcome.UNREADABLE, Outcome.REVERTED, Outcome.MISPLACED}
 )
 
 
 class DrainLog:
-    """Writes the lines of what has landed."""
+    """Writes the log lines of the graceful drain: eviction responses, rollouts and invalid annotations."""
 
     def __init__(self) -> None:
         self._last: LRUCache[tuple[str, str], int] = LRUCache(LONGEST_MEMORY)
 
     def answered(self, namespace: str, pod: str, verdict: Verdict, request_id: str) -> None:
-        """Tell an answer to an eviction, unless the Pod's last one was the same."""
+        """Log the response to an eviction request, unless the previous response for the Pod was the same."""
         warnings = (*verdict.warnings, *(finding.message for finding in verdict.findings))
-        if not self._is_news(f"{namespace}/{pod}", "", (verdict.answer, verdict.reason, warnings)):
+        if not self._has_changed(
+            f"{namespace}/{pod}", "", (verdict.answer, verdict.reason, warnings)
+        ):
             return
         log = structlog.get_logger()
-        is_grave = warnings or verdict.reason is Reason.POD_NOT_READ
-        tell = log.warning if is_grave else log.info
-        tell(
+        is_warning = warnings or verdict.reason is Reason.POD_NOT_READ
+        write_line = log.warning if is_warning else log.info
+        write_line(
             EVENTS[verdict.answer],
             namespace=namespace,
             pod=pod,
@@ -58,7 +60,11 @@ class DrainLog:
         )
 
     def rolled(self, deployment: str, stage: Stage, since: str, request_id: str) -> None:
-        """Tell that a rollout was begun: once, for the patch that begins it lands once."""
+        """Log that the graceful drain started a rollout of a Deployment.
+
+        No check for duplicates is needed, because the patch that starts a rollout succeeds only
+        once.
+        """
         structlog.get_logger().info(
             "rollout started",
             deployment=deployment,
@@ -75,23 +81,26 @@ class DrainLog:
         took: timedelta | None,
         request_id: str,
     ) -> None:
-        """Tell the end of a tracking; the caller knows that it is told once."""
+        """Log that the graceful drain stopped tracking a Deployment's rollout, and with which outcome.
+
+        The caller must ensure that this method is called only once for each rollout.
+        """
         log = structlog.get_logger()
-        tell = log.warning if outcome in WARNINGS else log.info
-        span = {} if took is None else {"took": took.total_seconds()}
-        tell(
+        write_line = log.warning if outcome in WARNINGS else log.info
+        duration_field = {} if took is None else {"took": took.total_seconds()}
+        write_line(
             ENDS.get(outcome, "tracking cleared"),
             deployment=deployment,
             reason=stage.value,
             outcome=outcome.value,
-            **span,
+            **duration_field,
             request_id=request_id,
         )
 
     def found(self, deployment: str, findings: Iterable[Finding], request_id: str) -> None:
-        """Tell what is wrong with a Deployment's annotations, when it is new."""
+        """Log a warning for each problem with a Deployment's annotations that has not been logged yet."""
         for finding in findings:
-            if self._is_news(deployment, finding.code, finding.message):
+            if self._has_changed(deployment, finding.code, finding.message):
                 structlog.get_logger().warning(
                     "annotation unusable",
                     deployment=deployment,
@@ -100,7 +109,10 @@ class DrainLog:
                     request_id=request_id,
                 )
 
-    def _is_news(self, thing: str, about: str, value: Hashable) -> bool:
-        """Of the value only its hash is kept, so that long words cost no memory."""
-        kept = hash(value)
-        return self._last.put((thing, about), kept) != kept
+    def _has_changed(self, object_name: str, topic: str, value: Hashable) -> bool:
+        """Remember ``value`` for an object and topic, and return whether it differs from the previous one.
+
+        Only the hash of the value is stored, so long messages use no extra memory.
+        """
+        value_hash = hash(value)
+        return self._last.put((object_name, topic), value_hash) != value_hash

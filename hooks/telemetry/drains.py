@@ -1,7 +1,7 @@
-"""What is counted of graceful drains: answers to evictions, rollouts that ended, and calls.
+"""The Prometheus metrics of the graceful drain: eviction responses, finished rollouts and API calls.
 
-Owns those numbers. Leaves their names to :mod:`hooks.telemetry.definitions`, and which end counts to
-:mod:`hooks.cluster.events`.
+:mod:`hooks.telemetry.definitions` names the metrics. :mod:`hooks.cluster.events` ensures that the
+end of a rollout is counted only once.
 """
 
 from __future__ import annotations
@@ -28,104 +28,116 @@ from hooks.telemetry.families import Labels, counter_of, histogram_of
 from hooks.telemetry.metrics import Metrics
 
 ROLLOUT_BOUNDS: Final = tuple(5.0 * 2**step for step in range(10))
-"""From 5 seconds to about 43 minutes."""
+"""The histogram buckets for the duration of a rollout, from 5 seconds to about 43 minutes."""
 
 
 class Evictions(Collector):
-    """The answers to evictions. A series begins with zero, or its first count would be no increase."""
+    """A Prometheus collector that counts the webhook's responses to evictions by decision and reason.
+
+    Every series starts at zero, because Prometheus would otherwise not see its first increase.
+    """
 
     def __init__(self) -> None:
-        rows = {(row.answer, row.reason) for row in TABLE}
-        faults = set(Reason) - {reason for _, reason in rows}
+        decisions = {(row.answer, row.reason) for row in TABLE}
+        error_reasons = set(Reason) - {reason for _, reason in decisions}
         self._lock = Lock()
-        self._answers: Counter[Labels] = Counter(
-            dict.fromkeys(sorted(rows | {(Answer.ALLOW, reason) for reason in faults}), 0)
+        self._responses: Counter[Labels] = Counter(
+            dict.fromkeys(
+                sorted(decisions | {(Answer.ALLOW, reason) for reason in error_reasons}), 0
+            )
         )
 
     def answered(self, answer: Answer, reason: Reason) -> None:
-        """One more answer was made."""
+        """Count one response to an eviction request."""
         with self._lock:
-            self._answers[str(answer), str(reason)] += 1
+            self._responses[str(answer), str(reason)] += 1
 
     @override
     def collect(self) -> Iterator[Family]:
-        """What prometheus_client asks for at each scrape."""
+        """Yield the counter of eviction responses for a Prometheus scrape."""
         with self._lock:
-            family = counter_of(definitions.EVICTIONS, self._answers)
+            family = counter_of(definitions.EVICTIONS, self._responses)
         yield family
 
 
 class Rollouts(Collector):
-    """The rollouts that evictions began and that ended."""
+    """A Prometheus collector for the outcome and duration of the rollouts that evictions triggered."""
 
     def __init__(self) -> None:
         self._lock = Lock()
-        self._ends: Counter[Labels] = Counter({(str(outcome),): 0 for outcome in Outcome})
-        self._spread = Distribution(ROLLOUT_BOUNDS)
+        self._outcomes: Counter[Labels] = Counter({(str(outcome),): 0 for outcome in Outcome})
+        self._durations = Distribution(ROLLOUT_BOUNDS)
 
     def ended(self, outcome: Outcome, took: timedelta | None) -> None:
-        """One more came to its end; a completed one ``took`` that long from its eviction on."""
+        """Count a rollout that has ended, and record its duration if it completed successfully.
+
+        ``took`` is the time since the eviction that triggered the rollout, or None if it is
+        unknown.
+        """
         with self._lock:
-            self._ends[str(outcome),] += 1
+            self._outcomes[str(outcome),] += 1
             if outcome is Outcome.COMPLETED and took is not None:
-                self._spread.observe(took.total_seconds())
+                self._durations.observe(took.total_seconds())
 
     @override
     def collect(self) -> Iterator[Family]:
-        """What prometheus_client asks for at each scrape."""
+        """Yield the counter of rollout outcomes and the histogram of durations for a Prometheus scrape."""
         with self._lock:
             families = [
-                counter_of(definitions.ROLLOUTS, self._ends),
-                histogram_of(definitions.ROLLOUT_DURATION, {(): self._spread}),
+                counter_of(definitions.ROLLOUTS, self._outcomes),
+                histogram_of(definitions.ROLLOUT_DURATION, {(): self._durations}),
             ]
         yield from families
 
 
 @dataclass(frozen=True, slots=True)
 class CountedDrainApi:
-    """Implements :class:`hooks.cluster.drain.DrainApi` by another one, and counts what comes of it."""
+    """Wraps a :class:`hooks.cluster.drain.DrainApi` and counts every API call in the Prometheus metrics."""
 
     api: DrainApi
     metrics: Metrics
 
     def within(self, deadline: float) -> CountedDrainApi:
-        """See :meth:`DrainApi.within`."""
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+
+        ``deadline`` is a value of ``time.monotonic``.
+        """
         return replace(self, api=self.api.within(deadline))
 
     def briefly(self, seconds: float) -> CountedDrainApi:
-        """See :meth:`DrainApi.briefly`."""
+        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
         return replace(self, api=self.api.briefly(seconds))
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
-        """See :meth:`DrainApi.get_pod`."""
+        """Return the named Pod, or None if it does not exist, and count the API call."""
         return self._read("pods", lambda: self.api.get_pod(namespace, name))
 
     def get_replicaset(self, namespace: str, name: str) -> Json | None:
-        """See :meth:`DrainApi.get_replicaset`."""
+        """Return the named ReplicaSet, or None if it does not exist, and count the API call."""
         return self._read("replicasets", lambda: self.api.get_replicaset(namespace, name))
 
     def get_deployment(self, namespace: str, name: str) -> Json | None:
-        """See :meth:`DrainApi.get_deployment`."""
+        """Return the named Deployment, or None if it does not exist, and count the API call."""
         return self._read("deployments", lambda: self.api.get_deployment(namespace, name))
 
     def get_node(self, name: str) -> Json | None:
-        """See :meth:`DrainApi.get_node`."""
+        """Return the named Node, or None if it does not exist, and count the API call."""
         return self._read("nodes", lambda: self.api.get_node(name))
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
-        """See :meth:`DrainApi.list_labelled_pods`."""
+        """Return the Pods of a namespace that have all of the given labels, and count the API call."""
         return counting(
             self.metrics, "list", "pods", lambda: self.api.list_labelled_pods(namespace, labels)
         )
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
-        """See :meth:`DrainApi.list_node_events`."""
+        """Return the Events with the given reason about the named Node, and count the API call."""
         return counting(
             self.metrics, "list", "events", lambda: self.api.list_node_events(name, reason)
         )
 
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
-        """See :meth:`DrainApi.patch_deployment`."""
+        """Apply a JSON Patch to a Deployment, count the API call, and return the patched Deployment."""
         return counting(
             self.metrics,
             "patch",
@@ -134,7 +146,7 @@ class CountedDrainApi:
         )
 
     def create_event(self, namespace: str, body: Json) -> bool:
-        """See :meth:`DrainApi.create_event`."""
+        """Create an Event and count the API call. Return False if the Event already exists."""
         return counting(
             self.metrics,
             "create",

@@ -1,7 +1,10 @@
-"""Numbers as the families that prometheus_client writes out.
+"""Stores histogram data, and converts counters and histograms into prometheus_client metric families.
 
-Owns the translation alone. Leaves the numbers to :mod:`hooks.telemetry.metrics` and
-:mod:`hooks.telemetry.drains`, and the names to :mod:`hooks.telemetry.definitions`.
+:mod:`hooks.telemetry.metrics` and :mod:`hooks.telemetry.drains` collect the values, and
+:mod:`hooks.telemetry.definitions` names the metrics.
+
+prometheus_client's own Histogram is not used, for two reasons. It cannot be dropped from a scrape
+together with the other series of a deleted NodePool, and it also exports its creation time.
 """
 
 from __future__ import annotations
@@ -19,7 +22,7 @@ Labels: TypeAlias = tuple[str, ...]
 
 
 def counter_of(metric: definitions.Metric, values: Mapping[Labels, int]) -> Family:
-    """A counter with a value for each combination of labels."""
+    """Return a Prometheus counter family with one series for each combination of label values."""
     family = CounterMetricFamily(metric.name, metric.meaning, labels=metric.labels)
     for labels, value in sorted(values.items()):
         family.add_metric(labels, value)
@@ -27,8 +30,8 @@ def counter_of(metric: definitions.Metric, values: Mapping[Labels, int]) -> Fami
 
 
 def histogram_of(metric: definitions.Metric, values: dict[Labels, Distribution]) -> Family:
-    """A histogram with the numbers of each combination of labels."""
+    """Return a Prometheus histogram family with one series for each combination of label values."""
     family = HistogramMetricFamily(metric.name, metric.meaning, labels=metric.labels)
-    for labels, spread in sorted(values.items(), key=lambda entry: entry[0]):
-        family.add_metric(labels, spread.buckets(), spread.total)
+    for labels, distribution in sorted(values.items(), key=lambda entry: entry[0]):
+        family.add_metric(labels, distribution.buckets(), distribution.total)
     return family

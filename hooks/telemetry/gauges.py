@@ -1,4 +1,4 @@
-"""A pool's figures as the numbers of its gauges: seconds, Unix times, 0 and 1."""
+"""Converts the state of a NodePool into gauge values: counts, seconds, Unix timestamps, and 0 or 1."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from hooks.telemetry.definitions import Metric
 
 
 def gauges(figures: Figures) -> dict[Metric, float]:
-    """The value of each of :data:`hooks.definitions.POOL_GAUGES`."""
+    """Return the value of each gauge in :data:`hooks.telemetry.definitions.POOL_GAUGES` for a NodePool."""
     return {
         definitions.CANDIDATES: figures.candidates,
         definitions.IN_PROGRESS: figures.in_progress,
         definitions.WINDOW_ACTIVE: figures.window_active,
         definitions.CONFLICT: figures.conflict,
-        definitions.FREEZE_UNTIL: _unix(figures.freeze_until),
+        definitions.FREEZE_UNTIL: _unix_timestamp(figures.freeze_until),
         definitions.AGE_THRESHOLD: figures.age_threshold.total_seconds(),
         definitions.CHANCES: figures.chances,
         definitions.CAPACITY: figures.capacity,
@@ -28,13 +28,16 @@ def gauges(figures: Figures) -> dict[Metric, float]:
         definitions.SHORT_LEAD: figures.short_lead,
         definitions.DRAIN_STUCK: figures.drain_stuck,
         definitions.MOST_RETRIES: figures.retry_count,
-        definitions.NEXT_WINDOW: _unix(figures.next_window),
+        definitions.NEXT_WINDOW: _unix_timestamp(figures.next_window),
         definitions.DEADLINE_SLACK: figures.slack.total_seconds(),
     }
 
 
-def _unix(stamp: Stamp) -> float:
-    """Seconds of the Unix time; 0 for none, and endless for a time that can't be read: it holds."""
+def _unix_timestamp(stamp: Stamp) -> float:
+    """Return a time as a Unix timestamp, 0 if it is not set, or infinity if it could not be parsed.
+
+    Infinity is used because a freeze with an invalid end time pauses the NodePool indefinitely.
+    """
     if isinstance(stamp, Malformed):
         return inf
     return stamp.timestamp() if isinstance(stamp, datetime) else 0.0

@@ -1,7 +1,7 @@
-"""Log lines: one JSON object a line on stdout, written only after what they tell is durable.
+"""Configures structlog, and writes the log lines of NodePool syncs.
 
-Owns the set-up of structlog and the memory that keeps a line which depends on a level from being
-repeated.
+Each line is one JSON object on stdout. A change is logged only after it has been written to the
+cluster. A line that describes an ongoing condition is repeated only when the condition changes.
 """
 
 from __future__ import annotations
@@ -19,16 +19,16 @@ from hooks.lru import LRUCache
 from hooks.rotation.model.decision import Decision, Report, Step
 
 LONGEST_MEMORY: Final = 10_000
-"""How many (pool, event, thing) are remembered; the oldest go first."""
+"""The maximum number of entries kept to suppress repeated lines. The least recently used is dropped."""
 
 
 def configure(level: str, stream: TextIO | None = None) -> None:
-    """Set up the one log of the process; ``level`` is a name that ``logging`` knows."""
+    """Configure JSON logging for the process. ``level`` is a ``logging`` level name, such as "info"."""
     threshold = logging.getLevelNamesMapping()[level.upper()]
     structlog.configure(
         processors=[
             structlog.processors.add_log_level,
-            _stamp,
+            _add_timestamp,
             structlog.processors.format_exc_info,
             structlog.processors.JSONRenderer(),
         ],
@@ -38,17 +38,19 @@ def configure(level: str, stream: TextIO | None = None) -> None:
     )
 
 
-def _stamp(_logger: object, _method: str, line: EventDict) -> EventDict:
-    """Add ``ts``: RFC 3339 in UTC, milliseconds."""
+def _add_timestamp(_logger: object, _method: str, line: EventDict) -> EventDict:
+    """Add the current time to a log line as ``ts``, in RFC 3339 format in UTC with milliseconds."""
     line["ts"] = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
     return line
 
 
 class Journal:
-    """Writes the lines of a decision that has landed."""
+    """Writes the log lines of a NodePool sync after its writes have been sent, and suppresses repeats."""
 
     def __init__(self) -> None:
-        self._last: LRUCache[tuple[str, str, str], tuple[str, ...]] = LRUCache(LONGEST_MEMORY)
+        self._last_logged: LRUCache[tuple[str, str, str], tuple[str, ...]] = LRUCache(
+            LONGEST_MEMORY
+        )
 
     def record(
         self,
@@ -59,15 +61,18 @@ class Journal:
         *,
         landed: bool = True,
     ) -> None:
-        """Write the lines that are due: counted ones once, level-dependent ones on change.
+        """Write a log line for each report in a sync's decision, skipping those that would be repeats.
 
-        Of a pass that ended before all its writes had ``landed``, only what was counted is told.
+        A report that is tied to an Event (``once``) is logged only if ``counted`` contains the
+        Event's name, which means that the Event is new. Any other report is logged only if
+        ``landed`` is true, which means that all writes of the sync succeeded. A report with
+        ``on_change`` must also differ from the last one that was logged.
         """
         log = structlog.get_logger()
         for report in decision.reports:
             if report.once not in counted and (report.once is not None or not landed):
                 continue
-            if report.on_change and not self._is_news(pool, decision, report):
+            if report.on_change and not self._has_changed(pool, decision, report):
                 continue
             line: dict[str, object] = {
                 "nodepool": pool,
@@ -76,12 +81,12 @@ class Journal:
                 "reason": decision.reason.value,
                 "request_id": request_id,
             }
-            tell = log.warning if report.warning else log.info
-            tell(report.event, **line | dict(report.fields))
+            write_line = log.warning if report.warning else log.info
+            write_line(report.event, **line | dict(report.fields))
 
-    def _is_news(self, pool: str, decision: Decision, report: Report) -> bool:
+    def _has_changed(self, pool: str, decision: Decision, report: Report) -> bool:
         lane = "" if decision.step is Step.IDLE else str(decision.lane)
         key = (pool, report.event, report.about or lane)
         context = () if report.about else (decision.claim, decision.reason)
         value = (*context, report.level or repr(report.fields))
-        return self._last.put(key, value) != value
+        return self._last_logged.put(key, value) != value

@@ -1,9 +1,11 @@
-"""The metrics of the process, and ``/metrics``: what passes, hooks and API calls add up to.
+"""Collects the Prometheus metrics of NodePool syncs, hook requests and API calls for ``/metrics``.
 
-Owns the numbers and how long a pool's are kept: Metacontroller sends nothing when a NodePool is
-gone, so one that isn't heard of any more takes all its series along. Leaves their names to
-:mod:`hooks.telemetry.definitions`, what a pool's gauges are to :mod:`hooks.rotation.reports.gauges`,
-and which transition counts to :mod:`hooks.cluster.events`.
+Metacontroller sends no request when a NodePool is deleted. All series of a NodePool are therefore
+dropped when no request for that NodePool has arrived for ten minutes.
+
+:mod:`hooks.telemetry.definitions` names the metrics, :mod:`hooks.rotation.reports.gauges` computes
+a NodePool's gauges, and :mod:`hooks.cluster.events` ensures that a state change is counted only
+once.
 """
 
 from __future__ import annotations
@@ -32,18 +34,21 @@ from hooks.telemetry.families import Labels, counter_of, histogram_of
 from hooks.telemetry.gauges import gauges
 
 FORGOTTEN_AFTER: Final = 600.0
-"""Seconds without a request after which a pool is gone: ten resync periods."""
+"""The number of seconds without a sync (ten resync periods) after which a NodePool's series are dropped."""
 PHASE_BOUNDS: Final = tuple(30.0 * 2**step for step in range(10))
-"""From 30 seconds to about 4 hours."""
+"""The histogram buckets for the duration of a rotation phase, from 30 seconds to about 4 hours."""
 HOOK_BOUNDS: Final = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 BYTE_BOUNDS: Final = tuple(1024.0 * 4**step for step in range(9))
-"""From 1 KiB to 64 MiB."""
+"""The histogram buckets for the size of a hook request, from 1 KiB to 64 MiB."""
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
 
 
 @dataclass(slots=True)
-class _Pool:
-    """What is known of one pool: counted since it was first heard of, shown as of its last pass."""
+class _PoolMetrics:
+    """The metrics of one NodePool: counters since its first sync, and gauges from its latest sync.
+
+    ``heard`` is the time of the latest request for the NodePool, on the monotonic clock.
+    """
 
     heard: float
     figures: Figures = field(default_factory=Figures)
@@ -54,22 +59,26 @@ class _Pool:
         default_factory=lambda: {phase: Distribution(PHASE_BOUNDS) for phase in (SURGE_WAIT, DRAIN)}
     )
 
-    def add(self, announce: Announce) -> None:
-        if announce.outcome == FALLBACK:
+    def add(self, event: Announce) -> None:
+        if event.outcome == FALLBACK:
             self.fallbacks += 1
-        elif announce.outcome:
-            self.completed[announce.outcome] += 1
-        for phase, span in announce.durations:
-            self.durations[phase].observe(span.total_seconds())
+        elif event.outcome:
+            self.completed[event.outcome] += 1
+        for phase, duration in event.durations:
+            self.durations[phase].observe(duration.total_seconds())
 
 
 class Metrics(Collector):
-    """All numbers of one process; ``clock`` (seconds, monotonic) tells how long a pool is silent."""
+    """A Prometheus collector and registry for all metrics of the process.
+
+    ``clock`` is a monotonic clock in seconds. It measures how long ago each NodePool was last
+    synced.
+    """
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
         self._lock = Lock()
-        self._pools: dict[str, _Pool] = {}
+        self._pools: dict[str, _PoolMetrics] = {}
         self._hook_durations: dict[Labels, Distribution] = {}
         self._hook_bytes: dict[Labels, Distribution] = {}
         self._calls: Counter[Labels] = Counter()
@@ -77,72 +86,84 @@ class Metrics(Collector):
         self._registry.register(self)
 
     def add(self, collector: Collector) -> None:
-        """Show another collector's metrics, too."""
+        """Register another collector, so that its metrics are also exported."""
         self._registry.register(collector)
 
-    # --- What happens. ---
+    # --- Recording metrics. ---
 
     def heard(self, pool: str) -> None:
-        """A request for this pool came in, whatever becomes of it."""
+        """Record that a sync request arrived for a NodePool, so that its series are not dropped.
+
+        This applies whether or not the sync succeeds.
+        """
         with self._lock:
-            self._known(pool)
+            self._touch_pool(pool)
 
     def show(self, pool: str, figures: Figures, reason: Reason) -> None:
-        """Set the pool's gauges, as of a pass that is over."""
+        """Set a NodePool's gauges to the values from a finished sync."""
         with self._lock:
-            known = self._known(pool)
-            known.figures, known.reason = figures, reason
+            pool_metrics = self._touch_pool(pool)
+            pool_metrics.figures, pool_metrics.reason = figures, reason
 
     def count(self, pool: str, decision: Decision, counted: AbstractSet[str]) -> None:
-        """Count what a pass told of, as far as its Events are ``counted`` (their names)."""
+        """Update a NodePool's rotation counters and duration histograms from the Events of a sync.
+
+        Only the Events whose names are in ``counted`` are used, so that no state change is counted
+        twice.
+        """
         events = [write for write in decision.writes if isinstance(write, Announce)]
         events += decision.announcements
         with self._lock:
-            known = self._known(pool)
+            pool_metrics = self._touch_pool(pool)
             for event in events:
                 if event.name in counted:
-                    known.add(event)
+                    pool_metrics.add(event)
 
     def answered(self, hook: str, status: int, seconds: float, size: int | None) -> None:
-        """A hook's request was answered; ``size`` in bytes, None when no body was taken."""
+        """Record the duration and the request size of a hook call.
+
+        ``size`` is in bytes, and is None if the request body was not read.
+        """
         with self._lock:
-            _spread_of(self._hook_durations, (hook, str(status)), HOOK_BOUNDS).observe(seconds)
+            _distribution_for(self._hook_durations, (hook, str(status)), HOOK_BOUNDS).observe(
+                seconds
+            )
             if size is not None:
-                _spread_of(self._hook_bytes, (hook,), BYTE_BOUNDS).observe(size)
+                _distribution_for(self._hook_bytes, (hook,), BYTE_BOUNDS).observe(size)
 
     def called(self, verb: str, resource: str, result: str) -> None:
-        """One call to the API server came to its end."""
+        """Count one finished call to the API server."""
         with self._lock:
             self._calls[verb, resource, result] += 1
 
-    def _known(self, pool: str) -> _Pool:
+    def _touch_pool(self, pool: str) -> _PoolMetrics:
         now = self._clock()
         if pool not in self._pools:
-            self._forget(now)
-            self._pools[pool] = _Pool(now)
-        known = self._pools[pool]
-        known.heard = now
-        return known
+            self._drop_expired_pools(now)
+            self._pools[pool] = _PoolMetrics(now)
+        pool_metrics = self._pools[pool]
+        pool_metrics.heard = now
+        return pool_metrics
 
-    def _forget(self, now: float) -> None:
+    def _drop_expired_pools(self, now: float) -> None:
         self._pools = {
             name: pool for name, pool in self._pools.items() if now - pool.heard < FORGOTTEN_AFTER
         }
 
-    # --- What is shown. ---
+    # --- Exporting metrics. ---
 
     def exposition(self) -> bytes:
-        """All metrics in Prometheus' text format."""
+        """Return all metrics in the Prometheus text format."""
         return generate_latest(self._registry)
 
     @override
     def collect(self) -> Iterator[Family]:
-        """What prometheus_client asks for at each scrape."""
+        """Yield the NodePool, hook request and API call metrics for a Prometheus scrape."""
         with self._lock:
-            self._forget(self._clock())
+            self._drop_expired_pools(self._clock())
             families = [
                 *_gauge_families(self._pools),
-                *_counted_families(self._pools),
+                *_rotation_families(self._pools),
                 histogram_of(definitions.HOOK_DURATION, self._hook_durations),
                 histogram_of(definitions.HOOK_BYTES, self._hook_bytes),
                 counter_of(definitions.API_CALLS, self._calls),
@@ -150,20 +171,22 @@ class Metrics(Collector):
         yield from families
 
 
-def _spread_of(
+def _distribution_for(
     by_labels: dict[Labels, Distribution], labels: Labels, bounds: tuple[float, ...]
 ) -> Distribution:
-    """The numbers of these labels, begun with none when they are asked for first."""
+    """Return the histogram for these label values, creating an empty one on first use."""
     if labels not in by_labels:
         by_labels[labels] = Distribution(bounds)
     return by_labels[labels]
 
 
-def _gauge_families(pools: dict[str, _Pool]) -> Iterator[Family]:
-    shown = {name: gauges(pool.figures) for name, pool in pools.items() if pool.reason is not None}
+def _gauge_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
+    values_by_pool = {
+        name: gauges(pool.figures) for name, pool in pools.items() if pool.reason is not None
+    }
     for metric in definitions.POOL_GAUGES:
         family = GaugeMetricFamily(metric.name, metric.meaning, labels=metric.labels)
-        for name, values in shown.items():
+        for name, values in values_by_pool.items():
             family.add_metric((name,), values[metric])
         yield family
     reason = definitions.REASON
@@ -174,19 +197,21 @@ def _gauge_families(pools: dict[str, _Pool]) -> Iterator[Family]:
     yield family
 
 
-def _counted_families(pools: dict[str, _Pool]) -> Iterator[Family]:
-    # A series that begins with its first count has no increase: all begin with zero.
+def _rotation_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
+    # Export every series from zero, because Prometheus would otherwise not see its first increase.
     outcomes = (SUCCESS, FAILURE, EXPIRED)
-    ends: dict[Labels, int] = {
-        (name, end): pool.completed[end] for name, pool in pools.items() for end in outcomes
+    completed: dict[Labels, int] = {
+        (name, outcome): pool.completed[outcome]
+        for name, pool in pools.items()
+        for outcome in outcomes
     }
-    yield counter_of(definitions.COMPLETED, ends)
+    yield counter_of(definitions.COMPLETED, completed)
     yield counter_of(
         definitions.FALLBACKS, {(name,): pool.fallbacks for name, pool in pools.items()}
     )
-    spans: dict[Labels, Distribution] = {
-        (name, phase): spread
+    durations: dict[Labels, Distribution] = {
+        (name, phase): distribution
         for name, pool in pools.items()
-        for phase, spread in pool.durations.items()
+        for phase, distribution in pool.durations.items()
     }
-    yield histogram_of(definitions.DURATION, spans)
+    yield histogram_of(definitions.DURATION, durations)
