@@ -1,11 +1,12 @@
-"""Node rotation for Karpenter, as Metacontroller hooks.
+"""The noderotation package rotates Karpenter nodes in maintenance windows, as Metacontroller hooks.
 
-The layers, each importing only what stands to its right (held by import-linter):
+The package is layered. Each layer imports only the layers to its right, which import-linter enforces:
 
 cli > server > wiring > app > sync | customize | admission > telemetry > cluster
-> protocol | settings > rotation | drain > names | lru
+> protocol | settings > rotation | drain > lazy | lru | names
 
-``rotation`` and ``drain`` are pure: they decide, and know no clock, network, environment, Flask or
-client, and nothing of each other. ``admission`` answers evictions, ``sync`` Metacontroller.
-``cluster`` is the only user of the Kubernetes client.
+``rotation`` and ``drain`` make all decisions and are pure. They use no clock, network, environment
+variable, Flask or Kubernetes client, and they do not import each other. ``admission`` handles the API
+server's admission requests for evictions, and ``sync`` handles Metacontroller's sync requests. Only
+``cluster`` uses the Kubernetes client.
 """

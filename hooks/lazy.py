@@ -1,8 +1,8 @@
-"""An attribute that is computed when it is first asked for.
+"""This module provides a cached property decorator that takes no lock.
 
-``functools.cached_property`` holds one lock for all instances on Python 3.11, so that a pass that
-waits for the API server would hold up those of all other pools. Here nobody waits: each instance
-belongs to one pass, and so to one thread.
+On Python 3.11, ``functools.cached_property`` uses one lock for all instances of a class. A sync that
+waits for the API server inside such a property would block the syncs of all other NodePools. No lock is
+needed here, because each instance belongs to one sync and therefore to one thread.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from typing import Any, Generic, TypeVar, overload
 Value = TypeVar("Value")
 
 
-class lazy(Generic[Value]):  # noqa: N801 - a decorator, named as property is
-    """Decorates a method without arguments; its value is kept in the instance."""
+class lazy(Generic[Value]):  # noqa: N801 - a decorator, so lowercase like property
+    """A decorator that turns a method without arguments into an attribute computed once per instance."""
 
     def __init__(self, compute: Callable[[Any], Value]) -> None:
         self._compute = compute
@@ -28,7 +28,11 @@ class lazy(Generic[Value]):  # noqa: N801 - a decorator, named as property is
     @overload
     def __get__(self, instance: object, owner: type) -> Value: ...
     def __get__(self, instance: object | None, owner: type) -> lazy[Value] | Value:
-        """Compute it; from then on the instance's own attribute is found first."""
+        """Compute the value, store it on the instance and return it.
+
+        Later reads find the instance attribute first and do not call this method. Access through the
+        class returns the descriptor itself.
+        """
         if instance is None:
             return self
         value = self._compute(instance)

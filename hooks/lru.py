@@ -1,6 +1,7 @@
-"""A cache of bounded size: what was least recently used is forgotten first.
+"""This module provides a thread-safe cache of bounded size that drops the least recently used entry.
 
-Owns that bound, for all that a process keeps beside the cluster's objects. Any thread may use it.
+The servers use this cache for state that they keep in memory between requests, so that the state cannot
+grow without limit.
 """
 
 from __future__ import annotations
@@ -15,32 +16,32 @@ Value = TypeVar("Value")
 
 
 class LRUCache(Generic[Key, Value]):
-    """Keeps a value for each of the last ``most`` keys that were read or written."""
+    """A thread-safe cache that keeps values for the ``most`` keys that were last read or written."""
 
     def __init__(self, most: int) -> None:
-        self._most = most
-        self._kept: OrderedDict[Key, Value] = OrderedDict()
+        self._max_size = most
+        self._entries: OrderedDict[Key, Value] = OrderedDict()
         self._lock = Lock()
 
     def get(self, key: Key) -> Value | None:
-        """Return what was put there last; None when nothing was, or it is forgotten."""
+        """Return the value stored under ``key``, or None if the key was never stored or was dropped."""
         with self._lock:
-            value = self._kept.get(key)
+            value = self._entries.get(key)
             if value is not None:
-                self._kept.move_to_end(key)
+                self._entries.move_to_end(key)
             return value
 
     def put(self, key: Key, value: Value) -> Value | None:
-        """Keep a value, and return the one that was there before."""
+        """Store ``value`` under ``key`` and return the key's previous value, or None if it had none."""
         with self._lock:
-            before = self._kept.get(key)
-            self._kept[key] = value
-            self._kept.move_to_end(key)
-            while len(self._kept) > self._most:
-                self._kept.popitem(last=False)
-            return before
+            previous = self._entries.get(key)
+            self._entries[key] = value
+            self._entries.move_to_end(key)
+            while len(self._entries) > self._max_size:
+                self._entries.popitem(last=False)
+            return previous
 
     def discard(self, key: Key) -> None:
-        """Forget it, if it is known."""
+        """Remove ``key`` from the cache, or do nothing if the key is not in the cache."""
         with self._lock:
-            self._kept.pop(key, None)
+            self._entries.pop(key, None)

@@ -1,8 +1,8 @@
-"""The settings of the server: environment -> one frozen value, all problems reported at once.
+"""This module parses the servers' ``NODEROTATION_`` environment variables into one immutable object.
 
-Owns the names, defaults and grammar of the ``NODEROTATION_`` variables (:data:`OPTIONS` is the one
-list; flags and the table in the docs follow it). Leaves where the environment comes from to
-:mod:`hooks.cli`. Long, because grammar, default and meaning of a variable are read together.
+:data:`OPTIONS` defines the name, default and syntax of every variable. The flags of ``noderotation
+serve`` and the table in the docs follow that list. All invalid settings are reported together. The
+caller in :mod:`hooks.cli` supplies the environment.
 """
 
 from __future__ import annotations
@@ -22,74 +22,92 @@ from hooks.rotation.model.quantity import parse_quantity
 
 PREFIX: Final = "NODEROTATION_"
 WRITES_END_BEFORE: Final = timedelta(seconds=2)
-"""No write is sent later than this before the hook's timeout: it might land after the next pass began."""
+"""The period before the hook timeout in which a sync sends no more writes to the API server.
+
+A write sent in this period might take effect after the next sync has started.
+"""
 LARGEST_BODY: Final = 2**31 - 1
 MOST_THREADS: Final = 256
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 METRICS_PORT: Final = 8080
-"""Where the eviction server shows metrics and health unless it is told otherwise."""
+"""The default port of the eviction server's metrics and health endpoints."""
 
-_LABEL: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
+_DNS_LABEL: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 _IMAGE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/@-]*")
-_ANNOTATION: Final = re.compile(
+_ANNOTATION_KEY: Final = re.compile(
     r"([a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?"
 )
-_BIND: Final = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9.-]*):(?P<port>[0-9]{1,5})")
+_HOST_AND_PORT: Final = re.compile(
+    r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9.-]*):(?P<port>[0-9]{1,5})"
+)
 
 
 class Only(StrEnum):
-    """What ``serve --only`` serves instead of the hooks."""
+    """The values of ``serve --only``, which selects a server to run instead of the hook server."""
 
     EVICTION = "eviction"
 
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """What an operator can set. Made by :func:`read_settings`; the defaults are in OPTIONS."""
+    """The configuration of the hook server or the eviction server, as set by an administrator.
+
+    :func:`read_settings` creates an instance. The defaults are in :data:`OPTIONS`.
+    """
 
     token_file: Path | None
-    """None: no hook that needs a token is served."""
+    """The file with Metacontroller's bearer token. If None, no hook that needs a token is served."""
     namespace: str
     bind: tuple[str, ...]
-    """The hook server's one address; the eviction server's two: TLS, then metrics and health."""
+    """The addresses to listen on.
+
+    The hook server has one address. The eviction server has two: first the TLS address of the webhook,
+    then the plain HTTP address for metrics and health.
+    """
     threads: int
     body_limit: int
-    """Bytes."""
+    """The maximum size of a request body, in bytes."""
     log_level: str
     placeholder_image: str
     hook_timeout: timedelta
     suspend: bool
     rollout_timeout: timedelta
-    """How long an eviction may be put off; a Deployment may say otherwise for itself."""
+    """How long an eviction may be delayed while a new Pod starts. A Deployment can override this."""
     enabled_annotation: str
-    """Key of the annotation without which a Deployment isn't protected; empty: all are."""
+    """The key of the annotation that opts a Deployment in to the graceful drain.
+
+    If the key is empty, Deployments do not have to opt in.
+    """
     tls_cert_file: Path | None
     tls_key_file: Path | None
     client_ca_file: Path | None
-    """None: the webhook asks nobody for a certificate."""
+    """The file with the CAs for client certificates. If None, the webhook requests no client certificate."""
 
     @property
     def write_time(self) -> timedelta:
-        """How long after a request's arrival its last write may be sent."""
+        """The time after a hook request arrives during which the sync may write to the API server."""
         return self.hook_timeout - WRITES_END_BEFORE
 
 
 class SettingsError(Exception):
-    """Some settings can't be used; ``problems`` has one sentence for each of them."""
+    """One or more settings are missing or invalid. ``problems`` has one message for each such setting."""
 
     problems: tuple[str, ...]
 
     def __init__(self, problems: tuple[str, ...]) -> None:
-        """Keep the list; the text is all of it."""
+        """Store the messages in ``problems``, and join all of them to form the exception's text."""
         super().__init__("; ".join(problems))
         self.problems = problems
 
 
 @dataclass(frozen=True, slots=True)
 class Option:
-    """One setting: ``field`` of Settings, its ``default`` as text (None: must be given), meaning.
+    """The definition of one server setting, which is available as an environment variable and a flag.
 
-    ``read`` turns text into the value and raises ValueError with a message that follows the name.
+    ``field`` is the name of the attribute in :class:`Settings`. ``default`` is the default value as
+    text, or None if the setting is required. ``meaning`` is the help text. ``read`` parses the text
+    into a value. For invalid text, ``read`` raises ValueError with a message that is printed after the
+    variable's name.
     """
 
     field: str
@@ -99,31 +117,36 @@ class Option:
 
     @property
     def variable(self) -> str:
-        """Its name in the environment."""
+        """The name of the setting's environment variable, such as ``NODEROTATION_LOG_LEVEL``."""
         return PREFIX + self.field.upper()
 
     @property
     def flag(self) -> str:
-        """Its name on the command line of ``serve``."""
+        """The name of the setting's flag for ``noderotation serve``, such as ``--log-level``."""
         return "--" + self.field.replace("_", "-")
 
 
-def _file(text: str) -> Path | None:
+def _parse_path(text: str) -> Path | None:
     return Path(text) if text else None
 
 
-def _namespace(text: str) -> str:
-    if not _LABEL.fullmatch(text):
+def _parse_namespace(text: str) -> str:
+    if not _DNS_LABEL.fullmatch(text):
         raise ValueError("must be the name of a namespace")
     return text
 
 
-def _bind(text: str) -> tuple[str, ...]:
+def _parse_bind(text: str) -> tuple[str, ...]:
     _check_address(text)
     return (text,)
 
 
-def _bind_eviction(text: str) -> tuple[str, ...]:
+def _parse_eviction_bind(text: str) -> tuple[str, ...]:
+    """Return the eviction server's webhook address and metrics address from a comma-separated pair.
+
+    If the metrics address is omitted, it is the webhook's host with :data:`METRICS_PORT`. Raise
+    ValueError if an address is invalid or both addresses have the same port.
+    """
     webhook, _, plain = text.partition(",")
     _check_address(webhook)
     host, _, port = webhook.rpartition(":")
@@ -135,18 +158,18 @@ def _bind_eviction(text: str) -> tuple[str, ...]:
 
 
 def _check_address(text: str) -> None:
-    found = _BIND.fullmatch(text)
-    if found is None or not 0 < int(found["port"]) < 2**16:
+    match = _HOST_AND_PORT.fullmatch(text)
+    if match is None or not 0 < int(match["port"]) < 2**16:
         raise ValueError('must be an address and a port, like ":8080" or "[::]:8080"')
 
 
-def _threads(text: str) -> int:
+def _parse_threads(text: str) -> int:
     if not re.fullmatch("[0-9]{1,3}", text) or not 1 <= int(text) <= MOST_THREADS:
         raise ValueError(f"must be a whole number from 1 to {MOST_THREADS}")
     return int(text)
 
 
-def _body_limit(text: str) -> int:
+def _parse_body_limit(text: str) -> int:
     try:
         size = parse_quantity(text)
     except ValueError:
@@ -156,19 +179,19 @@ def _body_limit(text: str) -> int:
     return int(size)
 
 
-def _log_level(text: str) -> str:
+def _parse_log_level(text: str) -> str:
     if text.lower() not in LOG_LEVELS:
         raise ValueError(f"must be one of {', '.join(LOG_LEVELS)}")
     return text.lower()
 
 
-def _placeholder_image(text: str) -> str:
+def _parse_placeholder_image(text: str) -> str:
     if not _IMAGE.fullmatch(text):
         raise ValueError("must be the name of an image")
     return text
 
 
-def _hook_timeout(text: str) -> timedelta:
+def _parse_hook_timeout(text: str) -> timedelta:
     try:
         timeout = parse_flag_duration(text)
     except ValueError:
@@ -180,7 +203,7 @@ def _hook_timeout(text: str) -> timedelta:
     return timeout
 
 
-def _rollout_timeout(text: str) -> timedelta:
+def _parse_rollout_timeout(text: str) -> timedelta:
     try:
         timeout = parse_flag_duration(text)
     except ValueError:
@@ -190,13 +213,13 @@ def _rollout_timeout(text: str) -> timedelta:
     return timeout
 
 
-def _enabled_annotation(text: str) -> str:
-    if text and not _ANNOTATION.fullmatch(text):
+def _parse_enabled_annotation(text: str) -> str:
+    if text and not _ANNOTATION_KEY.fullmatch(text):
         raise ValueError("must be the key of an annotation")
     return text
 
 
-def _suspend(text: str) -> bool:
+def _parse_suspend(text: str) -> bool:
     if text not in {"true", "false"}:
         raise ValueError("must be true or false")
     return text == "true"
@@ -207,88 +230,94 @@ OPTIONS: Final = (
         "token_file",
         None,
         "file with the token that Metacontroller shows; read anew for each request",
-        _file,
+        _parse_path,
     ),
-    Option("namespace", names.NAMESPACE, "namespace of the placeholder Pods", _namespace),
+    Option("namespace", names.NAMESPACE, "namespace of the placeholder Pods", _parse_namespace),
     Option(
         "bind",
         ":8080",
         "address and port to listen on; of the eviction server, that of the webhook and, after a "
         "comma, that of metrics and health",
-        _bind,
+        _parse_bind,
     ),
-    Option("threads", "8", "requests that are worked on at the same time", _threads),
-    Option("body_limit", "64Mi", "largest request body; larger ones get 413", _body_limit),
-    Option("log_level", "info", f"{', '.join(LOG_LEVELS)}", _log_level),
+    Option("threads", "8", "requests that are worked on at the same time", _parse_threads),
+    Option("body_limit", "64Mi", "largest request body; larger ones get 413", _parse_body_limit),
+    Option("log_level", "info", f"{', '.join(LOG_LEVELS)}", _parse_log_level),
     Option(
         "placeholder_image",
         "registry.k8s.io/pause:3.10",
         "image of the placeholder Pods; it has nothing to do",
-        _placeholder_image,
+        _parse_placeholder_image,
     ),
     Option(
         "hook_timeout",
         "10s",
         "`timeout` of the webhooks in the controllers; no write is sent in the last 2s of it",
-        _hook_timeout,
+        _parse_hook_timeout,
     ),
-    Option("suspend", "false", "true: no rotation starts anywhere", _suspend),
+    Option("suspend", "false", "true: no rotation starts anywhere", _parse_suspend),
     Option(
         "rollout_timeout",
         "10m",
         "how long the eviction of a Deployment's only Pod is put off while its successor starts",
-        _rollout_timeout,
+        _parse_rollout_timeout,
     ),
     Option(
         "enabled_annotation",
         "",
         "annotation without which a Deployment's evictions are not put off; none: all are",
-        _enabled_annotation,
+        _parse_enabled_annotation,
     ),
     Option(
         "tls_cert_file",
         "",
         "file with the certificate chain of the eviction webhook; read anew when it changes",
-        _file,
+        _parse_path,
     ),
-    Option("tls_key_file", "", "file with the key of that certificate, without a password", _file),
+    Option(
+        "tls_key_file", "", "file with the key of that certificate, without a password", _parse_path
+    ),
     Option(
         "client_ca_file",
         "",
         "file with the authorities whose clients alone may call the eviction webhook; "
         "none: it asks nobody for a certificate",
-        _file,
+        _parse_path,
     ),
 )
-"""As the hook server has them."""
-_OF_EVICTION: Final[Mapping[str, tuple[str | None, Callable[[str], object]]]] = MappingProxyType(
-    {
-        "token_file": ("", _file),
-        "bind": (":8443,:8080", _bind_eviction),
-        # Its bodies are small, and anyone may send one: 3Mi is what the API server itself takes.
-        "body_limit": ("3Mi", _body_limit),
-        "tls_cert_file": (None, _file),
-        "tls_key_file": (None, _file),
-    }
+"""The definitions of all settings, with the hook server's defaults and parsers."""
+_EVICTION_OVERRIDES: Final[Mapping[str, tuple[str | None, Callable[[str], object]]]] = (
+    MappingProxyType(
+        {
+            "token_file": ("", _parse_path),
+            "bind": (":8443,:8080", _parse_eviction_bind),
+            # Admission requests are small, and any client may send one. 3Mi is the API server's own limit
+            # for a request body.
+            "body_limit": ("3Mi", _parse_body_limit),
+            "tls_cert_file": (None, _parse_path),
+            "tls_key_file": (None, _parse_path),
+        }
+    )
 )
-"""Field to default and grammar, where the eviction server's are others."""
+"""The eviction server's default and parser for each setting where it differs from the hook server."""
 
 
 def options_of(only: Only | None) -> tuple[Option, ...]:
-    """All options as one of the servers has them, the hook server unless ``only`` says another."""
+    """Return the definitions of all settings for the server named by ``only`` (None: the hook server)."""
     if only is None:
         return OPTIONS
     return tuple(
         replace(option, default=default, read=read)
         for option in OPTIONS
-        for default, read in [_OF_EVICTION.get(option.field, (option.default, option.read))]
+        for default, read in [_EVICTION_OVERRIDES.get(option.field, (option.default, option.read))]
     )
 
 
 def read_settings(environ: Mapping[str, str], only: Only | None = None) -> Settings:
-    """Read all settings of one server, the hook server's unless ``only`` says another.
+    """Parse and return the settings for the server named by ``only`` (None: the hook server).
 
-    An empty variable counts as none. Raises SettingsError with every problem, not only the first.
+    An empty environment variable counts as unset. Raise SettingsError with every missing or invalid
+    setting, not only the first.
     """
     values: dict[str, object] = {}
     problems = []
@@ -303,9 +332,9 @@ def read_settings(environ: Mapping[str, str], only: Only | None = None) -> Setti
             problems.append(f"{option.variable} {error}, not {text[:80]!r}")
     if problems:
         raise SettingsError(tuple(problems))
-    return _built(values)
+    return _build_settings(values)
 
 
-def _built(values: Mapping[str, object]) -> Settings:
+def _build_settings(values: Mapping[str, object]) -> Settings:
     build: Callable[..., Settings] = Settings
     return build(**values)

@@ -1,8 +1,10 @@
-"""The hooks wired to one connection: what happens before the first call, and what is served.
+"""This module builds the WSGI applications of the hook server and the eviction webhook.
 
-Owns which handler answers which route, and the order check, sweep, serve. The clock is injected
-here, so that an embedded cluster can bring its own. Leaves servers to :mod:`hooks.server` and
-:mod:`simulator`.
+The builders map each route to its handler and give the handlers one connection to the API server. The
+clock is a parameter, so that the simulated in-memory cluster can supply its own. Before the hook server
+starts, :func:`prepare` checks the cluster and then removes what earlier rotations left behind.
+
+The HTTP servers that run the applications are in :mod:`hooks.server` and :mod:`simulator`.
 """
 
 from __future__ import annotations
@@ -34,7 +36,7 @@ from hooks.telemetry.drains import CountedDrainApi, Evictions, Rollouts
 from hooks.telemetry.metrics import Metrics
 
 READY_TIME: Final = 2.0
-"""Seconds that ``/readyz`` waits for the API server; the kubelet waits 3."""
+"""The seconds that ``/readyz`` waits for the API server. The kubelet's probe times out after 3 seconds."""
 
 
 def _wall_clock() -> datetime:
@@ -44,11 +46,15 @@ def _wall_clock() -> datetime:
 def build(
     settings: Settings, connection: Connection, clock: Callable[[], datetime] = _wall_clock
 ) -> WsgiApp:
-    """Make the application; ``clock`` is what windows, deadlines and ages are judged by."""
+    """Return the WSGI application that serves Metacontroller's sync and customize hooks.
+
+    ``clock`` returns the current time, which the hooks compare with maintenance windows and deadlines
+    and use to compute node ages.
+    """
     metrics, rollouts = Metrics(), Rollouts()
     metrics.add(rollouts)
     api = CountedApi(Verbs(connection), metrics)
-    drain = CountedDrainApi(DrainVerbs(connection), metrics)
+    drain_api = CountedDrainApi(DrainVerbs(connection), metrics)
     return create_app(
         settings,
         {
@@ -60,9 +66,9 @@ def build(
             names.CUSTOMIZE_ROTATIONPOLICY: lambda body, **_: customize_rotationpolicy.customize(
                 body
             ),
-            names.SYNC_DEPLOYMENT: DeploymentSync(settings, drain.within, clock, rollouts),
+            names.SYNC_DEPLOYMENT: DeploymentSync(settings, drain_api.within, clock, rollouts),
         },
-        lambda: _unready(connection),
+        lambda: _not_ready_reason(connection),
         metrics,
     )
 
@@ -73,10 +79,11 @@ def build_eviction(
     clock: Callable[[], datetime] = _wall_clock,
     not_after: Callable[[], float | None] = lambda: None,
 ) -> WsgiApp:
-    """Make the application of the webhook.
+    """Return the WSGI application that serves the eviction webhook.
 
-    ``clock`` is what tracking is stamped and judged by, ``not_after`` tells when the certificate
-    ends that is shown (seconds since 1970, None when there is none).
+    ``clock`` returns the current time, which the webhook uses to write and evaluate the timestamps that
+    track a delayed eviction. ``not_after`` returns the expiry time of the serving certificate as a Unix
+    timestamp, or None if there is no certificate.
     """
     metrics, evictions = Metrics(), Evictions()
     metrics.add(evictions)
@@ -85,30 +92,33 @@ def build_eviction(
     return create_app(
         settings,
         {},
-        lambda: _unready(connection),
+        lambda: _not_ready_reason(connection),
         metrics,
         reviews={names.ADMISSION_EVICTION: EvictionReview(settings, api.within, clock, evictions)},
     )
 
 
 def prepare(settings: Settings, connection: Connection, now: datetime) -> str | None:
-    """Check the cluster, and sweep it; return what is missing, None when all is well.
+    """Check that the hook server can work in this cluster, then remove leftovers of earlier rotations.
 
-    The sweep is best effort, the check is not.
+    Return a one-line message if the check fails, for example because a CRD or a permission is missing.
+    Otherwise return None. The cleanup removes stale placeholder Pods, annotations and labels. The
+    cleanup is best effort: its failures are only logged.
     """
-    missing = preflight(connection)
-    if missing is not None:
-        return missing
-    swept = sweep_stale(connection, settings.namespace, now)
+    problem = preflight(connection)
+    if problem is not None:
+        return problem
+    cleanup = sweep_stale(connection, settings.namespace, now)
     log = structlog.get_logger()
-    for change in swept.changes:
+    for change in cleanup.changes:
         log.info("swept", kind=change.kind, object=change.name, keys=change.keys)
-    for failure in swept.failures:
+    for failure in cleanup.failures:
         log.warning("not swept", kind=failure.kind, object=failure.name, problem=failure.error)
     return None
 
 
-def _unready(connection: Connection) -> str | None:
+def _not_ready_reason(connection: Connection) -> str | None:
+    """Return the reason why ``/readyz`` fails, or None if the API server responds in time."""
     if is_ready(connection.within(time.monotonic() + READY_TIME)):
         return None
     return "the API server gives no answer"

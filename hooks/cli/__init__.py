@@ -1,1 +1,4 @@
-"""The commands of ``noderotation``: thin, each one only reads its flags, asks and prints."""
+"""This package contains the subcommands of ``noderotation``.
+
+The commands are thin: each one parses its flags, calls the lower layers and prints the result.
+"""

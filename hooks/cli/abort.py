@@ -1,7 +1,7 @@
-"""``noderotation abort``: rolls back a surge that hasn't deleted anything yet.
+"""``noderotation abort`` rolls back a rotation that has not deleted its old NodeClaim yet.
 
-Writes the request on the NodePool; the hook server ends the rotation exactly as a time-out would,
-and the answer that ends it removes the request.
+The command only writes an abort annotation on the NodePool. The hook server then ends the rotation
+exactly as it does after a timeout, and removes the annotation in the same hook response.
 """
 
 from __future__ import annotations
@@ -19,7 +19,9 @@ from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.model.objects import Claim, Pool
 from hooks.rotation.state.lanes import lanes_of, names_claim
 
-_THEN: Final = "That counts as a failed attempt: the pool pauses for surge.failurePause."
+_FAILURE_PAUSE_NOTE: Final = (
+    "That counts as a failed attempt: the pool pauses for surge.failurePause."
+)
 
 
 @click.command(name="abort")
@@ -31,59 +33,87 @@ def command(
 ) -> None:
     """Roll back the surges of a NodePool, as long as nothing has been deleted."""
     with reached(kubeconfig, context) as cluster:
-        claims = _abort(cluster, pool, claim)
-    told = (
-        f"NodePool {pool}: the rotation of NodeClaim {each} will be rolled back" for each in claims
+        claims = _request_abort(cluster, pool, claim)
+    lines = (
+        f"NodePool {pool}: the rotation of NodeClaim {name} will be rolled back" for name in claims
     )
-    several = {"nodeClaims": claims} if len(claims) > 1 else {}
-    show(output, {"nodePool": pool, "nodeClaim": claims[0], **several}, "\n".join((*told, _THEN)))
+    extra_fields = {"nodeClaims": claims} if len(claims) > 1 else {}
+    show(
+        output,
+        {"nodePool": pool, "nodeClaim": claims[0], **extra_fields},
+        "\n".join((*lines, _FAILURE_PAUSE_NOTE)),
+    )
 
 
-def _abort(cluster: OperatorCluster, name: str, only: str | None) -> list[str]:
+def _request_abort(cluster: OperatorCluster, name: str, only_claim: str | None) -> list[str]:
+    """Annotate a NodePool to abort its rotations, and return the names of the affected NodeClaims.
+
+    If ``only_claim`` is set, abort only the rotation of that NodeClaim. Raise ClickException if no
+    rotation can be aborted, or if a NodeClaim turns out to be deleted after the annotation is written.
+    """
     asked: dict[str, str] = {}
 
-    def wanted(live: Json) -> dict[str, str]:
+    def abort_annotations(nodepool: Json) -> dict[str, str]:
         nonlocal asked
-        lanes = _lanes(parse_live(parse_nodepool, f"NodePool {name}", live), only)
-        late = {claim: _too_late(_live(cluster, claim), lane) for claim, lane in lanes.items()}
-        asked = {names.lane_key(lanes[c].lane, names.ABORT): c for c in lanes if not late[c]}
+        lanes = _lanes_to_abort(
+            parse_live(parse_nodepool, f"NodePool {name}", nodepool), only_claim
+        )
+        too_late = {
+            claim: _too_late_reason(_get_nodeclaim(cluster, claim), lane)
+            for claim, lane in lanes.items()
+        }
+        asked = {
+            names.lane_key(lanes[claim_name].lane, names.ABORT): claim_name
+            for claim_name in lanes
+            if not too_late[claim_name]
+        }
         if not asked:
-            whys = (f"NodeClaim {claim} {why}" for claim, why in late.items())
-            raise click.ClickException(f"NodePool {name}: {'; '.join(whys)}")
+            reasons = (f"NodeClaim {claim} {reason}" for claim, reason in too_late.items())
+            raise click.ClickException(f"NodePool {name}: {'; '.join(reasons)}")
         return asked
 
-    cluster.annotate_nodepool(name, wanted)
-    # A pass that was under way may have deleted it before it could see the request.
-    lost = [
-        each for each in asked.values() if (now := _live(cluster, each)) is None or now.deleting
+    cluster.annotate_nodepool(name, abort_annotations)
+    # A sync that was already running may have deleted a NodeClaim before it saw the annotation.
+    deleted = [
+        requested
+        for requested in asked.values()
+        if (current := _get_nodeclaim(cluster, requested)) is None or current.deleting
     ]
-    if lost:
-        others = "; the others will be rolled back" if len(lost) < len(asked) else ""
+    if deleted:
+        others = "; the others will be rolled back" if len(deleted) < len(asked) else ""
         raise click.ClickException(
-            f"the abort came too late: NodeClaim {', '.join(lost)} is being deleted{others}"
+            f"the abort came too late: NodeClaim {', '.join(deleted)} is being deleted{others}"
         )
     return list(asked.values())
 
 
-def _lanes(pool: Pool, only: str | None) -> dict[str, Pool]:
-    """The rotations that are meant, by their NodeClaims."""
+def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
+    """Return the NodePool's rotations to abort, keyed by the name of the NodeClaim being rotated.
+
+    Each value is the NodePool as seen by one lane (one of its concurrent rotations). If ``only_claim``
+    is set, return only the rotation of that NodeClaim. Raise ClickException if there is nothing to
+    abort.
+    """
     lanes = {lane.anchor: lane for lane in lanes_of(pool) if lane.anchor}
     if not lanes or pool.deleting:
-        why = "it is being deleted" if pool.deleting else "no rotation is in flight"
-    elif only is not None and only not in lanes:
-        why = f"NodeClaim {only!r} isn't rotated: name one of {', '.join(lanes)}"
+        reason = "it is being deleted" if pool.deleting else "no rotation is in flight"
+    elif only_claim is not None and only_claim not in lanes:
+        reason = f"NodeClaim {only_claim!r} isn't rotated: name one of {', '.join(lanes)}"
     else:
-        return lanes if only is None else {only: lanes[only]}
-    raise click.ClickException(f"NodePool {pool.name}: nothing to abort, {why}")
+        return lanes if only_claim is None else {only_claim: lanes[only_claim]}
+    raise click.ClickException(f"NodePool {pool.name}: nothing to abort, {reason}")
 
 
-def _too_late(claim: Claim | None, lane: Pool) -> str:
-    """Why the anchored claim can't be kept any more; empty when it can."""
+def _too_late_reason(claim: Claim | None, lane: Pool) -> str:
+    """Return why it is too late to abort a NodeClaim's rotation, or an empty string if it is not."""
     if claim is None or not names_claim(lane, claim.name, claim.uid):
         return "is gone already"
     return "is being deleted already, and a drain can't be rolled back" if claim.deleting else ""
 
 
-def _live(cluster: OperatorCluster, name: str) -> Claim | None:
-    live = cluster.get_nodeclaim(name)
-    return None if live is None else parse_live(parse_nodeclaim, f"NodeClaim {name}", live)
+def _get_nodeclaim(cluster: OperatorCluster, name: str) -> Claim | None:
+    """Read a NodeClaim from the API server and return it, or return None if it does not exist."""
+    nodeclaim = cluster.get_nodeclaim(name)
+    return (
+        None if nodeclaim is None else parse_live(parse_nodeclaim, f"NodeClaim {name}", nodeclaim)
+    )

@@ -1,6 +1,7 @@
-"""What every command that talks to a cluster shares: its flags, and how it fails.
+"""This module has the flags, error handling and output shared by the commands that use a cluster.
 
-An unreachable cluster is exit status 1 and one clear line, an unusable kubeconfig status 2.
+If the cluster is unreachable, a command prints a one-line error and exits with status 1. If the given
+kubeconfig is unusable, the command exits with status 2.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
-_OUTPUT: Final = click.option(
+_OUTPUT_FLAG: Final = click.option(
     "--output",
     type=click.Choice(["text", "json"]),
     default="text",
@@ -31,36 +32,38 @@ _OUTPUT: Final = click.option(
 
 
 def connection_flags(command: Command) -> Command:
-    """Add --kubeconfig and --context to a command."""
+    """Add the ``--kubeconfig`` and ``--context`` flags to a click command."""
     command = click.option("--context", metavar="NAME", help="As of kubectl.")(command)
     return click.option("--kubeconfig", metavar="FILE", help="As of kubectl.")(command)
 
 
 def cluster_flags(command: Command) -> Command:
-    """Add those and --output."""
-    return connection_flags(_OUTPUT(command))
+    """Add the ``--kubeconfig``, ``--context`` and ``--output`` flags to a click command."""
+    return connection_flags(_OUTPUT_FLAG(command))
 
 
 @contextmanager
 def reached(kubeconfig: str | None, context: str | None) -> Iterator[OperatorCluster]:
-    """Give the cluster; whatever goes wrong with it ends the command with status 1.
+    """Yield a client for the cluster, and turn any cluster error into a CLI error with exit status 1.
 
-    A kubeconfig or context that was asked for and can't be used is wrong use instead: status 2.
+    If the user passed a kubeconfig or context that is unusable, the exit status is 2, as for a usage
+    error.
     """
-    # Loading the Kubernetes client takes longer than all that a command does with files.
+    # Import the Kubernetes client only when it is needed. The import takes longer than a whole command
+    # that reads only files.
     operator = importlib.import_module("hooks.cluster.operator")
     try:
-        found: OperatorCluster = operator.OperatorCluster(kubeconfig, context)
+        client: OperatorCluster = operator.OperatorCluster(kubeconfig, context)
     except NotConfigured as error:
-        given = kubeconfig is not None or context is not None
-        raise (UnreadableError if given else click.ClickException)(str(error)) from error
+        explicit = kubeconfig is not None or context is not None
+        raise (UnreadableError if explicit else click.ClickException)(str(error)) from error
     try:
-        with found as cluster:
+        with client as cluster:
             yield cluster
     except ClusterError as error:
         raise click.ClickException(str(error)) from error
 
 
 def show(output: str, result: Mapping[str, object], text: str) -> None:
-    """Print the result as JSON, or what it says to people."""
+    """Print ``result`` as JSON if ``output`` is "json", and otherwise print the human-readable ``text``."""
     click.echo(json.dumps(result, indent=2) if output == "json" else text)

@@ -1,4 +1,4 @@
-"""``noderotation check``: all that is wrong with settings, before they reach a cluster or after."""
+"""``noderotation check`` validates RotationPolicies against NodePools, from files or from a cluster."""
 
 from __future__ import annotations
 
@@ -35,10 +35,10 @@ def command(
     """Check RotationPolicies against the NodePools (and NodeClaims) that they govern."""
     now = moment(at)
     inputs = read_inputs((*files, *more), kubeconfig, context, recursive=recursive)
-    found = report(inputs, now)
-    show(output, as_json(found), for_people(found))
-    # Whoever reads the lines by a program gets no more of them.
-    if found.figures and output != "json" and sys.stdout.isatty():
+    check_report = report(inputs, now)
+    show(output, as_json(check_report), for_people(check_report))
+    # Print the legend only on a terminal, so that scripts that parse the output get no extra lines.
+    if check_report.figures and output != "json" and sys.stdout.isatty():
         click.echo(f"\n{click.wrap_text(LETTERS)}")
-    if found.is_fatal or (strict and not found.is_clean):
+    if check_report.is_fatal or (strict and not check_report.is_clean):
         raise click.exceptions.Exit(1)

@@ -1,4 +1,4 @@
-"""How the report of ``noderotation check`` looks: JSON for programs, a page for people."""
+"""This module formats the report of ``noderotation check`` as JSON or as human-readable text."""
 
 from __future__ import annotations
 
@@ -10,11 +10,14 @@ from hooks.cli.check_report import Figures, Report, Row
 from hooks.rotation.model.durations import ZERO, format_people
 
 _SECOND: Final = timedelta(seconds=1)
-_SIGNS: Final = {"fatal": "FATAL  ", "warning": "warning"}
+_SEVERITY_LABELS: Final = {"fatal": "FATAL  ", "warning": "warning"}
 
 
 def as_json(report: Report) -> dict[str, object]:
-    """The report in the shape that programs rely on; durations are whole seconds."""
+    """Return the report of ``noderotation check`` in its stable JSON format, with durations in seconds.
+
+    Durations are rounded down to whole seconds.
+    """
     return {
         "findings": [
             {
@@ -44,22 +47,32 @@ def as_json(report: Report) -> dict[str, object]:
 
 
 def for_people(report: Report) -> str:
-    """The report for somebody who is tired: each pool's figures, what is wrong, and the sum."""
-    blocks = [_pool(entry, report.rows) for entry in report.figures]
-    shown = {entry.pool for entry in report.figures}
-    others = [row for row in report.rows if row.pool not in shown or not row.pool]
-    blocks += [[about, *map(_finding, rows)] for about, rows in groupby(others, _about)]
+    """Return the report of ``noderotation check`` as human-readable text.
+
+    The text shows the schedule and findings of each NodePool that has a policy, then the remaining
+    findings, the notes and a summary line.
+    """
+    blocks = [_nodepool_lines(entry, report.rows) for entry in report.figures]
+    governed_pools = {entry.pool for entry in report.figures}
+    other_rows = [row for row in report.rows if row.pool not in governed_pools or not row.pool]
+    blocks += [
+        [subject, *map(_format_finding, rows)] for subject, rows in groupby(other_rows, _subject_of)
+    ]
     blocks += [[f"note: {note}"] for note in report.notes]
-    blocks.append([_sum(report)])
+    blocks.append([_summary_line(report)])
     return "\n".join(line for block in blocks for line in block)
 
 
-def _pool(entry: Figures, rows: list[Row]) -> list[str]:
-    mine = [_finding(row) for row in rows if row.pool == entry.pool]
-    return [f"NodePool {entry.pool}, policy {entry.policy}", *_figures(entry), *mine]
+def _nodepool_lines(entry: Figures, rows: list[Row]) -> list[str]:
+    finding_lines = [_format_finding(row) for row in rows if row.pool == entry.pool]
+    return [
+        f"NodePool {entry.pool}, policy {entry.policy}",
+        *_schedule_lines(entry),
+        *finding_lines,
+    ]
 
 
-def _figures(entry: Figures) -> list[str]:
+def _schedule_lines(entry: Figures) -> list[str]:
     schedule = entry.schedule
     age = "none" if schedule.age_threshold is None else format_people(schedule.age_threshold)
     chances = "none" if schedule.chances is None else str(schedule.chances)
@@ -67,10 +80,11 @@ def _figures(entry: Figures) -> list[str]:
         f"P {format_people(schedule.period)}, t_rot {format_people(schedule.t_rot)}, A {age}, "
         f"C {schedule.capacity}, G {chances}"
     )
-    return [f"  {figures}", f"  {_meaning(entry)}"]
+    return [f"  {figures}", f"  {_explain_schedule(entry)}"]
 
 
-def _meaning(entry: Figures) -> str:
+def _explain_schedule(entry: Figures) -> str:
+    """Return a sentence that says at what age nodes become due and how many rotations fit in a window."""
     schedule = entry.schedule
     age, lifetime = schedule.age_threshold, schedule.expire_after
     if not entry.readable:
@@ -80,36 +94,36 @@ def _meaning(entry: Figures) -> str:
     if age <= ZERO:
         return "no age is early enough: see below"
     span = "24h" if schedule.continuous else "window"
-    due = f"a node comes due at age {format_people(age)}"
+    sentence = f"a node comes due at age {format_people(age)}"
     if lifetime is not None:
-        sure = f"is sure of {_count(max(schedule.chances or 0, 0), 'window')}"
-        finds = "finds the window always open" if schedule.continuous else sure
-        due += f", {finds}, and expires at {format_people(lifetime)}"
-    return f"{due}; {_count(schedule.capacity, 'rotation')} can start in each {span}"
+        guarantee = f"is sure of {_pluralize(max(schedule.chances or 0, 0), 'window')}"
+        window_clause = "finds the window always open" if schedule.continuous else guarantee
+        sentence += f", {window_clause}, and expires at {format_people(lifetime)}"
+    return f"{sentence}; {_pluralize(schedule.capacity, 'rotation')} can start in each {span}"
 
 
-def _about(row: Row) -> str:
+def _subject_of(row: Row) -> str:
     return f"NodePool {row.pool}" if row.pool else f"policy {row.policy}"
 
 
-def _finding(row: Row) -> str:
-    return f"  {_SIGNS[row.finding.severity]} {row.finding.code}: {row.finding.message}"
+def _format_finding(row: Row) -> str:
+    return f"  {_SEVERITY_LABELS[row.finding.severity]} {row.finding.code}: {row.finding.message}"
 
 
 def _seconds(span: timedelta | None) -> int | None:
     return None if span is None else span // _SECOND
 
 
-def _sum(report: Report) -> str:
+def _summary_line(report: Report) -> str:
     fatal = sum(row.finding.severity == "fatal" for row in report.rows)
     warnings = len(report.rows) - fatal
     if report.is_clean:
         return "nothing to object to"
-    sums = f"{_count(fatal, 'fatal finding')}, {_count(warnings, 'warning')}"
+    counts = f"{_pluralize(fatal, 'fatal finding')}, {_pluralize(warnings, 'warning')}"
     if report.notes:
-        sums += f", {_count(len(report.notes), 'note')}"
-    return f"{sums}; what a fatal one is about isn't rotated" if fatal else sums
+        counts += f", {_pluralize(len(report.notes), 'note')}"
+    return f"{counts}; what a fatal one is about isn't rotated" if fatal else counts
 
 
-def _count(number: int, what: str) -> str:
-    return f"{number} {what}" if number == 1 else f"{number} {what}s"
+def _pluralize(number: int, noun: str) -> str:
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

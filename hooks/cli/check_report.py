@@ -1,7 +1,8 @@
-"""What ``noderotation check`` reports: which policy governs which pool, and what is wrong there.
+"""This module builds the report of ``noderotation check``.
 
-Owns the collecting. Leaves the findings to :mod:`hooks.rotation.policy.findings` and their looks to
-:mod:`hooks.cli.check_output`.
+The report shows which RotationPolicy governs each NodePool and lists the problems ("findings") of both.
+:mod:`hooks.rotation.policy.findings` detects the problems, and :mod:`hooks.cli.check_output` formats
+the report.
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ from hooks.rotation.reports.held_by import policy_holds, pool_holds
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """A finding with what it is about."""
+    """One problem in the report, with the names of the RotationPolicy and NodePool that it concerns.
+
+    ``policy`` or ``pool`` is None if the problem does not concern one particular object of that kind.
+    """
 
     finding: Finding
     policy: str | None = None
@@ -34,18 +38,18 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class Figures:
-    """A governed pool and its derived figures."""
+    """The rotation schedule computed for one NodePool from the RotationPolicy that governs it."""
 
     pool: str
     policy: str
     schedule: Schedule
     readable: bool
-    """Whether the pool's expireAfter is."""
+    """Whether the NodePool's ``expireAfter`` could be parsed."""
 
 
 @dataclass(slots=True)
 class Report:
-    """Everything that ``check`` has to say."""
+    """The result of ``noderotation check``: findings, the schedule of each NodePool, and notes."""
 
     rows: list[Row] = field(default_factory=list)
     figures: list[Figures] = field(default_factory=list)
@@ -53,91 +57,113 @@ class Report:
 
     @property
     def is_fatal(self) -> bool:
-        """Whether something keeps a pool from being rotated."""
+        """Whether the report has a fatal finding, which prevents a NodePool from being rotated."""
         return any(row.finding.severity == "fatal" for row in self.rows)
 
     @property
     def is_clean(self) -> bool:
-        """Whether there is nothing to say but figures."""
+        """Whether the report has no findings and no notes."""
         return not self.rows and not self.notes
 
 
 def report(inputs: Inputs, now: datetime) -> Report:
-    """Look at all policies, pools and claims, in the order of their names."""
-    made = Report(notes=list(inputs.notes))
+    """Check all RotationPolicies, NodePools and NodeClaims in name order, and return the report."""
+    result = Report(notes=list(inputs.notes))
     for policy in inputs.policies:
         if isinstance(policy, BrokenPolicy):
-            made.rows += [Row(found, policy.name) for found in policy_findings(policy, now)]
-    used: set[str] = set()
+            result.rows += [Row(finding, policy.name) for finding in policy_findings(policy, now)]
+    used_policies: set[str] = set()
     for pool in inputs.pools:
         governance = govern(inputs.policies, pool.labels)
-        used.update(governance.names)
+        used_policies.update(governance.names)
         governing = None if governance.policy is None else governance.policy.name
-        made.rows += [Row(found, governing, pool.name) for found in inputs.refusals(pool.name)]
+        result.rows += [
+            Row(finding, governing, pool.name) for finding in inputs.refusals(pool.name)
+        ]
         if governance.policy is None:
-            _not_governed(
-                made, pool, governance, doubt=any(p.selector is None for p in inputs.policies)
+            _report_ungoverned_pool(
+                result,
+                pool,
+                governance,
+                invalid_selector=any(p.selector is None for p in inputs.policies),
             )
         else:
             claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
-            holds = policy_holds(governance.policy, now, suspended=inputs.suspended)
-            made.notes += [
-                f"NodePool {pool.name}: {hold.why}, so nothing starts"
-                for hold in (*holds, *pool_holds(pool, governance.policy, now))
+            blockers = policy_holds(governance.policy, now, suspended=inputs.suspended)
+            result.notes += [
+                f"NodePool {pool.name}: {blocker.why}, so nothing starts"
+                for blocker in (*blockers, *pool_holds(pool, governance.policy, now))
             ]
-            _governed(made, governance.policy, pool, claims, now)
+            _report_governed_pool(result, governance.policy, pool, claims, now)
     for policy in inputs.policies:
         if isinstance(policy, Policy):
-            made.notes += _clocks(policy)
-            if policy.name not in used:
-                made.rows += [Row(found, policy.name) for found in policy_findings(policy, now)]
-                _unused(made, policy, inputs)
-    made.notes += _strays(inputs)
-    return made
+            result.notes += _timezone_notes(policy)
+            if policy.name not in used_policies:
+                result.rows += [
+                    Row(finding, policy.name) for finding in policy_findings(policy, now)
+                ]
+                _report_unused_policy(result, policy, inputs)
+    result.notes += _orphaned_claim_notes(inputs)
+    return result
 
 
-def _not_governed(made: Report, pool: Pool, governance: Governance, *, doubt: bool) -> None:
+def _report_ungoverned_pool(
+    result: Report, pool: Pool, governance: Governance, *, invalid_selector: bool
+) -> None:
+    """Add a finding or note that explains why no RotationPolicy governs a NodePool.
+
+    ``invalid_selector`` is true if some policy has a selector that cannot be parsed. That policy might
+    have been meant for this NodePool.
+    """
     policies = " and ".join(governance.names)
     if governance.kind is Kind.CONFLICT:
         message = (
             f"policies {policies} select it with equally many constraints, so it isn't rotated: "
             "make one selector more specific, or keep them apart"
         )
-        made.rows.append(Row(fatal(ObjectCode.POLICY_CONFLICT, message), None, pool.name))
+        result.rows.append(Row(fatal(ObjectCode.POLICY_CONFLICT, message), None, pool.name))
     elif governance.kind is Kind.INVALID:
-        made.notes.append(f"NodePool {pool.name}: its policy {policies} is invalid")
+        result.notes.append(f"NodePool {pool.name}: its policy {policies} is invalid")
     else:
-        which = "no selector that can be read" if doubt else "no policy"
-        made.notes.append(f"NodePool {pool.name}: {which} selects it, so it isn't rotated")
+        subject = "no selector that can be read" if invalid_selector else "no policy"
+        result.notes.append(f"NodePool {pool.name}: {subject} selects it, so it isn't rotated")
 
 
-def _governed(
-    made: Report, policy: Policy, pool: Pool, claims: tuple[Claim, ...], now: datetime
+def _report_governed_pool(
+    result: Report, policy: Policy, pool: Pool, claims: tuple[Claim, ...], now: datetime
 ) -> None:
+    """Add the schedule and the findings of a NodePool that ``policy`` governs to the report."""
     schedule = derive(policy, pool, now)
     readable = not isinstance(pool.expire_after, Malformed)
-    made.figures.append(Figures(pool.name, policy.name, schedule, readable))
-    found = [*findings(policy, pool, claims, schedule, now), *unrotatable(policy, pool)]
-    if not any(finding.severity == "fatal" for finding in found):
-        found += _short_leads(policy, schedule, claims)
-    made.rows += [Row(finding, policy.name, pool.name) for finding in found]
+    result.figures.append(Figures(pool.name, policy.name, schedule, readable))
+    pool_findings = [*findings(policy, pool, claims, schedule, now), *unrotatable(policy, pool)]
+    if not any(finding.severity == "fatal" for finding in pool_findings):
+        pool_findings += _short_lead_findings(policy, schedule, claims)
+    result.rows += [Row(finding, policy.name, pool.name) for finding in pool_findings]
 
 
-def _clocks(policy: Policy) -> Iterator[str]:
-    """Zones whose clocks may show another time than people think."""
+def _timezone_notes(policy: Policy) -> Iterator[str]:
+    """Yield a note for each of the policy's time zones that may not mean the local time the user expects.
+
+    For example, ``EST`` never switches to daylight saving time.
+    """
     for name in dict.fromkeys(window.timezone for window in policy.windows):
         if fixed_time(name):
             yield f"policy {policy.name}: timezone {fixed_time(name)}"
 
 
-def _short_leads(
+def _short_lead_findings(
     policy: Policy, schedule: Schedule, claims: tuple[Claim, ...]
 ) -> Iterator[Finding]:
-    """All short leads of a pool as one finding: a thousand lines would help nobody."""
+    """Yield one warning for all NodeClaims whose ``expireAfter`` leaves too few windows to rotate them.
+
+    The NodeClaims are combined into one warning, because a large NodePool could otherwise produce a
+    thousand lines. Yield nothing if no NodeClaim is affected.
+    """
     short = [
-        (claim.name, found)
+        (claim.name, finding)
         for claim in claims
-        if (found := short_lead(policy, schedule, claim)) is not None
+        if (finding := short_lead(policy, schedule, claim)) is not None
     ]
     if len(short) == 1:
         yield short[0][1]
@@ -150,25 +176,27 @@ def _short_leads(
         )
 
 
-def _unused(made: Report, policy: Policy, inputs: Inputs) -> None:
+def _report_unused_policy(result: Report, policy: Policy, inputs: Inputs) -> None:
+    """Add a note or warning to the report about a RotationPolicy that governs no NodePool."""
     if not inputs.pools:
-        made.notes.append(
+        result.notes.append(
             f"policy {policy.name}: without a NodePool its windows can't be judged; "
             "give its file too"
         )
         return
     if any(matches(policy.selector, pool.labels) for pool in inputs.pools):
-        made.notes.append(f"policy {policy.name}: governs none of the NodePools")
+        result.notes.append(f"policy {policy.name}: governs none of the NodePools")
         return
     message = (
         "its nodePoolSelector matches none of the NodePools: it is compared with the labels of the "
         "NodePool itself (metadata.labels), not with those of its nodes"
     )
-    made.rows.append(Row(warning(ObjectCode.POLICY_UNUSED, message), policy.name))
+    result.rows.append(Row(warning(ObjectCode.POLICY_UNUSED, message), policy.name))
 
 
-def _strays(inputs: Inputs) -> Iterator[str]:
+def _orphaned_claim_notes(inputs: Inputs) -> Iterator[str]:
+    """Yield a note that lists the NodeClaims whose NodePool is not among the inputs, if there are any."""
     pools = {pool.name for pool in inputs.pools}
-    strays = [claim.name for claim in inputs.claims if claim.pool not in pools]
-    if strays:
-        yield f"{len(strays)} NodeClaims belong to no NodePool here: {listed(strays)}"
+    orphans = [claim.name for claim in inputs.claims if claim.pool not in pools]
+    if orphans:
+        yield f"{len(orphans)} NodeClaims belong to no NodePool here: {listed(orphans)}"

@@ -1,7 +1,8 @@
-"""Files of Kubernetes objects: YAML, JSON, several documents, Lists, folders, standard input.
+"""This module reads Kubernetes objects from YAML or JSON files, folders and standard input.
 
-Owns the reading of text into plain objects. Leaves what YAML means to :mod:`hooks.cli.kubectl_yaml`,
-and what the objects mean to :mod:`hooks.cli.inputs`.
+A file may contain several documents and List objects. Each object is returned as a plain dictionary.
+:mod:`hooks.cli.kubectl_yaml` defines how YAML is parsed, and :mod:`hooks.cli.inputs` interprets the
+objects.
 """
 
 from __future__ import annotations
@@ -26,23 +27,27 @@ Json: TypeAlias = dict[str, Any]
 
 STDIN: Final = "-"
 _SUFFIXES: Final = frozenset({".yaml", ".yml", ".json"})
-_NO_SPACE: Final = re.compile(r"\S")
-_TEMPLATE: Final = "{{"
+_NON_WHITESPACE: Final = re.compile(r"\S")
+_TEMPLATE_MARKER: Final = "{{"
 _MIB: Final = 2**20
 MOST_JSON: Final = 512 * _MIB
+"""The maximum size in bytes of a JSON dump of a cluster's objects."""
 MOST_YAML: Final = 8 * _MIB
-"""What a dump may have; YAML is read a hundred times slower."""
+"""The maximum size of a YAML dump of a cluster's objects. YAML parses a hundred times slower than JSON."""
 
 
 class UnreadableError(click.ClickException):
-    """A file that can't be read, or isn't what it should be: exit status 2, as for wrong use."""
+    """An input file cannot be opened or is invalid. The command exits with status 2, as for a usage error."""
 
     exit_code = 2
 
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """One object and where it came from; ``listed`` when it was found in a folder, not named."""
+    """One Kubernetes object, together with the name of the file that it was read from.
+
+    ``listed`` is true if the file was found in a folder, and false if the user named the file directly.
+    """
 
     source: str
     value: Json
@@ -50,16 +55,16 @@ class Document:
 
 
 def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tuple[str, bool]]:
-    """Each file that the paths name, and whether it was found in a folder.
+    """Yield the path of each input file, together with whether the file was found by listing a folder.
 
-    Like kubectl, it enters the folders in a folder only when asked to. Raises
-    :class:`UnreadableError` for a folder without any file of objects.
+    As with kubectl, subfolders are read only if ``recursive`` is true. Raise :class:`UnreadableError`
+    for a folder that contains no YAML or JSON file.
     """
     for path in paths:
         if path == STDIN or not Path(path).is_dir():
             yield path, False
             continue
-        files = list(_files(Path(path), recursive=recursive))
+        files = list(_manifest_files(Path(path), recursive=recursive))
         if not files:
             hint = "; -R enters the folders in it" if not recursive and subfolders((path,)) else ""
             raise UnreadableError(f"{path}: no .yaml, .yml or .json file in this folder{hint}")
@@ -67,48 +72,51 @@ def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tup
 
 
 def source_of(path: str) -> str:
-    """What a file is called when something is said about it."""
+    """Return the name to use for an input file in messages: its path, or "standard input" for ``-``."""
     return "standard input" if path == STDIN else path
 
 
 def documents(path: str, *, listed: bool = False, limited: bool = False) -> Iterator[Document]:
-    """Every object in a file, or in standard input; Lists are unpacked.
+    """Yield every Kubernetes object in a file or in standard input, unpacking List objects into items.
 
-    Raises :class:`UnreadableError`, naming the file, when it can't be read, or is ``limited`` and
-    too large.
+    ``listed`` specifies that the file was found in a folder. Raise :class:`UnreadableError` with the
+    file's name if the file cannot be opened or parsed, or if ``limited`` is true and the file exceeds
+    the size limit.
     """
     source = source_of(path)
-    for value in _parsed(source, _text(source, path, limited=limited), limited=limited):
+    for value in _parse_text(source, _read_text(source, path, limited=limited), limited=limited):
         if value is None:
             continue
         if not isinstance(value, dict):
             raise UnreadableError(f"{source}: holds something that isn't a Kubernetes object")
-        yield from _unpacked(Document(source, value, listed))
+        yield from _unpack_lists(Document(source, value, listed))
 
 
 def subfolders(paths: tuple[str, ...]) -> list[str]:
-    """The folders inside the given folders."""
+    """Return the sorted paths of the direct subfolders of the given folders, except hidden ones."""
     folders = [Path(path) for path in paths if path != STDIN and Path(path).is_dir()]
-    return sorted(str(place) for folder in folders for place in _listed(folder) if place.is_dir())
+    return sorted(
+        str(entry) for folder in folders for entry in _visible_entries(folder) if entry.is_dir()
+    )
 
 
-def _files(folder: Path, *, recursive: bool) -> Iterator[Path]:
-    inner = sorted(_listed(folder))
-    yield from (place for place in inner if place.suffix in _SUFFIXES and not place.is_dir())
-    # A link to a folder may lead back to where it stands.
-    for place in inner if recursive else ():
-        if place.is_dir() and not place.is_symlink():
-            yield from _files(place, recursive=True)
+def _manifest_files(folder: Path, *, recursive: bool) -> Iterator[Path]:
+    entries = sorted(_visible_entries(folder))
+    yield from (entry for entry in entries if entry.suffix in _SUFFIXES and not entry.is_dir())
+    # Do not follow symbolic links to folders, because they can form a cycle.
+    for entry in entries if recursive else ():
+        if entry.is_dir() and not entry.is_symlink():
+            yield from _manifest_files(entry, recursive=True)
 
 
-def _listed(folder: Path) -> list[Path]:
+def _visible_entries(folder: Path) -> list[Path]:
     try:
-        return [place for place in folder.iterdir() if not place.name.startswith(".")]
+        return [entry for entry in folder.iterdir() if not entry.name.startswith(".")]
     except OSError as error:
         raise UnreadableError(f"{folder}: {error.strerror or error}") from None
 
 
-def _bytes(source: str, path: str, *, limited: bool) -> bytes:
+def _read_bytes(source: str, path: str, *, limited: bool) -> bytes:
     with nullcontext(sys.stdin.buffer) if path == STDIN else Path(path).open("rb") as file:
         data = file.read(MOST_JSON + 1 if limited else -1)
     if limited and len(data) > MOST_JSON:
@@ -117,43 +125,45 @@ def _bytes(source: str, path: str, *, limited: bool) -> bytes:
     return data
 
 
-def _text(source: str, path: str, *, limited: bool) -> str:
+def _read_text(source: str, path: str, *, limited: bool) -> str:
     try:
-        text = _bytes(source, path, limited=limited)
+        data = _read_bytes(source, path, limited=limited)
     except OSError as error:
         raise UnreadableError(f"{source}: {error.strerror or error}") from None
-    # What PowerShell writes with ">" is UTF-16; its mark says so.
-    wide = text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    # PowerShell's ">" redirection writes UTF-16, which starts with a byte order mark.
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:
-        return text.decode("utf-16" if wide else "utf-8-sig")
+        return data.decode("utf-16" if is_utf16 else "utf-8-sig")
     except UnicodeDecodeError:
         raise UnreadableError(f"{source}: isn't text in UTF-8") from None
 
 
-def _unpacked(document: Document) -> Iterator[Document]:
+def _unpack_lists(document: Document) -> Iterator[Document]:
     kind, items = document.value.get("kind"), document.value.get("items")
     if not isinstance(kind, str) or not kind.endswith("List") or not isinstance(items, list):
         yield document
         return
-    # The items of a NodePoolList may leave out what the list says already.
+    # The items of a typed list, such as a NodePoolList, may omit kind and apiVersion.
     implied = {"kind": kind.removesuffix("List"), "apiVersion": document.value.get("apiVersion")}
     for item in items:
         if not isinstance(item, dict):
             raise UnreadableError(
                 f"{document.source}: its {kind} holds something else than objects"
             )
-        whole = item if kind == "List" else {**implied, **item}
-        yield from _unpacked(Document(document.source, whole, document.listed))
+        complete_item = item if kind == "List" else {**implied, **item}
+        yield from _unpack_lists(Document(document.source, complete_item, document.listed))
 
 
-def _parsed(source: str, text: str, *, limited: bool) -> list[object]:
+def _parse_text(source: str, text: str, *, limited: bool) -> list[object]:
+    """Return the values of all JSON or YAML documents in ``text``, or raise :class:`UnreadableError`."""
     json_only = limited and len(text) > MOST_YAML
     try:
         if text.lstrip().startswith("{"):
             try:
-                return list(_stream(text))
+                return list(_parse_json_stream(text))
             except json.JSONDecodeError:
-                # A flow mapping of YAML begins like JSON.
+                # A YAML flow mapping also starts with "{", so try YAML next unless the text is too
+                # large.
                 if json_only:
                     raise
         if json_only:
@@ -164,44 +174,49 @@ def _parsed(source: str, text: str, *, limited: bool) -> list[object]:
         return list(yaml.load_all(text, Loader=KubectlLoader))
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
-        where = f" line {mark.line + 1}, column {mark.column + 1}:" if mark else ""
-        problem = f"{source}:{where} {error.problem}{_pasted(text, mark.line) if mark else ''}"
+        position = f" line {mark.line + 1}, column {mark.column + 1}:" if mark else ""
+        problem = f"{source}:{position} {error.problem}{_copy_paste_hint(text, mark.line) if mark else ''}"
     except (yaml.YAMLError, ValueError) as error:
         problem = f"{source}: {' '.join(str(error).split())}"
     except RecursionError:
         problem = f"{source}: is nested too deeply"
-    if _TEMPLATE in text:
+    if _TEMPLATE_MARKER in text:
         problem += "; it is a template: fill it in first, as with helm template"
     raise UnreadableError(problem)
 
 
-def _stream(text: str) -> Iterator[object]:
-    """Read JSON objects that stand one after the other, as ``kubectl`` and ``jq`` write them."""
+def _parse_json_stream(text: str) -> Iterator[object]:
+    """Yield each value from a sequence of concatenated JSON objects, as ``kubectl`` and ``jq`` write them."""
     decoder = json.JSONDecoder(
-        object_pairs_hook=_unique, parse_float=lambda number: whole_if_possible(float(number))
+        object_pairs_hook=_reject_duplicate_keys,
+        parse_float=lambda number: whole_if_possible(float(number)),
     )
-    found = _NO_SPACE.search(text)
-    while found is not None:
-        value, end = decoder.raw_decode(text, found.start())
+    match = _NON_WHITESPACE.search(text)
+    while match is not None:
+        value, end = decoder.raw_decode(text, match.start())
         yield value
-        found = _NO_SPACE.search(text, end)
+        match = _NON_WHITESPACE.search(text, end)
 
 
-def _unique(pairs: list[tuple[str, object]]) -> Mapping[str, object]:
-    made = dict(pairs)
-    if len(made) != len(pairs):
-        twice = next(key for key in made if sum(key == other for other, _ in pairs) > 1)
-        raise ValueError(f"key {twice!r} stands there twice")
-    return made
+def _reject_duplicate_keys(pairs: list[tuple[str, object]]) -> Mapping[str, object]:
+    mapping = dict(pairs)
+    if len(mapping) != len(pairs):
+        duplicate = next(key for key in mapping if sum(key == other for other, _ in pairs) > 1)
+        raise ValueError(f"key {duplicate!r} stands there twice")
+    return mapping
 
 
-def _pasted(text: str, failed: int) -> str:
-    """What an editor or a web page has left in the line that failed, or in the one before it."""
-    first = max(failed - 1, 0)
-    for number, line in enumerate(text.splitlines()[first : failed + 1], first + 1):
+def _copy_paste_hint(text: str, error_line: int) -> str:
+    """Return a hint about pasted characters near a YAML error, or an empty string if there are none.
+
+    The function looks for a Markdown code fence, a tab, or an unusual space or invisible character. It
+    searches the line with the error (counted from 0) and the line before it.
+    """
+    first = max(error_line - 1, 0)
+    for number, line in enumerate(text.splitlines()[first : error_line + 1], first + 1):
         if line.startswith("```"):
             return f"; line {number} is a fence of Markdown: take it out"
-        for sign in line:
-            if sign == "\t" or (sign != " " and unicodedata.category(sign) in {"Zs", "Cf"}):
-                return f"; line {number} has a {unicodedata.name(sign, 'tab').lower()}: write plain spaces"
+        for char in line:
+            if char == "\t" or (char != " " and unicodedata.category(char) in {"Zs", "Cf"}):
+                return f"; line {number} has a {unicodedata.name(char, 'tab').lower()}: write plain spaces"
     return ""

@@ -1,7 +1,8 @@
-"""What ``windows`` and ``check`` look at: policies, pools and claims, from files or a cluster.
+"""This module loads RotationPolicies, NodePools and NodeClaims from files or from a cluster.
 
-Owns the choice of the objects that matter, and says which ones were left aside. Leaves files to
-:mod:`hooks.cli.documents` and the reading of each kind to :mod:`hooks.protocol`.
+These objects are the input of ``noderotation windows`` and ``noderotation check``. Objects of other
+kinds are ignored with a note. :mod:`hooks.cli.documents` reads the files, and :mod:`hooks.protocol`
+parses each kind.
 """
 
 from __future__ import annotations
@@ -46,34 +47,38 @@ _VERSIONS: Final = {
     _POOL: ("karpenter.sh", "v1"),
     _CLAIM: ("karpenter.sh", "v1"),
 }
-_YEARS: Final = range(1970, 3000)
+_VALID_YEARS: Final = range(1970, 3000)
 
 
 @dataclass(frozen=True, slots=True)
 class Inputs:
-    """All that was found, each kind by name; ``notes`` say what wasn't looked at, or was filled in."""
+    """The RotationPolicies, NodePools and NodeClaims that a command works on, each sorted by name.
+
+    ``notes`` are messages for the user, for example about ignored input or default values that were
+    applied.
+    """
 
     policies: tuple[Policy | BrokenPolicy, ...]
     pools: tuple[Pool, ...] = ()
     claims: tuple[Claim, ...] = ()
     notes: tuple[str, ...] = ()
     refused: tuple[tuple[str, Finding], ...] = ()
-    """What is wrong with the file of a NodePool, with its name."""
+    """The problems found in NodePool manifests, as pairs of the NodePool's name and a finding."""
     suspended: bool = False
-    """See :func:`is_suspended`."""
+    """Whether the hook server is configured to start no rotations. See :func:`is_suspended`."""
 
     def refusals(self, pool: str) -> Iterator[Finding]:
-        """What is wrong with the file of that NodePool."""
+        """Return the problems found in the manifest of the NodePool with the given name."""
         return (finding for name, finding in self.refused if name == pool)
 
 
 def input_flags(command: Command) -> Command:
-    """Add files, -R, --at, and the flags for a cluster to a command."""
+    """Add file arguments, ``-f``, ``-R``, ``--at``, and the cluster and output flags to a click command."""
     return file_flags(click.argument("more", nargs=-1, metavar="[FILE]...")(cluster_flags(command)))
 
 
 def file_flags(command: Command) -> Command:
-    """Add -f, -R and --at."""
+    """Add the ``--filename`` (``-f``), ``--recursive`` (``-R``) and ``--at`` flags to a click command."""
     command = click.option("--at", metavar="TIME", help="An RFC 3339 time instead of now.")(command)
     command = click.option(
         "-R", "--recursive", is_flag=True, help="Also read the folders inside of a folder."
@@ -89,11 +94,14 @@ def file_flags(command: Command) -> Command:
 
 
 def moment(at: str | None) -> datetime:
-    """The time that a command looks at: ``--at``, or now."""
+    """Return the time given with ``--at``, or the current time if the flag was not given.
+
+    Raise BadParameter unless the value is an RFC 3339 time in the years 1970 to 2999.
+    """
     if at is None:
         return datetime.now(UTC)
     time = parse_stamp(at)
-    if not isinstance(time, datetime) or time.year not in _YEARS:
+    if not isinstance(time, datetime) or time.year not in _VALID_YEARS:
         raise click.BadParameter(
             f"{at[:64]!r} isn't an RFC 3339 time such as 2026-11-29T22:00:00Z", param_hint="--at"
         )
@@ -103,9 +111,10 @@ def moment(at: str | None) -> datetime:
 def read_inputs(
     files: tuple[str, ...], kubeconfig: str | None, context: str | None, *, recursive: bool = False
 ) -> Inputs:
-    """Read the files, or without any the cluster.
+    """Return the RotationPolicies, NodePools and NodeClaims from ``files``, or else from the cluster.
 
-    Raises :class:`UnreadableError` (exit status 2) for files, ClickException (1) for a cluster.
+    The cluster is read only if ``files`` is empty. Raise :class:`UnreadableError` (exit status 2) for
+    an unusable file, and ClickException (exit status 1) if a request to the cluster fails.
     """
     if files:
         return _from_files(files, recursive=recursive)
@@ -115,7 +124,11 @@ def read_inputs(
 
 
 def is_suspended(policies: Iterable[Json]) -> bool:
-    """Whether the hook server starts nothing: by a status that it wrote, or by its own variable."""
+    """Return whether the hook server is suspended, which means that it starts no rotation in any NodePool.
+
+    The server counts as suspended if a RotationPolicy's ``status.heldBy`` names
+    ``NODEROTATION_SUSPEND``, or if that variable is "true" in this command's own environment.
+    """
     statuses = (policy.get("status") for policy in policies)
     return os.environ.get(SUSPEND_SETTING) == names.TRUE or any(
         isinstance(status, dict) and SUSPEND_SETTING in str(status.get("heldBy"))
@@ -127,75 +140,101 @@ def _from_files(paths: tuple[str, ...], *, recursive: bool) -> Inputs:
     objects: list[Document] = []
     notes = []
     for path, listed in files_of(paths, recursive=recursive):
-        there = list(documents(path, listed=listed))
-        objects += there
-        if not there:
+        in_file = list(documents(path, listed=listed))
+        objects += in_file
+        if not in_file:
             notes.append(f"{source_of(path)} holds no object")
-    found, ignored = _sorted_out(objects)
-    if not found[0]:
-        why = "".join(f"; {note}" for note in (*ignored, *notes))
-        raise UnreadableError(f"{', '.join(paths)}: no {names.POLICY_KIND} there{why}")
+    by_kind, ignored = _group_by_kind(objects)
+    if not by_kind[0]:
+        details = "".join(f"; {note}" for note in (*ignored, *notes))
+        raise UnreadableError(f"{', '.join(paths)}: no {names.POLICY_KIND} there{details}")
     if not recursive:
         notes += [f"folder {folder} not entered (-R does)" for folder in subfolders(paths)]
-    return _inputs(found, [*ignored, *notes])
+    return _parse_inputs(by_kind, [*ignored, *notes])
 
 
 def inputs_of(objects: Iterable[Document]) -> Inputs:
-    """Read objects that are at hand; raises :class:`UnreadableError`."""
-    return _inputs(*_sorted_out(objects))
+    """Parse already loaded objects into RotationPolicies, NodePools and NodeClaims, and return them.
+
+    Raise :class:`UnreadableError` if an object is malformed or appears twice.
+    """
+    return _parse_inputs(*_group_by_kind(objects))
 
 
-def _sorted_out(objects: Iterable[Document]) -> tuple[list[list[Document]], list[str]]:
-    """Policies, pools and claims, each by name; and a note for each other kind."""
-    found: dict[str, dict[str, Document]] = {kind: {} for kind in _VERSIONS}
+def _group_by_kind(objects: Iterable[Document]) -> tuple[list[list[Document]], list[str]]:
+    """Return the objects grouped by kind, and one note for each kind that is ignored.
+
+    The groups are RotationPolicies, NodePools and NodeClaims, in that order. Each group is sorted by
+    name.
+    """
+    by_kind: dict[str, dict[str, Document]] = {kind: {} for kind in _VERSIONS}
     ignored: Counter[str] = Counter()
     for document in objects:
-        kind = _kind(document)
-        if kind in found:
-            _add(found[kind], document, kind)
+        kind = _checked_kind(document)
+        if kind in by_kind:
+            _add_unique(by_kind[kind], document, kind)
         else:
             ignored[kind] += 1
     return (
-        [[found[kind][name] for name in sorted(found[kind])] for kind in _VERSIONS],
-        [_ignored(kind, ignored[kind]) for kind in sorted(ignored)],
+        [[by_kind[kind][name] for name in sorted(by_kind[kind])] for kind in _VERSIONS],
+        [_ignored_kind_note(kind, ignored[kind]) for kind in sorted(ignored)],
     )
 
 
-def _inputs(found: list[list[Document]], notes: list[str]) -> Inputs:
-    policies, pools, claims = found
-    read = [parse_nodepool_file(document.value) for document in pools]
+def _parse_inputs(by_kind: list[list[Document]], notes: list[str]) -> Inputs:
+    policies, pools, claims = by_kind
+    pool_files = [parse_nodepool_file(document.value) for document in pools]
     return Inputs(
         policies=tuple(parse_policy(document.value) for document in policies),
-        pools=tuple(file.pool for file in read),
-        claims=tuple(parsed(parse_nodeclaim, _identified(document)) for document in claims),
+        pools=tuple(file.pool for file in pool_files),
+        claims=tuple(parsed(parse_nodeclaim, _with_default_uid(document)) for document in claims),
         notes=(
             *notes,
-            *(_filled_in(file) for file in read if file.defaults),
-            *(note for document in policies for note in _empty_labels(document.value)),
+            *(_defaults_note(file) for file in pool_files if file.defaults),
+            *(note for document in policies for note in _null_label_notes(document.value)),
         ),
-        refused=tuple((file.pool.name, finding) for file in read for finding in file.findings),
+        refused=tuple(
+            (file.pool.name, finding) for file in pool_files for finding in file.findings
+        ),
         suspended=is_suspended(document.value for document in policies),
     )
 
 
-def _add(found: dict[str, Document], document: Document, kind: str) -> None:
-    name = _name(document, kind)
-    other = found.setdefault(name, document)
-    if other is not document:
-        raise UnreadableError(f"{document.source}: {kind} {name} stands in {other.source} already")
+def _add_unique(by_name: dict[str, Document], document: Document, kind: str) -> None:
+    name = _required_name(document, kind)
+    existing = by_name.setdefault(name, document)
+    if existing is not document:
+        raise UnreadableError(
+            f"{document.source}: {kind} {name} stands in {existing.source} already"
+        )
 
 
-def _ignored(kind: str, count: int) -> str:
-    """What was left aside; a kind is written in exactly one way."""
-    meant = next((own for own in _VERSIONS if kind.casefold().rstrip("s") == own.casefold()), "")
-    return f"{count} {kind} ignored" + (f": write kind: {meant}" if meant else "")
+def _ignored_kind_note(kind: str, count: int) -> str:
+    """Return a note that ``count`` objects of an unsupported kind were ignored.
+
+    If ``kind`` differs from a supported kind only in case or by a plural "s", the note gives the
+    correct spelling.
+    """
+    suggestion = next(
+        (
+            supported
+            for supported in _VERSIONS
+            if kind.casefold().rstrip("s") == supported.casefold()
+        ),
+        "",
+    )
+    return f"{count} {kind} ignored" + (f": write kind: {suggestion}" if suggestion else "")
 
 
-def _empty_labels(policy: Json) -> Iterator[str]:
-    """An unset value of a chart leaves such a label, and the policy then selects more than was meant."""
+def _null_label_notes(policy: Json) -> Iterator[str]:
+    """Yield a note for each label in the policy's ``nodePoolSelector.matchLabels`` whose value is null.
+
+    An unset Helm value produces such a label. The API server drops the label, so the policy selects
+    more NodePools than intended.
+    """
     labels: object = policy
-    for step in ("spec", "nodePoolSelector", "matchLabels"):
-        labels = labels.get(step) if isinstance(labels, dict) else None
+    for field in ("spec", "nodePoolSelector", "matchLabels"):
+        labels = labels.get(field) if isinstance(labels, dict) else None
     for key, value in labels.items() if isinstance(labels, dict) else ():
         if value is None:
             yield (
@@ -204,10 +243,10 @@ def _empty_labels(policy: Json) -> Iterator[str]:
             )
 
 
-def _filled_in(file: PoolFile) -> str:
-    whose = "EKS Auto Mode" if file.pool.auto_mode else "Karpenter"
-    filled = " and ".join(f"{name} {text}" for name, text in file.defaults)
-    return f"NodePool {file.pool.name}: its file leaves out {filled}, the default of {whose}"
+def _defaults_note(file: PoolFile) -> str:
+    provider = "EKS Auto Mode" if file.pool.auto_mode else "Karpenter"
+    defaults = " and ".join(f"{name} {text}" for name, text in file.defaults)
+    return f"NodePool {file.pool.name}: its file leaves out {defaults}, the default of {provider}"
 
 
 def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
@@ -216,21 +255,26 @@ def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
         pools = sorted(cluster.list_nodepools(), key=_metadata_name)
         claims = sorted(cluster.list_nodeclaims(), key=_metadata_name)
         return Inputs(
-            policies=tuple(parse_policy(live) for live in policies),
+            policies=tuple(parse_policy(obj) for obj in policies),
             suspended=is_suspended(policies),
             pools=tuple(
-                parse_live(parse_nodepool, f"{_POOL} {_metadata_name(live)}", live)
-                for live in pools
+                parse_live(parse_nodepool, f"{_POOL} {_metadata_name(obj)}", obj) for obj in pools
             ),
             claims=tuple(
-                parse_live(parse_nodeclaim, f"{_CLAIM} {_metadata_name(live)}", live)
-                for live in claims
+                parse_live(parse_nodeclaim, f"{_CLAIM} {_metadata_name(obj)}", obj)
+                for obj in claims
             ),
         )
 
 
-def _kind(document: Document) -> str:
-    """The kind of an object, refusing those that look like ours in a version we don't know."""
+def _checked_kind(document: Document) -> str:
+    """Return an object's kind, after checking the ``apiVersion`` if the kind is a supported one.
+
+    Two sorts of objects get a description instead of a kind, so that the caller ignores them: an object
+    without a kind in a file that was found in a folder, and an object whose kind has a supported name
+    in another API group. Raise :class:`UnreadableError` for any other missing kind or unsupported
+    ``apiVersion``.
+    """
     kind, version = document.value.get("kind"), document.value.get("apiVersion")
     if not isinstance(kind, str) or not kind:
         if document.listed:
@@ -238,17 +282,17 @@ def _kind(document: Document) -> str:
         raise UnreadableError(f"{document.source}: holds an object without a kind")
     if kind not in _VERSIONS:
         return kind
-    group, known = _VERSIONS[kind]
-    if version == f"{group}/{known}":
+    group, supported_version = _VERSIONS[kind]
+    if version == f"{group}/{supported_version}":
         return kind
     if isinstance(version, str) and "/" in version and not version.startswith(f"{group}/"):
         return f"{kind} of {version}"
     raise UnreadableError(
-        f"{document.source}: apiVersion of this {kind} must be {group}/{known}, not {version!r}"
+        f"{document.source}: apiVersion of this {kind} must be {group}/{supported_version}, not {version!r}"
     )
 
 
-def _name(document: Document, kind: str) -> str:
+def _required_name(document: Document, kind: str) -> str:
     name = _metadata_name(document.value)
     if not name:
         raise UnreadableError(f"{document.source}: {kind} without metadata.name")
@@ -261,16 +305,24 @@ def _metadata_name(value: Json) -> str:
     return name if isinstance(name, str) else ""
 
 
-def _identified(document: Document) -> Document:
-    """A claim written by hand has no UID; nothing here depends on it."""
+def _with_default_uid(document: Document) -> Document:
+    """Return a NodeClaim document with ``metadata.uid`` set to the NodeClaim's name if the UID is missing.
+
+    A hand-written NodeClaim has no UID. The parser requires one, but these commands do not depend on
+    its value.
+    """
     meta = {"uid": _metadata_name(document.value), **document.value["metadata"]}
     return Document(document.source, {**document.value, "metadata": meta})
 
 
 def parsed(read: Callable[[object], Value], document: Document) -> Value:
-    """Read one object; raises :class:`UnreadableError`, naming it, where its shape is wrong."""
+    """Parse a document with the function ``read``, and return the result.
+
+    If the object is malformed, raise :class:`UnreadableError` with the names of the file and the
+    object.
+    """
     try:
         return read(document.value)
     except ShapeError as error:
-        what = f"{document.value['kind']} {_metadata_name(document.value)}"
-        raise UnreadableError(f"{document.source}: {what}: {error}") from None
+        kind_and_name = f"{document.value['kind']} {_metadata_name(document.value)}"
+        raise UnreadableError(f"{document.source}: {kind_and_name}: {error}") from None

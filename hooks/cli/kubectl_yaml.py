@@ -1,8 +1,8 @@
-"""YAML as kubectl reads it, so that a file means here what it means to a cluster.
+"""This module parses YAML as kubectl does, so that the CLI and the cluster see the same values in a file.
 
-That is YAML 1.1 in the way of Go's parser, turned into JSON: ``y`` and ``off`` are truth values,
-``12e5`` and ``0o17`` are numbers, ``02:00`` and dates are texts, and each key becomes a text. Only
-one thing is stricter: no key may stand there twice.
+kubectl parses YAML 1.1 with Go's parser and converts the result to JSON. So ``y`` and ``off`` are
+booleans, ``12e5`` and ``0o17`` are numbers, ``02:00`` and dates are strings, and every key becomes a
+string. This parser is stricter in one respect: it rejects duplicate keys.
 """
 
 from __future__ import annotations
@@ -19,56 +19,65 @@ _TAG: Final = "tag:yaml.org,2002:"
 _NUMBER_TAG: Final = "!number"
 _OCTAL: Final = re.compile("[-+]?0[0-7]+")
 _FLOAT: Final = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?")
-_TRUE: Final = frozenset({"y", "yes", "true", "on"})
-_EXACT: Final = 10**21
-"""From there on a whole number is written with an exponent, and is none any more to Go."""
+_TRUE_WORDS: Final = frozenset({"y", "yes", "true", "on"})
+_EXPONENT_THRESHOLD: Final = 10**21
+"""The magnitude from which Go writes a whole number with an exponent and no longer reads it as an integer."""
 
 
 class KubectlLoader(yaml.CSafeLoader):
-    """Only safe types, and only those that JSON has."""
+    """A safe YAML loader that interprets unquoted values as kubectl does, producing JSON types."""
 
     @override
     def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Hashable, Any]:
-        """Build an object, unless one of its keys stands there twice or can't be a text."""
-        seen = set()
+        """Return a YAML mapping as a dictionary with string keys.
+
+        Raise ConstructorError if a key appears twice, is null or is not a scalar.
+        """
+        key_names = set()
         for key, _ in node.value:
             if key.tag == _TAG + "merge":
                 continue
             if not isinstance(key, yaml.ScalarNode) or key.tag == _TAG + "null":
                 raise _error("a key must be a text", key)
-            name = _name(self.construct_object(key))
-            if name in seen:
+            name = _key_to_string(self.construct_object(key))
+            if name in key_names:
                 raise _error(f"key {name!r} stands there twice", key)
-            seen.add(name)
-        return {_name(key): part for key, part in super().construct_mapping(node, deep).items()}
+            key_names.add(name)
+        return {
+            _key_to_string(key): value
+            for key, value in super().construct_mapping(node, deep).items()
+        }
 
 
 def whole_if_possible(number: float) -> int | float:
-    """A number as JSON has it: without a fraction it is an integer, however it was written."""
-    return int(number) if number.is_integer() and abs(number) < _EXACT else number
+    """Return ``number`` as an int if it has no fractional part, as kubectl's conversion to JSON does.
+
+    Other numbers, and numbers so large that Go writes them with an exponent, are returned unchanged.
+    """
+    return int(number) if number.is_integer() and abs(number) < _EXPONENT_THRESHOLD else number
 
 
 def _error(problem: str, node: yaml.Node) -> yaml.constructor.ConstructorError:
     return yaml.constructor.ConstructorError(problem=problem, problem_mark=node.start_mark)
 
 
-def _name(key: object) -> str:
-    """A key as text."""
+def _key_to_string(key: object) -> str:
+    """Return a YAML mapping key as a string, writing booleans as ``true`` and ``false``."""
     return str(key).lower() if isinstance(key, bool) else str(key)
 
 
-def _truth(_: KubectlLoader, node: yaml.ScalarNode) -> bool:
-    return node.value.lower() in _TRUE
+def _construct_bool(_: KubectlLoader, node: yaml.ScalarNode) -> bool:
+    return node.value.lower() in _TRUE_WORDS
 
 
-def _number(_: KubectlLoader, node: yaml.ScalarNode) -> int | float | str:
-    """The number that a text may be; the text where Go finds none."""
+def _construct_number(_: KubectlLoader, node: yaml.ScalarNode) -> int | float | str:
+    """Return the number in a YAML scalar, or the original string if Go's parser would not read a number."""
     text: str = node.value
-    plain = text.replace("_", "")
+    digits = text.replace("_", "")
     try:
-        return int(plain, 8 if _OCTAL.fullmatch(plain) else 0)
+        return int(digits, 8 if _OCTAL.fullmatch(digits) else 0)
     except ValueError:
-        number = float(plain) if _FLOAT.fullmatch(plain) else math.inf
+        number = float(digits) if _FLOAT.fullmatch(digits) else math.inf
         return text if math.isinf(number) else whole_if_possible(number)
 
 
@@ -87,5 +96,5 @@ KubectlLoader.add_implicit_resolver(
 KubectlLoader.add_implicit_resolver(
     _NUMBER_TAG, re.compile(r"[-+]?\.?[0-9][-+.0-9A-Za-z_]*$"), list("-+.0123456789")
 )
-KubectlLoader.add_constructor(_TAG + "bool", _truth)
-KubectlLoader.add_constructor(_NUMBER_TAG, _number)
+KubectlLoader.add_constructor(_TAG + "bool", _construct_bool)
+KubectlLoader.add_constructor(_NUMBER_TAG, _construct_number)

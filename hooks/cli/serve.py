@@ -1,8 +1,8 @@
-"""``noderotation serve``: settings -> preflight -> start-up sweep -> server.
+"""``noderotation serve`` starts the hook server or the eviction server.
 
-Owns that order, and which of the two servers it is. The eviction server has neither sweep nor a
-kind that the cluster must serve: it works wherever an API server answers. Leaves the parts to their
-layers.
+The command reads the settings, checks the cluster, removes leftovers of earlier rotations, and then
+starts serving. The eviction server skips the cleanup and requires no CRDs. It only needs an API server
+that responds.
 """
 
 from __future__ import annotations
@@ -38,22 +38,22 @@ Command = TypeVar("Command", bound=Callable[..., Any])
 
 
 def setting_flags(command: Command) -> Command:
-    """Add a flag for each setting, which wins over the environment."""
-    both = zip(options_of(None), options_of(Only.EVICTION), strict=True)
-    for option, eviction in reversed(list(both)):
-        told = _told(option)
+    """Add a flag for each server setting to a click command. A flag overrides its environment variable."""
+    option_pairs = zip(options_of(None), options_of(Only.EVICTION), strict=True)
+    for option, eviction in reversed(list(option_pairs)):
+        defaults = _describe_default(option)
         if eviction.default != option.default:
-            told += f"; eviction: {_told(eviction)}"
+            defaults += f"; eviction: {_describe_default(eviction)}"
         command = click.option(
             option.flag,
             option.field,
             metavar="VALUE",
-            help=f"{option.meaning} [{option.variable}; {told}]",
+            help=f"{option.meaning} [{option.variable}; {defaults}]",
         )(command)
     return command
 
 
-def _told(option: Option) -> str:
+def _describe_default(option: Option) -> str:
     if option.default is None:
         return "required"
     return f"default {option.default}" if option.default else "not required"
@@ -66,35 +66,36 @@ def _told(option: Option) -> str:
     help="serve the eviction webhook instead, over TLS, which the API server calls",
 )
 @setting_flags
-def command(only: str | None, **given: str | None) -> None:
+def command(only: str | None, **flag_values: str | None) -> None:
     """Run the hook server, which Metacontroller calls.
 
     It finds the API server as kubectl does, or by its Pod's service account, checks that it can work
     there, removes what dead rotations left behind, and then answers until it is told to stop.
     """
-    part = None if only is None else Only(only)
-    settings = _settings(given, part)
+    server = None if only is None else Only(only)
+    settings = _load_settings(flag_values, server)
     configure(settings.log_level)
     try:
-        certificates = _check_files(settings, part)
+        certificates = _check_files(settings, server)
     except (CertificateError, OSError, ValueError) as error:
         raise UnreadableError(str(error)) from error
     try:
-        _check_cluster(settings, part)
+        _check_cluster(settings, server)
     except (ClusterError, OSError, ValueError) as error:
         raise click.ClickException(str(error)) from error
 
     def load() -> WsgiApp:
         connection = connect(find_access())
-        if part is None or certificates is None:
+        if server is None or certificates is None:
             return build(settings, connection)
         return build_eviction(settings, connection, not_after=certificates.not_after)
 
     run(settings, load, certificates)
 
 
-def _settings(given: dict[str, str | None], only: Only | None) -> Settings:
-    flags = {option.variable: given[option.field] for option in options_of(only)}
+def _load_settings(flag_values: dict[str, str | None], only: Only | None) -> Settings:
+    """Return the settings from the flags and the environment, or raise UsageError if any are invalid."""
+    flags = {option.variable: flag_values[option.field] for option in options_of(only)}
     try:
         return read_settings(
             os.environ | {name: text for name, text in flags.items() if text}, only
@@ -104,7 +105,10 @@ def _settings(given: dict[str, str | None], only: Only | None) -> Settings:
 
 
 def _check_files(settings: Settings, only: Only | None) -> Certificates | None:
-    """Read what is read before there is a server; the certificates if it is to speak TLS."""
+    """Verify the token file and the TLS files before the server starts, and return the certificates.
+
+    Only the hook server's token file is verified. Return None if the server does not use TLS.
+    """
     if only is None:
         try:
             HookToken(settings.token_file).read()
@@ -115,12 +119,17 @@ def _check_files(settings: Settings, only: Only | None) -> Certificates | None:
 
 
 def _check_cluster(settings: Settings, only: Only | None) -> None:
+    """Raise ClickException if the server cannot work in this cluster.
+
+    For the hook server, a successful check is followed by the cleanup of leftovers from earlier
+    rotations.
+    """
     connection = connect(find_access())
-    missing = (
+    problem = (
         prepare(settings, connection, datetime.now(UTC))
         if only is None
         else unreachable(connection)
     )
-    if missing is not None:
-        raise click.ClickException(missing)
+    if problem is not None:
+        raise click.ClickException(problem)
     connection.close()

@@ -1,4 +1,7 @@
-"""``noderotation sweep``: removes everything that the software left behind, for uninstalling."""
+"""``noderotation sweep`` removes noderotation's annotations, labels and placeholder Pods from a cluster.
+
+An administrator runs the command when uninstalling noderotation.
+"""
 
 from __future__ import annotations
 
@@ -44,13 +47,13 @@ def command(
                 "the sweep itself will refuse until it is deleted",
                 err=True,
             )
-        swept = cluster.sweep(namespace, dry_run=dry_run)
-    removed = [_as_json(change) for change in swept.changes]
-    lines = [_line(change, dry_run=dry_run) for change in swept.changes]
+        result = cluster.sweep(namespace, dry_run=dry_run)
+    removed = [_as_json(change) for change in result.changes]
+    lines = [_format_change(change, dry_run=dry_run) for change in result.changes]
     show(output, {"removed": removed}, "\n".join(lines) or "nothing is left over")
-    for failure in swept.failures:
-        click.echo(f"{_named(failure)}: {failure.error}", err=True)
-    if swept.failures:
+    for failure in result.failures:
+        click.echo(f"{_object_name(failure)}: {failure.error}", err=True)
+    if result.failures:
         raise click.exceptions.Exit(1)
 
 
@@ -63,12 +66,12 @@ def _as_json(change: Change) -> dict[str, object]:
     }
 
 
-def _line(change: Change, *, dry_run: bool) -> str:
+def _format_change(change: Change, *, dry_run: bool) -> str:
     removed = "would be removed" if dry_run else "removed"
-    what = ", ".join(change.keys) + " " if change.keys else ""
-    return f"{_named(change)}: {what}{removed}"
+    keys = ", ".join(change.keys) + " " if change.keys else ""
+    return f"{_object_name(change)}: {keys}{removed}"
 
 
-def _named(item: Change | Failure) -> str:
-    within = "" if item.namespace is None else f"{item.namespace}/"
-    return f"{item.kind} {within}{item.name}"
+def _object_name(item: Change | Failure) -> str:
+    prefix = "" if item.namespace is None else f"{item.namespace}/"
+    return f"{item.kind} {prefix}{item.name}"

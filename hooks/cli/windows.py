@@ -1,4 +1,8 @@
-"""``noderotation windows``: is a policy's window open, when next, and each occurrence to come."""
+"""``noderotation windows`` shows the maintenance windows of each RotationPolicy.
+
+The output says whether a window is open now and when the next one opens, and it lists the upcoming
+windows.
+"""
 
 from __future__ import annotations
 
@@ -29,28 +33,28 @@ from hooks.rotation.policy.windows import (
 )
 from hooks.rotation.policy.zones import zone
 
-_LONGEST: Final = timedelta(days=3660)
+_MAX_LOOKAHEAD: Final = timedelta(days=3660)
 _SECOND: Final = timedelta(seconds=1)
 _MINUTE: Final = timedelta(minutes=1)
 
 
-class _Span(click.ParamType[timedelta]):
+class _DurationParam(click.ParamType[timedelta]):
     name = "duration"
 
     @override
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> timedelta:
-        """Read a positive duration of ten years at most."""
+        """Parse a flag's value as a duration, and fail unless it is positive and at most ten years."""
         if isinstance(value, timedelta):
             return value
         try:
-            span = parse_flag_duration(str(value))
+            duration = parse_flag_duration(str(value))
         except ValueError as error:
             self.fail(str(error), param, ctx)
-        if not ZERO < span <= _LONGEST:
+        if not ZERO < duration <= _MAX_LOOKAHEAD:
             self.fail("must be more than nothing and at most ten years", param, ctx)
-        return span
+        return duration
 
 
 @click.command(name="windows")
@@ -58,7 +62,7 @@ class _Span(click.ParamType[timedelta]):
 @click.option(
     "--for",
     "ahead",
-    type=_Span(),
+    type=_DurationParam(),
     default=timedelta(days=30),
     metavar="DURATION",
     help="How far to look ahead, as in 30d, the default.",
@@ -77,11 +81,11 @@ def command(
     """Show when the windows of RotationPolicies are open."""
     now = moment(at)
     policies = read_inputs((*files, *more), kubeconfig, context, recursive=recursive).policies
-    readable = [policy for policy in policies if isinstance(policy, Policy)]
-    text = "\n\n".join(_told(policy, now, ahead) for policy in readable)
+    valid = [policy for policy in policies if isinstance(policy, Policy)]
+    text = "\n\n".join(_format_policy(policy, now, ahead) for policy in valid)
     if not policies:
         text = "the cluster has no RotationPolicy"
-    show(output, {"policies": [_as_json(policy, now, ahead) for policy in readable]}, text)
+    show(output, {"policies": [_as_json(policy, now, ahead) for policy in valid]}, text)
     broken = [policy for policy in policies if isinstance(policy, BrokenPolicy)]
     for policy in broken:
         for problem in policy.problems:
@@ -102,76 +106,94 @@ def _as_json(policy: Policy, now: datetime, ahead: timedelta) -> dict[str, objec
         "closesAt": closes,
         "periodSeconds": figures.period // _SECOND,
         "occurrences": [
-            {"start": format_stamp(entry.start), "end": format_stamp(entry.end)}
-            for entry in _coming(policy, now, ahead)
+            {"start": format_stamp(occurrence.start), "end": format_stamp(occurrence.end)}
+            for occurrence in _upcoming_occurrences(policy, now, ahead)
         ],
     }
 
 
-def _coming(policy: Policy, now: datetime, ahead: timedelta) -> tuple[Occurrence, ...]:
-    """What is open between now and then; a union that never closes has no edges of its own."""
+def _upcoming_occurrences(
+    policy: Policy, now: datetime, ahead: timedelta
+) -> tuple[Occurrence, ...]:
+    """Return the periods in which the policy's maintenance windows are open from ``now`` to ``now + ahead``.
+
+    If the windows together are always open, they have no start or end. The result is then one period
+    that covers the whole range.
+    """
     until = shifted(now, ahead)
     if window_figures(policy.windows, now).continuous:
         return (Occurrence(now, until),)
     return occurrences(policy.windows, now, until)
 
 
-def _told(policy: Policy, now: datetime, ahead: timedelta) -> str:
-    lines = [f"policy {policy.name}: {_state(policy, now)}"]
+def _format_policy(policy: Policy, now: datetime, ahead: timedelta) -> str:
+    lines = [f"policy {policy.name}: {_format_state(policy, now)}"]
     if policy.suspend:
         lines.append("  suspended (spec.suspend): nothing starts, open or not")
     if policy.dry_run:
         lines.append("  dry run (spec.dryRun): nothing starts, open or not")
     figures = window_figures(policy.windows, now)
-    what = "it never closes" if figures.continuous else "longest time from one opening to the next"
-    lines.append(f"  P {format_people(figures.period)} ({what})")
-    lines += [_line(policy, entry) for entry in _coming(policy, now, ahead)]
+    explanation = (
+        "it never closes" if figures.continuous else "longest time from one opening to the next"
+    )
+    lines.append(f"  P {format_people(figures.period)} ({explanation})")
+    lines += [
+        _format_occurrence(policy, occurrence)
+        for occurrence in _upcoming_occurrences(policy, now, ahead)
+    ]
     return "\n".join(lines)
 
 
-def _state(policy: Policy, now: datetime) -> str:
+def _format_state(policy: Policy, now: datetime) -> str:
     current = open_occurrence(policy.windows, now)
     if current is None:
         opens = next_opening(policy.windows, now)
         if opens is None:
             return "CLOSED"
         excluded = "" if is_excluded(policy, opens) is None else ", excluded"
-        return f"CLOSED, opens {_moment(policy, opens, now)}{excluded}"
+        return f"CLOSED, opens {_format_time(policy, opens, now)}{excluded}"
     exclusion = is_excluded(policy, now)
     if exclusion is not None:
-        why = f" ({exclusion.reason})" if exclusion.reason else ""
-        return f"OPEN, but excluded until {_moment(policy, exclusion.end, now)}{why}"
+        reason = f" ({exclusion.reason})" if exclusion.reason else ""
+        return f"OPEN, but excluded until {_format_time(policy, exclusion.end, now)}{reason}"
     if window_figures(policy.windows, now).continuous:
         return "OPEN, never closes"
-    return f"OPEN until {_moment(policy, current.end, now)}"
+    return f"OPEN until {_format_time(policy, current.end, now)}"
 
 
-def _moment(policy: Policy, at: datetime, now: datetime) -> str:
+def _format_time(policy: Policy, at: datetime, now: datetime) -> str:
+    """Return a time in the time zone of the policy's first window, followed by how far away the time is."""
     local = at.astimezone(zone(policy.windows[0].timezone))
-    # Seconds matter only when it is about to happen.
+    # Show seconds only if less than a minute remains.
     unit = _MINUTE if at - now >= _MINUTE else _SECOND
     wait = format_people((at - now) // unit * unit)
     return f"{local:%a %Y-%m-%d %H:%M} {policy.windows[0].timezone} (in {wait})"
 
 
-def _line(policy: Policy, entry: Occurrence) -> str:
-    """One occurrence in the time of each zone of the policy, and in UTC."""
+def _format_occurrence(policy: Policy, occurrence: Occurrence) -> str:
+    """Return a line that shows one window's start and end in each of the policy's time zones and in UTC.
+
+    The line also says if the policy's exclusions cover all or part of the window.
+    """
     zones = dict.fromkeys(window.timezone for window in policy.windows)
-    spans = [f"{_span(entry, name)} {name}" for name in zones if name != "UTC"]
-    spans.append(f"{_span(entry, 'UTC')} UTC")
-    taken = [
-        span
-        for span in merged(policy.exclusions)
-        if span.start < entry.end and span.end > entry.start
+    spans = [f"{_format_time_range(occurrence, name)} {name}" for name in zones if name != "UTC"]
+    spans.append(f"{_format_time_range(occurrence, 'UTC')} UTC")
+    overlapping = [
+        exclusion
+        for exclusion in merged(policy.exclusions)
+        if exclusion.start < occurrence.end and exclusion.end > occurrence.start
     ]
-    if not taken:
+    if not overlapping:
         return "  " + "  =  ".join(spans)
-    whole = any(span.start <= entry.start and entry.end <= span.end for span in taken)
-    return "  " + "  =  ".join(spans) + ("  EXCLUDED" if whole else "  partly excluded")
+    fully_excluded = any(
+        exclusion.start <= occurrence.start and occurrence.end <= exclusion.end
+        for exclusion in overlapping
+    )
+    return "  " + "  =  ".join(spans) + ("  EXCLUDED" if fully_excluded else "  partly excluded")
 
 
-def _span(entry: Occurrence, name: str) -> str:
-    place = UTC if name == "UTC" else zone(name)
-    start, end = entry.start.astimezone(place), entry.end.astimezone(place)
+def _format_time_range(occurrence: Occurrence, zone_name: str) -> str:
+    tz = UTC if zone_name == "UTC" else zone(zone_name)
+    start, end = occurrence.start.astimezone(tz), occurrence.end.astimezone(tz)
     until = f"{end:%H:%M}" if start.date() == end.date() else f"{end:%a %Y-%m-%d %H:%M}"
     return f"{start:%a %Y-%m-%d %H:%M}-{until}"

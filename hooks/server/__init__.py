@@ -1,7 +1,14 @@
-"""The HTTP server: gunicorn with one process, threads, and requests that are read before they work.
+"""This package is the HTTP server: gunicorn with one worker process and a pool of threads.
 
-``worker`` reads them in the event loop (``incoming`` knows when one is whole), ``threads`` answers
-them. ``certificates`` and ``handshakes`` come before that where TLS is spoken, ``background`` and
-``lingering`` after it. ``limits`` says who is cut off when there are too many. ``process`` starts it
-all, ``logs`` is what it says.
+The worker reads each request completely before a thread handles it, so a slow client cannot occupy a
+thread. The modules, in the order in which a connection meets them:
+
+- :mod:`hooks.server.process` configures and starts gunicorn. :mod:`hooks.server.logs` formats its log.
+- :mod:`hooks.server.handshakes` performs TLS handshakes, using :mod:`hooks.server.certificates`.
+- :mod:`hooks.server.worker` reads requests in the event loop.
+- :mod:`hooks.server.incoming` detects when a request is complete.
+- :mod:`hooks.server.threads` runs the application on complete requests.
+- :mod:`hooks.server.background` runs the jobs that remain after a response has been sent.
+- :mod:`hooks.server.lingering` closes connections without losing the response.
+- :mod:`hooks.server.limits` selects the connections to close when there are too many.
 """

@@ -1,9 +1,11 @@
-"""What is left to do when an answer is out: on a thread of its own, so that no connection waits for it.
+"""This module runs the jobs that remain after a response is sent, such as emitting Events.
 
-A client that keeps its connections (Go's does) sends its next request on the one that it used last.
-That one isn't read while a thread still works for it. And when many answers come at once, their
-tasks must not take the processors and the API server away from the next ones: they are run at a
-pace. Owns that pace, and how many may wait. Leaves what is to be done to whoever hands it over.
+The jobs run on a separate thread, so that no connection waits for them. A keep-alive client, such as
+Go's, sends its next request on the connection that it used last. The server does not read that
+connection while a request thread is still working for it.
+
+The jobs are also rate-limited, and their queue is bounded. After a burst of responses, the jobs must
+not take CPU time and API server capacity away from the next requests.
 """
 
 from __future__ import annotations
@@ -17,45 +19,46 @@ from typing import Final
 from gunicorn.glogging import Logger
 
 PAUSE: Final = 0.1
-"""Seconds of rest after each task."""
+"""The seconds to wait after each background job before starting the next one."""
 MOST: Final = 10_000
-"""How many may wait; those beyond are dropped, and that is said."""
+"""The maximum number of queued jobs. Further jobs are dropped with a warning in the log."""
 
 
 class BackgroundTasks:
-    """Runs jobs one after the other, each as soon as there was a ``pause`` since the last one.
+    """A queue that runs jobs one at a time on a background thread, waiting ``pause`` seconds after each.
 
-    Those that wait at the end of the process are still run, without a pause.
+    At most ``most`` jobs can be queued. Jobs that are still queued when the process shuts down are run
+    without pauses.
     """
 
     def __init__(self, log: Logger, *, pause: float = PAUSE, most: int = MOST) -> None:
         self._log = log
-        self._thread = ThreadPoolExecutor(1, "background")
+        self._executor = ThreadPoolExecutor(1, "background")
         self._pause = pause
-        self._room = threading.BoundedSemaphore(most)
-        self._hurried = threading.Event()
+        self._queue_slots = threading.BoundedSemaphore(most)
+        self._shutting_down = threading.Event()
 
     def __call__(self, job: Callable[[], None]) -> None:
-        """Take a job, and return at once."""
-        if self._room.acquire(blocking=False):
-            self._thread.submit(partial(self._run, job)).add_done_callback(self._tell)
+        """Queue a job and return immediately. If the queue is full, drop the job and log a warning."""
+        if self._queue_slots.acquire(blocking=False):
+            self._executor.submit(partial(self._run, job)).add_done_callback(self._log_failure)
         else:
             self._log.warning(
                 "dropped what was left to do after an answer: too much of that waits already"
             )
 
     def hurry(self) -> None:
-        """Rest no more: the process is about to end."""
-        self._hurried.set()
+        """Stop pausing between jobs, because the process is about to exit."""
+        self._shutting_down.set()
 
     def _run(self, job: Callable[[], None]) -> None:
-        self._room.release()
+        self._queue_slots.release()
         try:
             job()
         finally:
-            self._hurried.wait(self._pause)
+            self._shutting_down.wait(self._pause)
 
-    def _tell(self, done: Future[None]) -> None:
-        error = done.exception()
+    def _log_failure(self, future: Future[None]) -> None:
+        error = future.exception()
         if error is not None:
             self._log.error("failed after the answer was out", exc_info=error)

@@ -1,8 +1,8 @@
-"""The certificate that the webhook shows, and whose clients it lets in: files that may change.
+"""This module loads the webhook's TLS certificate, key and client CAs, and reloads them when they change.
 
-Owns the reading of these files, and what is wrong with them in words that name the variable. Leaves
-the connections to :mod:`hooks.server.handshakes`, and what is said of the certificate's end to
-:mod:`hooks.server.expiry`.
+Each error message names the environment variable that points to the faulty file.
+:mod:`hooks.server.handshakes` uses the certificate for new connections, and :mod:`hooks.server.expiry`
+warns before the certificate expires.
 """
 
 from __future__ import annotations
@@ -20,29 +20,41 @@ from hooks.server.expiry import Expiry
 from hooks.settings import OPTIONS, Settings
 
 PROTOCOL: Final = "http/1.1"
-"""What ALPN chooses; a client that offers only others goes on as without ALPN."""
+"""The protocol that the server selects through ALPN.
+
+A client that offers only other protocols continues as if it had not used ALPN.
+"""
 TRIES: Final = 3
-"""Readings of files that change while they are read; the next connection tries again."""
+"""The maximum number of attempts to load certificate files that keep changing while they are loaded.
+
+After the last attempt, the previous certificate stays in use, and the next connection tries again.
+"""
 WATCH: Final = 60.0
-"""Seconds after which the files are read again without a connection: callers keep theirs for days."""
+"""The interval in seconds at which the certificate files are reread even if no new connection arrives.
+
+Clients keep their connections open for days, so new connections alone would reveal a change too late.
+"""
 
 _VARIABLES: Final = {option.field: option.variable for option in OPTIONS}
-_CERT, _KEY, _CLIENT_CA = (
+_CERT_ENV, _KEY_ENV, _CLIENT_CA_ENV = (
     _VARIABLES[field] for field in ("tls_cert_file", "tls_key_file", "client_ca_file")
 )
-_MISMATCHES: Final = frozenset({"KEY_VALUES_MISMATCH", "NO_CERTIFICATE_ASSIGNED"})
-"""OpenSSL's words for a key that isn't the certificate's, of the same kind or of another one."""
+_KEY_MISMATCH_REASONS: Final = frozenset({"KEY_VALUES_MISMATCH", "NO_CERTIFICATE_ASSIGNED"})
+"""OpenSSL's error reasons for a private key that does not belong to the certificate.
+
+The first applies if the key has the same type as the certificate's key, the second if the type differs.
+"""
 
 
 class CertificateError(Exception):
-    """The files can't be served with; the text is one line that says what to change."""
+    """A certificate, key or CA file is unusable. The message is one line that explains what to change."""
 
 
 @dataclass(frozen=True, slots=True)
 class CertificateFiles:
-    """Where the certificate chain, its key, and the authorities of the clients are (PEM).
+    """The paths of the PEM files with the server's certificate chain, its private key and the client CAs.
 
-    ``client_ca`` None: clients aren't asked for a certificate.
+    If ``client_ca`` is None, the server does not ask clients for a certificate.
     """
 
     cert: Path
@@ -50,14 +62,22 @@ class CertificateFiles:
     client_ca: Path | None
 
     def contents(self) -> tuple[bytes, ...]:
-        """What is in the files now; raises CertificateError if one of them can't be read."""
-        found = (_read(_CERT, self.cert), _read(_KEY, self.key))
-        return found if self.client_ca is None else (*found, _read(_CLIENT_CA, self.client_ca))
+        """Return the current contents of the certificate file, the key file and any client CA file.
+
+        Raise CertificateError if a file cannot be opened or read.
+        """
+        cert_and_key = (_read_file(_CERT_ENV, self.cert), _read_file(_KEY_ENV, self.key))
+        return (
+            cert_and_key
+            if self.client_ca is None
+            else (*cert_and_key, _read_file(_CLIENT_CA_ENV, self.client_ca))
+        )
 
     def load(self) -> ssl.SSLContext:
-        """Make what connections are encrypted with; raises CertificateError if it can't be.
+        """Return a server TLS context built from the files, or raise CertificateError if they are unusable.
 
-        TLS 1.2 or later. Without tickets in TLS 1.3: callers keep their connections.
+        The context requires TLS 1.2 or later. It issues no TLS 1.3 session tickets, because clients
+        keep their connections open and do not need to resume sessions.
         """
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
@@ -65,122 +85,135 @@ class CertificateFiles:
         context.num_tickets = 0
         context.set_alpn_protocols([PROTOCOL])
         try:
-            context.load_cert_chain(self.cert, self.key, password=_no_password)
+            context.load_cert_chain(self.cert, self.key, password=_reject_password_prompt)
         except (OSError, ValueError) as error:
-            raise CertificateError(self._fault(error)) from error
+            raise CertificateError(self._describe_load_error(error)) from error
         if self.client_ca is not None:
-            if not _trusts(context, self.client_ca):
+            if not _load_ca_file(context, self.client_ca):
                 raise CertificateError(
-                    f"{_CLIENT_CA}: {self.client_ca} holds no certificate that can be read; "
+                    f"{_CLIENT_CA_ENV}: {self.client_ca} holds no certificate that can be read; "
                     "it must be PEM"
                 )
             context.verify_mode = ssl.CERT_REQUIRED
         return context
 
-    def _fault(self, error: Exception) -> str:
+    def _describe_load_error(self, error: Exception) -> str:
+        """Return a message that explains why the certificate or key failed to load and how to fix it."""
         reason = getattr(error, "reason", None)
-        if reason in _MISMATCHES:
+        if reason in _KEY_MISMATCH_REASONS:
             return (
-                f"{_KEY}: {self.key} is not the key of the certificate in {self.cert} ({_CERT}); "
+                f"{_KEY_ENV}: {self.key} is not the key of the certificate in {self.cert} ({_CERT_ENV}); "
                 "give the two that were made together"
             )
         if reason is not None:
-            told = reason.replace("_", " ").lower()
-            return f"{_CERT}: {self.cert} and its key can't be used ({told}); make them anew"
-        if not _trusts(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.cert):
+            description = reason.replace("_", " ").lower()
+            return f"{_CERT_ENV}: {self.cert} and its key can't be used ({description}); make them anew"
+        if not _load_ca_file(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.cert):
             return (
-                f"{_CERT}: {self.cert} holds no certificate that can be read; "
+                f"{_CERT_ENV}: {self.cert} holds no certificate that can be read; "
                 "it must be PEM, the server's own certificate first"
             )
         return (
-            f"{_KEY}: {self.key} holds no key that can be read; "
+            f"{_KEY_ENV}: {self.key} holds no key that can be read; "
             "it must be PEM, and without a password"
         )
 
 
 def certificate_files(settings: Settings) -> CertificateFiles | None:
-    """The files to encrypt with, None for a server that is to be plain."""
+    """Return the TLS file paths from the settings, or None if the server is to use plain HTTP."""
     if settings.tls_cert_file is None or settings.tls_key_file is None:
         return None
     return CertificateFiles(settings.tls_cert_file, settings.tls_key_file, settings.client_ca_file)
 
 
 class Certificates:
-    """What new connections are encrypted with, always as the files are now.
+    """The TLS context for new connections, which is reloaded whenever the certificate files change.
 
-    Files that don't fit, such as a pair of which only one half is written yet, leave all as it was.
-    Connections that are there keep what they began with.
+    If the changed files are unusable, the previous context stays in use. This happens, for example,
+    when the new certificate has been written but its key has not. Established connections keep the
+    context that they started with.
     """
 
     def __init__(self, files: CertificateFiles, clock: Callable[[], float] = time.time) -> None:
-        """Read the files; raises CertificateError if they can't be served with."""
+        """Load the certificate files, or raise CertificateError if they are unusable."""
         self._files = files
-        self._judged = files.contents()
+        self._checked_contents = files.contents()
         self._context = files.load()
-        self._told = False
+        self._warned = False
         self._clock = clock
-        self._watched = 0.0
+        self._last_poll = 0.0
         self._expiry = Expiry(clock)
         self._expiry.follow(self._context, files.cert)
 
     def not_after(self) -> float | None:
-        """When the certificate ends (seconds since 1970), None when it can't be told."""
+        """Return the expiry time of the serving certificate as a Unix timestamp, or None if unknown."""
         return self._expiry.not_after
 
     def watch(self, log: Logger) -> None:
-        """Follow the files also while nobody connects, and tell of the certificate's end in time."""
+        """Periodically reload changed certificate files, and log if the certificate is about to expire.
+
+        The event loop calls this method in every iteration, so a renewed certificate is noticed even
+        when no client connects. An expired certificate is logged too.
+        """
         now = self._clock()
-        if not self._watched <= now < self._watched + WATCH:
-            self._watched = now
+        if not self._last_poll <= now < self._last_poll + WATCH:
+            self._last_poll = now
             self.context(log)
         self._expiry.tell(self._files.cert, log)
 
     def context(self, log: Logger) -> ssl.SSLContext:
-        """Read the files, and load them if they have changed. Never raises.
+        """Return the TLS context for a new connection, after reloading the files if they have changed.
 
-        The contents are compared, because a time stamp is too coarse for two writes in a row, and a
-        link may be all that has changed. A file that doesn't fit is told once, until all fit.
+        This method never raises. If the files are unusable, it returns the previous context and logs
+        one warning. It does not warn again until the files have loaded successfully.
+
+        Changes are detected by comparing contents. Modification times are too coarse for two writes in
+        quick succession, and sometimes only a symbolic link changes.
         """
         try:
-            found = self._files.contents()
-            if found != self._judged:
-                self._load(found, log)
+            contents = self._files.contents()
+            if contents != self._checked_contents:
+                self._reload(contents, log)
         except CertificateError as error:
-            self._judged = ()
-            self._tell(error, log)
+            self._checked_contents = ()
+            self._warn_once(error, log)
         return self._context
 
-    def _load(self, found: tuple[bytes, ...], log: Logger) -> None:
+    def _reload(self, contents: tuple[bytes, ...], log: Logger) -> None:
+        """Load the changed files, and use the new TLS context if the files are valid.
+
+        The files are reread after loading, so that a context never mixes two versions of the files.
+        """
         for _ in range(TRIES):
-            before, loaded = found, _loaded(self._files)
-            found = self._files.contents()
-            if found == before:
+            contents_before, loaded = contents, _try_load(self._files)
+            contents = self._files.contents()
+            if contents == contents_before:
                 break
         else:
             return
-        self._judged = found
+        self._checked_contents = contents
         if isinstance(loaded, CertificateError):
-            self._tell(loaded, log)
+            self._warn_once(loaded, log)
             return
         self._context = loaded
-        self._told = False
+        self._warned = False
         self._expiry.follow(loaded, self._files.cert)
         log.info("read the certificate anew: %s", self._files.cert)
 
-    def _tell(self, error: CertificateError, log: Logger) -> None:
-        if not self._told:
+    def _warn_once(self, error: CertificateError, log: Logger) -> None:
+        if not self._warned:
             log.warning("goes on with the certificate it has: %s", error)
-        self._told = True
+        self._warned = True
 
 
-def _loaded(files: CertificateFiles) -> ssl.SSLContext | CertificateError:
+def _try_load(files: CertificateFiles) -> ssl.SSLContext | CertificateError:
     try:
         return files.load()
     except CertificateError as error:
         return error
 
 
-def _read(variable: str, path: Path) -> bytes:
+def _read_file(variable: str, path: Path) -> bytes:
     try:
         return path.read_bytes()
     except OSError as error:
@@ -189,8 +222,8 @@ def _read(variable: str, path: Path) -> bytes:
         ) from error
 
 
-def _trusts(context: ssl.SSLContext, path: Path) -> bool:
-    """Trust the certificates in a file; whether there are any."""
+def _load_ca_file(context: ssl.SSLContext, path: Path) -> bool:
+    """Add the certificates in a file to the context's trusted CAs, and return whether that succeeded."""
     try:
         context.load_verify_locations(path)
     except OSError:
@@ -198,5 +231,5 @@ def _trusts(context: ssl.SSLContext, path: Path) -> bool:
     return True
 
 
-def _no_password() -> str:
+def _reject_password_prompt() -> str:
     raise ValueError("a password is asked for, and there is nobody to ask")

@@ -1,8 +1,7 @@
-"""When the certificate that is shown ends, and that somebody is told before.
+"""This module finds out when the serving certificate expires, and logs warnings ahead of that time.
 
-Owns reading the end, and how often it is said. An ended certificate is served all the same: the API
-server goes on without the webhook then, silently, and a server that stopped would change nothing.
-Leaves the files to :mod:`hooks.server.certificates`.
+The server keeps serving an expired certificate. The API server then silently skips the webhook, and
+stopping the server would not change that. :mod:`hooks.server.certificates` loads the certificate files.
 """
 
 from __future__ import annotations
@@ -18,69 +17,78 @@ from typing import Final
 from gunicorn.glogging import Logger
 
 SOON: Final = 7 * 24 * 3600.0
-"""Seconds before its end from which on a certificate is warned of; the alert has the same."""
+"""The seconds before a certificate expires at which warnings start. The Prometheus alert uses the same."""
 AGAIN: Final = 24 * 3600.0
-"""Seconds after which it is said again."""
+"""The seconds after which the log message about an expiring or expired certificate is repeated."""
 
 _NO_CHECK_TIME: Final = ssl.VerifyFlags(0x200000)
-"""OpenSSL's X509_V_FLAG_NO_CHECK_TIME, for which the standard library has no name."""
+"""OpenSSL's flag X509_V_FLAG_NO_CHECK_TIME, for which Python's ``ssl`` module has no constant."""
 
 
 class Expiry:
-    """The end of the certificate that is shown; ``clock`` is in seconds since 1970."""
+    """A tracker that records when the serving certificate expires and logs warnings about the expiry.
+
+    ``clock`` returns the current time as a Unix timestamp.
+    """
 
     def __init__(self, clock: Callable[[], float] = time.time) -> None:
-        """Begin without a certificate."""
+        """Create a tracker that knows no certificate yet."""
         self.not_after: float | None = None
-        """Seconds since 1970; None when it can't be told."""
+        """The certificate's expiry time as a Unix timestamp, or None if it is unknown."""
         self._clock = clock
-        self._silent_until = 0.0
+        self._next_log_time = 0.0
 
     def follow(self, context: ssl.SSLContext, cert: Path) -> None:
-        """Look at a certificate that has just been loaded from a file."""
+        """Record the expiry time of a certificate that was just loaded from ``cert`` into ``context``."""
         self.not_after = not_after(context, cert)
-        self._silent_until = 0.0
+        self._next_log_time = 0.0
 
     def tell(self, cert: Path, log: Logger) -> None:
-        """Say that the certificate ends soon, or has ended, each at once and then once a day."""
-        now, end = self._clock(), self.not_after
-        if end is None or now < max(end - SOON, self._silent_until):
+        """Log a warning if the certificate expires soon, or an error if it has expired.
+
+        Each of the two messages is logged as soon as it applies, and then once a day.
+        """
+        now, expires_at = self._clock(), self.not_after
+        if expires_at is None or now < max(expires_at - SOON, self._next_log_time):
             return
-        ended = now >= end
-        self._silent_until = now + AGAIN if ended else min(now + AGAIN, end)
+        expired = now >= expires_at
+        self._next_log_time = now + AGAIN if expired else min(now + AGAIN, expires_at)
         log.log(
-            ERROR if ended else WARNING,
+            ERROR if expired else WARNING,
             "the certificate in %s %s at %s; renew it, or the API server goes on without asking us",
             cert,
-            "ended" if ended else "ends",
-            f"{datetime.fromtimestamp(end, UTC):%Y-%m-%dT%H:%M:%SZ}",
+            "ended" if expired else "ends",
+            f"{datetime.fromtimestamp(expires_at, UTC):%Y-%m-%dT%H:%M:%SZ}",
         )
 
 
 def not_after(context: ssl.SSLContext, cert: Path) -> float | None:
-    """When the certificate ends that a server with this context shows (seconds since 1970).
+    """Return the expiry time of the certificate that ``context`` serves, as a Unix timestamp.
 
-    A client in memory shakes hands with it that trusts the certificates in the file, at whatever
-    time: the standard library tells nothing of a certificate that it loads. None when no client
-    would take it for a server's.
+    Python's ``ssl`` module cannot inspect a certificate that a server has loaded. This function
+    therefore performs an in-memory handshake and reads the certificate on the client side. The client
+    trusts the certificates in the file ``cert`` and ignores their validity period.
+
+    Return None if no client would accept the certificate as a server certificate.
     """
     client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     client.check_hostname = False
     client.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN | _NO_CHECK_TIME
     to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()
-    ours = context.wrap_bio(to_server, to_client, server_side=True)
-    theirs = client.wrap_bio(to_client, to_server)
+    server_side = context.wrap_bio(to_server, to_client, server_side=True)
+    client_side = client.wrap_bio(to_client, to_server)
     try:
         client.load_verify_locations(cert)
-        for step in (theirs.do_handshake, ours.do_handshake, theirs.do_handshake):
-            _go_on(step)
-        shown = theirs.getpeercert()
+        for step in (client_side.do_handshake, server_side.do_handshake, client_side.do_handshake):
+            _advance_handshake(step)
+        peer_cert = client_side.getpeercert()
     except (OSError, ValueError):
         return None
-    return float(ssl.cert_time_to_seconds(str((shown or {})["notAfter"])))
+    return float(ssl.cert_time_to_seconds(str((peer_cert or {})["notAfter"])))
 
 
-def _go_on(step: Callable[[], None]) -> None:
+def _advance_handshake(step: Callable[[], None]) -> None:
+    """Run one side of an in-memory TLS handshake until it finishes or needs data from the other side."""
     try:
         step()
     except ssl.SSLWantReadError:

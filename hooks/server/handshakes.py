@@ -1,7 +1,7 @@
-"""TLS handshakes, all in the event loop: none takes a thread, and each has its time.
+"""This module performs TLS handshakes in the event loop, with a timeout and without using a thread.
 
-Owns a connection from its accept until it is encrypted, and what is said of one that never is.
-Leaves the certificate to :mod:`hooks.server.certificates`.
+It manages a connection from the moment it is accepted until the handshake ends, and it logs failed
+handshakes. The TLS context comes from :mod:`hooks.server.certificates`.
 """
 
 from __future__ import annotations
@@ -24,16 +24,19 @@ from hooks.server.certificates import Certificates
 from hooks.server.refusals import refusal
 
 HANDSHAKE_TIME: Final = 5.0
-"""Seconds within which a connection must be encrypted, from its accept."""
+"""The seconds within which a client must complete the TLS handshake after its connection is accepted."""
 MOST_HANDSHAKES: Final = 128
-"""At the same time. Of more the oldest goes, so that those who never end keep nobody out."""
+"""The maximum number of concurrent TLS handshakes.
 
-_PLAIN: Final = "HTTP_REQUEST"
-"""OpenSSL's word for a client that speaks HTTP without TLS."""
+At the limit, a new handshake aborts the oldest one, so stalled clients cannot lock out other clients.
+"""
+
+_PLAIN_HTTP_REASON: Final = "HTTP_REQUEST"
+"""OpenSSL's error reason for a client that sends plain HTTP to a TLS port."""
 
 
 class PlainRequest(ParseException):
-    """Somebody speaks plain HTTP where TLS is spoken."""
+    """A client sent a plain HTTP request to the TLS port."""
 
     @override
     def __str__(self) -> str:
@@ -42,11 +45,14 @@ class PlainRequest(ParseException):
 
 @dataclass(frozen=True, slots=True)
 class Handshakes:
-    """Those under way.
+    """The TLS handshakes that are in progress in the worker's event loop.
 
-    ``server`` is the address whose connections are to be encrypted. ``done`` gets each one that is,
-    no longer watched by ``poller``; ``refused`` each one whose peer can be told that it won't be;
-    ``gone`` each one that is over.
+    ``server`` is the listening address that uses TLS. Each connection ends up in one of three
+    callbacks:
+
+    - ``done``: the handshake succeeded, and ``poller`` no longer watches the connection.
+    - ``refused``: the handshake failed, and the client may still be able to receive the error.
+    - ``gone``: the connection broke or the handshake was aborted, so the connection must be closed.
     """
 
     poller: BaseSelector
@@ -57,16 +63,19 @@ class Handshakes:
     refused: Callable[[TConn], None]
     gone: Callable[[TConn], None]
     due: dict[TConn, float] = field(default_factory=dict)
-    """Until when each one must be over, in seconds of the monotonic clock."""
+    """The deadline of each connection's handshake, in seconds of the monotonic clock."""
 
     def concern(self, conn: TConn) -> bool:
-        """Whether a connection must be encrypted first."""
+        """Return whether a connection arrived on the TLS address and still needs a handshake."""
         return conn.server == self.server and not isinstance(conn.sock, ssl.SSLSocket)
 
     def begin(self, conn: TConn) -> None:
-        """Start with a connection that has just been accepted."""
+        """Start the TLS handshake on a newly accepted connection.
+
+        If too many handshakes are in progress, abort the oldest one first.
+        """
         if len(self.due) >= MOST_HANDSHAKES:
-            self._cut_off(next(iter(self.due)), "gave way to a newer one")
+            self._abort(next(iter(self.due)), "gave way to a newer one")
         context = self.certificates.context(self.log)
         try:
             conn.sock = context.wrap_socket(
@@ -75,54 +84,56 @@ class Handshakes:
         except OSError:
             self.gone(conn)
             return
-        self.poller.register(conn.sock, EVENT_READ, partial(self._go_on, conn))
+        self.poller.register(conn.sock, EVENT_READ, partial(self._advance, conn))
         self.due[conn] = time.monotonic() + HANDSHAKE_TIME
 
     def hurry(self, seconds: float) -> None:
-        """Let none last longer than this from now on."""
-        end = time.monotonic() + seconds
-        self.due.update({conn: min(due, end) for conn, due in self.due.items()})
+        """Shorten the deadlines so that every handshake in progress ends within ``seconds`` from now."""
+        latest = time.monotonic() + seconds
+        self.due.update({conn: min(deadline, latest) for conn, deadline in self.due.items()})
 
     def end_overdue(self) -> None:
-        """Cut off those that have had their time."""
+        """Abort the TLS handshakes whose deadline has passed."""
         now = time.monotonic()
-        for conn in [conn for conn, due in self.due.items() if due <= now]:
-            self._cut_off(conn, f"took longer than {HANDSHAKE_TIME:g} s")
+        for conn in [conn for conn, deadline in self.due.items() if deadline <= now]:
+            self._abort(conn, f"took longer than {HANDSHAKE_TIME:g} s")
 
-    def _cut_off(self, conn: TConn, why: str) -> None:
-        self.log.debug("cut off a handshake that %s", why)
+    def _abort(self, conn: TConn, reason: str) -> None:
+        self.log.debug("cut off a handshake that %s", reason)
         del self.due[conn]
         self.gone(conn)
 
-    def _go_on(self, conn: TConn, peer: ssl.SSLSocket) -> None:
+    def _advance(self, conn: TConn, peer: ssl.SSLSocket) -> None:
+        """Continue the TLS handshake of a connection whose socket has become readable or writable."""
         if conn not in self.due:
-            # It gave way to another one in the same round of events.
+            # The handshake was aborted for a newer one earlier in this iteration of the event loop.
             return
         try:
             peer.do_handshake()
         except ssl.SSLWantReadError:
-            self.poller.modify(peer, EVENT_READ, partial(self._go_on, conn))
+            self.poller.modify(peer, EVENT_READ, partial(self._advance, conn))
         except ssl.SSLWantWriteError:
-            self.poller.modify(peer, EVENT_WRITE, partial(self._go_on, conn))
+            self.poller.modify(peer, EVENT_WRITE, partial(self._advance, conn))
         except OSError as error:
             del self.due[conn]
-            self._tell(conn, error)
+            self._report_failure(conn, error)
             self.refused(conn)
         else:
             del self.due[conn]
             self.poller.unregister(peer)
             self.done(conn)
 
-    def _tell(self, conn: TConn, error: OSError) -> None:
+    def _report_failure(self, conn: TConn, error: OSError) -> None:
+        """Log a failed TLS handshake, and send an HTTP error response if the client used plain HTTP."""
         if not isinstance(error, ssl.SSLError) or isinstance(error, ssl.SSLEOFError):
             self.log.debug("a peer was gone before its connection was encrypted")
             return
-        told = str(error).partition(" (_ssl")[0]
+        description = str(error).partition(" (_ssl")[0]
         host = conn.client[0] if isinstance(conn.client, tuple) else conn.client
-        self.log.info("refused a connection from %s: %s", host, told)
-        if error.reason == _PLAIN:
+        self.log.info("refused a connection from %s: %s", host, description)
+        if error.reason == _PLAIN_HTTP_REASON:
             try:
-                # Past the encryption that there isn't.
+                # Bypass the TLS layer, because this client does not use TLS.
                 socket.socket.send(conn.sock, refusal(PlainRequest()))
             except OSError:
                 self.log.debug("the refusal did not reach its peer")

@@ -1,7 +1,8 @@
-"""What has arrived of one request, and whether it is worth a thread yet.
+"""This module buffers an incoming HTTP request and detects when a thread can handle it.
 
-Owns the reading of just enough of HTTP/1.1 to see where a request ends. It is a hint only: whatever
-is handed over is parsed, and judged, by gunicorn.
+It parses only as much HTTP/1.1 as it needs to find the end of a request. The result is only a hint:
+gunicorn still parses and validates every request that is handed to a thread. The "head" of a request is
+its request line and headers.
 """
 
 from __future__ import annotations
@@ -12,41 +13,43 @@ from enum import Enum, auto
 from typing import Final
 
 LARGEST_HEAD: Final = 64 * 1024
-"""Bytes of a head, or of the trailers."""
+"""The maximum size in bytes of a request's request line and headers together, or of its trailers."""
 LONGEST_SIZE: Final = 1024
-"""Bytes of the line with a chunk's size."""
+"""The maximum length in bytes of the line that gives a chunk's size in a chunked request body."""
 
 _END_OF_LINE: Final = b"\r\n"
 _END_OF_HEAD: Final = b"\r\n\r\n"
-_LENGTH: Final = re.compile(rb"\ncontent-length:[ \t]*([0-9]{1,15})[ \t]*(?:\r|$)")
+_CONTENT_LENGTH: Final = re.compile(rb"\ncontent-length:[ \t]*([0-9]{1,15})[ \t]*(?:\r|$)")
 _CHUNKED: Final = re.compile(rb"\ntransfer-encoding:[^\r]*chunked")
 _BEARER: Final = re.compile(
     rb"\nauthorization:[ \t]*bearer[ \t]+([^\r]*?)[ \t]*(?:\r|$)", re.IGNORECASE
 )
-_EXPECTS: Final = re.compile(rb"\nexpect:[ \t]*100-continue")
+_EXPECT_CONTINUE: Final = re.compile(rb"\nexpect:[ \t]*100-continue")
 _CHUNK_SIZE: Final = re.compile(rb"([0-9a-f]{1,15})[ \t]*(?:;.*)?")
 
 
 class Progress(Enum):
-    """How far a request has come."""
+    """The state of an HTTP request that is being received."""
 
     PARTIAL = auto()
-    """More must come before a thread can do anything with it."""
+    """More bytes must arrive before a thread can handle the request."""
     READY = auto()
-    """It is whole, or it is answered without the rest: waiting longer gains nothing."""
+    """The request is complete, or it will be rejected without the rest, so a thread can handle it."""
     TOO_LARGE = auto()
-    """Its body, which comes in chunks, is larger than is taken."""
+    """The request's chunked body exceeds the maximum body size."""
     OVERLONG = auto()
-    """Its head, its trailers or a chunk's size line has no end in sight."""
+    """The request's headers, its trailers or a chunk's size line exceed their length limit."""
 
 
 class Incoming:
-    """The bytes of one request so far.
+    """The bytes of one HTTP request that have been received so far.
 
-    ``due`` is when it must be whole, in seconds of the worker's clock. A body isn't waited for when
-    it is larger than ``body_limit`` bytes, or when ``admits`` doesn't know the bearer token (None:
-    there is none): such a sender gets its refusal without having sent it, and nothing of it is kept.
-    ``asks_first`` says that the sender waits for ``100 Continue`` before it sends the body.
+    ``due`` is the deadline for the complete request, in seconds of the monotonic clock. ``asks_first``
+    is true if the client waits for ``100 Continue`` before it sends the body.
+
+    The server does not wait for the body if it is larger than ``body_limit`` bytes, or if ``admits``
+    rejects the bearer token. ``admits`` receives None for a request without a token. Such a client gets
+    its error response without having to send the body, and the body is not buffered.
     """
 
     due: float
@@ -62,23 +65,27 @@ class Incoming:
         self._position = 0
         self._in_head = True
         self._chunked = False
-        self._body = 0
+        self._body_size = 0
 
     @property
     def held(self) -> int:
-        """How many bytes are kept of a body that is waited for. Heads are small, and don't count."""
+        """The number of bytes buffered for this request, or 0 while its headers are still incomplete.
+
+        Headers are small, so a request counts towards the memory limit only once its body is awaited.
+        """
         return 0 if self._in_head else len(self.data)
 
     def add(self, data: bytes) -> Progress:
-        """Take more bytes, and say how far the request has come with them."""
+        """Append received bytes to the buffer, and return the resulting state of the request."""
         self.data += data
         if self._in_head and not self._find_body():
-            return _bounded(len(self.data), LARGEST_HEAD)
+            return _partial_or_overlong(len(self.data), LARGEST_HEAD)
         if self._chunked:
-            return self._follow_chunks()
+            return self._scan_chunks()
         return Progress.READY if len(self.data) >= self._position else Progress.PARTIAL
 
     def _find_body(self) -> bool:
+        """Return whether all headers have arrived, and if so, determine how much body to wait for."""
         end = self.data.find(_END_OF_HEAD, self._position)
         if end < 0:
             self._position = max(0, len(self.data) - len(_END_OF_HEAD) + 1)
@@ -88,39 +95,42 @@ class Incoming:
         head = bytes(self.data[:end])
         token = _BEARER.search(head)
         if self._admits(token and token[1]):
-            self._measure_body(head.lower())
+            self._read_body_headers(head.lower())
         return True
 
-    def _measure_body(self, head: bytes) -> None:
-        self.asks_first = _EXPECTS.search(head) is not None
+    def _read_body_headers(self, head: bytes) -> None:
+        self.asks_first = _EXPECT_CONTINUE.search(head) is not None
         self._chunked = _CHUNKED.search(head) is not None
-        length = _LENGTH.search(head)
+        length = _CONTENT_LENGTH.search(head)
         if length is not None and int(length[1]) <= self._body_limit:
             self._position += int(length[1])
 
-    def _follow_chunks(self) -> Progress:
-        """Go on to the first chunk that isn't there whole; malformed ones are for the parser."""
+    def _scan_chunks(self) -> Progress:
+        """Skip over the complete chunks of a chunked body, and return the state of the request.
+
+        A malformed chunk makes the request ready, so that gunicorn's parser can reject it.
+        """
         while (end := self.data.find(_END_OF_LINE, self._position)) >= 0:
             size = _CHUNK_SIZE.fullmatch(self.data[self._position : end].lower())
             length = 0 if size is None else int(size[1], 16)
             if size is None:
                 return Progress.READY
-            if self._body + length > self._body_limit:
+            if self._body_size + length > self._body_limit:
                 return Progress.TOO_LARGE
             if length == 0:
-                return self._follow_trailers(end)
-            following = end + length + 2 * len(_END_OF_LINE)
-            if following > len(self.data):
+                return self._scan_trailers(end)
+            next_chunk = end + length + 2 * len(_END_OF_LINE)
+            if next_chunk > len(self.data):
                 return Progress.PARTIAL
-            self._body += length
-            self._position = following
-        return _bounded(len(self.data) - self._position, LONGEST_SIZE)
+            self._body_size += length
+            self._position = next_chunk
+        return _partial_or_overlong(len(self.data) - self._position, LONGEST_SIZE)
 
-    def _follow_trailers(self, last_size: int) -> Progress:
-        if self.data.find(_END_OF_HEAD, last_size) >= 0:
+    def _scan_trailers(self, last_size_line_end: int) -> Progress:
+        if self.data.find(_END_OF_HEAD, last_size_line_end) >= 0:
             return Progress.READY
-        return _bounded(len(self.data) - last_size, LARGEST_HEAD)
+        return _partial_or_overlong(len(self.data) - last_size_line_end, LARGEST_HEAD)
 
 
-def _bounded(length: int, limit: int) -> Progress:
+def _partial_or_overlong(length: int, limit: int) -> Progress:
     return Progress.PARTIAL if length <= limit else Progress.OVERLONG

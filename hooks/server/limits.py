@@ -1,7 +1,8 @@
-"""Who has to go: when too many peers are waited for, or what is kept for them is too much.
+"""This module selects the connections to close when waiting clients use too many sockets or bytes.
 
-Owns that choice. A busy server never stops to accept connections because of peers that do nothing:
-somebody new may be the one who means it. Leaves the closing to :mod:`hooks.server.worker`.
+Idle or slow clients never make the server stop accepting connections, because a new connection may
+carry a real request. Existing connections are closed instead. :mod:`hooks.server.worker` does the
+closing.
 """
 
 from __future__ import annotations
@@ -14,20 +15,29 @@ from typing import Final
 from gunicorn.workers.gthread import TConn
 
 MOST_AT_FIRST: Final = 512
-"""Connections of the first address whose peers are waited for; of all of them if none speaks TLS."""
+"""The maximum number of connections that wait for their client on the first listening address.
+
+The first address is the TLS address. If the server does not use TLS, all addresses share this limit.
+"""
 MOST_AT_OTHERS: Final = 64
-"""The same of the other addresses together, so that probes and metrics have room of their own."""
+"""The maximum number of connections that wait for their client on all non-TLS addresses of a TLS server.
+
+The separate limit reserves capacity for probes and metrics scrapes.
+"""
 
 SMALL_REQUEST: Final = 32 * 1024
-"""Bytes of a request that gets its turn however much the others hold; a review has a few KiB."""
+"""The size in bytes up to which a request is queued even if the queued requests exceed their memory limit.
+
+An AdmissionReview has only a few KiB.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """A connection whose peer must do something: ask (again), go on, or take leave.
+    """A connection on which the server waits for the client to send a request, finish one, or disconnect.
 
-    ``since`` is when that began (seconds of the monotonic clock), ``held`` how many bytes of an
-    unfinished body are kept meanwhile.
+    ``since`` is when the wait began, in seconds of the monotonic clock. ``held`` is the number of bytes
+    buffered for a request whose body is incomplete.
     """
 
     conn: TConn
@@ -36,27 +46,31 @@ class Waiting:
 
 
 def excess(waiting: list[Waiting], first: object | None) -> list[TConn]:
-    """Those that are too many, the longest waiting first.
+    """Return the connections to close so that the number of waiting connections is within the limits.
 
-    ``first`` is the address that has its own share, None if all share one.
+    The connections that have waited longest are selected. ``first`` is the listening address that has
+    its own limit, or None if all addresses share one limit.
     """
     if len(waiting) <= MOST_AT_OTHERS:
         return []
-    oldest = sorted(waiting, key=attrgetter("since"))
-    ours = [one.conn for one in oldest if first is None or one.conn.server == first]
-    others = [one.conn for one in oldest if first is not None and one.conn.server != first]
+    oldest_first = sorted(waiting, key=attrgetter("since"))
+    on_first = [entry.conn for entry in oldest_first if first is None or entry.conn.server == first]
+    on_others = [
+        entry.conn for entry in oldest_first if first is not None and entry.conn.server != first
+    ]
     return (
-        ours[: max(0, len(ours) - MOST_AT_FIRST)] + others[: max(0, len(others) - MOST_AT_OTHERS)]
+        on_first[: max(0, len(on_first) - MOST_AT_FIRST)]
+        + on_others[: max(0, len(on_others) - MOST_AT_OTHERS)]
     )
 
 
-def largest(waiting: list[Waiting], most: int) -> Iterator[Waiting]:
-    """Those that must go for the rest to hold no more than ``most`` bytes, the largest first."""
-    total = sum(one.held for one in waiting)
-    if total <= most:
+def largest(waiting: list[Waiting], max_bytes: int) -> Iterator[Waiting]:
+    """Yield the connections to close, largest buffer first, until the rest buffer at most ``max_bytes``."""
+    total = sum(entry.held for entry in waiting)
+    if total <= max_bytes:
         return
-    for one in sorted(waiting, key=attrgetter("held"), reverse=True):
-        if total <= most:
+    for entry in sorted(waiting, key=attrgetter("held"), reverse=True):
+        if total <= max_bytes:
             return
-        total -= one.held
-        yield one
+        total -= entry.held
+        yield entry

@@ -1,8 +1,9 @@
-"""Connections that are closed on our side, and still take what their peer is sending.
+"""This module closes connections gracefully, so that the client receives the last response.
 
-Owns the time between the last byte of an answer and the end of its connection: closed at once, a
-connection that has unread bytes would be reset, and its peer might never see the answer. All of it
-is in the event loop, so a peer that doesn't close its side holds up nobody.
+Closing a socket that has unread bytes resets the connection, and the client might never see the
+response. So the server first closes only its sending side, and then discards incoming data for a short
+time ("lingering"). This runs in the event loop, so a client that does not close its side blocks no
+other client.
 """
 
 from __future__ import annotations
@@ -22,35 +23,41 @@ from gunicorn.workers.gthread import TConn
 from hooks.server.reading import receive
 
 LINGER: Final = 2.0
-"""Seconds that a closed connection still takes what its peer is sending."""
+"""The seconds for which a half-closed connection still discards the client's data before it is closed."""
 
 
 @dataclass(frozen=True, slots=True)
 class LingeringConnections:
-    """Those under way; ``over`` gets each connection that is to be closed for good."""
+    """The connections that the server has half-closed and that wait for the client to close its side.
+
+    ``over`` is called with each connection that is ready to be closed completely.
+    """
 
     poller: BaseSelector
     over: Callable[[TConn], None]
     due: dict[TConn, float] = field(default_factory=dict)
-    """Until when each one lasts at most, in seconds of the monotonic clock."""
+    """The time at which each connection is closed at the latest, in seconds of the monotonic clock."""
 
     def begin(self, conn: TConn) -> None:
-        """Close our side of a connection that the poller watches."""
+        """Close the sending side of a connection, and start discarding what the client still sends.
+
+        The connection must already be registered with the poller.
+        """
         self.due[conn] = time.monotonic() + LINGER
         self.poller.modify(conn.sock, EVENT_READ, partial(self._on_readable, conn))
         try:
-            _close_our_side(conn.sock)
+            _shut_down_writes(conn.sock)
         except OSError:
             self.end(conn)
 
     def end_overdue(self) -> None:
-        """Wait no longer for peers that have had their time."""
+        """Close the half-closed connections whose clients did not disconnect before the deadline."""
         now = time.monotonic()
-        for conn in [conn for conn, due in self.due.items() if due <= now]:
+        for conn in [conn for conn, deadline in self.due.items() if deadline <= now]:
             self.end(conn)
 
     def end(self, conn: TConn) -> None:
-        """Wait no longer for one."""
+        """Stop waiting for the client to disconnect, and pass the connection to ``over`` to be closed."""
         del self.due[conn]
         self.over(conn)
 
@@ -59,13 +66,14 @@ class LingeringConnections:
             self.end(conn)
 
 
-def _close_our_side(sock: socket.socket) -> None:
-    """Say that nothing follows, in the words of TLS where it is spoken; raises OSError if gone.
+def _shut_down_writes(sock: socket.socket) -> None:
+    """Close the sending side of a socket, after sending ``close_notify`` if the socket uses TLS.
 
-    After that the socket is a plain one: what still comes is thrown away as it is.
+    Afterwards the socket is a plain socket, so further data is discarded without being decrypted. Raise
+    OSError if the client has already disconnected.
     """
     if isinstance(sock, ssl.SSLSocket):
-        # An error is what it ends with: the peer's own last word isn't waited for.
+        # unwrap() normally raises here, because it does not wait for the client's close_notify.
         with suppress(OSError, ValueError):
             sock.unwrap()
     sock.shutdown(socket.SHUT_WR)

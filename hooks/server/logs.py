@@ -1,6 +1,6 @@
-"""What the server and the libraries log: one JSON object a line, like the hooks' own lines.
+"""This module formats the log records of gunicorn and other libraries as one JSON object per line.
 
-Owns the format of ``logging``'s records. Leaves the hooks' lines to :mod:`hooks.telemetry.log`.
+The format matches the hooks' own log lines, which :mod:`hooks.telemetry.log` writes.
 """
 
 from __future__ import annotations
@@ -15,17 +15,20 @@ from gunicorn.glogging import Logger
 from typing_extensions import override
 
 LISTENING: Final = "Listening at: "
-"""How gunicorn's line about its addresses begins."""
+"""The prefix of the log message in which gunicorn lists its listening addresses."""
 
 
 class JsonFormatter(logging.Formatter):
-    """Writes a record with the keys ts, level, event and logger, and its traceback if it has one."""
+    """A formatter that writes a log record as JSON with the keys ts, level, event and logger.
+
+    If the record has a traceback, the traceback is added under the key ``exception``.
+    """
 
     @override
     def format(self, record: logging.LogRecord) -> str:
-        moment = datetime.fromtimestamp(record.created, UTC).isoformat(timespec="milliseconds")
+        timestamp = datetime.fromtimestamp(record.created, UTC).isoformat(timespec="milliseconds")
         line = {
-            "ts": moment.replace("+00:00", "Z"),
+            "ts": timestamp.replace("+00:00", "Z"),
             "level": record.levelname.lower(),
             "event": record.getMessage(),
             "logger": record.name,
@@ -36,25 +39,28 @@ class JsonFormatter(logging.Formatter):
 
 
 class ServerLogger(Logger):
-    """gunicorn's own log, on stderr."""
+    """The logger for gunicorn's own messages, which writes JSON lines to stderr."""
 
     @override
     def setup(self, cfg: Config) -> None:
-        """Set up what gunicorn sets up, and then the format."""
+        """Run gunicorn's logging setup, then switch the handlers of its error log to the JSON format."""
         super().setup(cfg)
         for handler in self.error_log.handlers:
             handler.setFormatter(JsonFormatter())
 
     @override
     def info(self, msg: object, *args: object, **kwargs: Any) -> None:
-        """Log a line; that of the addresses without ``http://``, which one of them doesn't speak."""
+        """Log a message at info level, removing ``http://`` from gunicorn's "Listening at" message.
+
+        gunicorn prints that scheme for every address, which is wrong for the address that uses TLS.
+        """
         if str(msg).startswith(LISTENING):
             args = (str(args[0]).replace("http://", ""), *args[1:])
         super().info(msg, *args, **kwargs)
 
 
 def configure_libraries() -> None:
-    """Let warnings of the libraries look like all other lines."""
+    """Configure the root logger to write the warnings and errors of libraries as JSON lines."""
     handler = logging.StreamHandler()
     handler.setFormatter(JsonFormatter())
     logging.basicConfig(level=logging.WARNING, handlers=[handler], force=True)

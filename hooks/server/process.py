@@ -1,7 +1,7 @@
-"""The process of the server: gunicorn's master and its one worker.
+"""This module configures and starts gunicorn, with a master process and one worker process.
 
-Owns gunicorn's settings. One worker, because what the hooks remember lives in it; it is never
-restarted for being slow. Leaves what is served to :mod:`hooks.wiring`.
+There is only one worker, because the hooks keep their in-memory state in that process. gunicorn never
+restarts the worker for being slow. :mod:`hooks.wiring` builds the application that the worker serves.
 """
 
 from __future__ import annotations
@@ -23,28 +23,39 @@ from hooks.server.worker import WholeRequestWorker
 from hooks.settings import Settings
 
 KEPT: Final = 120
-"""Seconds that an idle connection is kept: longer than Go's 90, so that the caller closes first."""
+"""The seconds for which an idle connection stays open.
+
+This is longer than the 90 seconds of Go's HTTP client, so that the client closes the connection first.
+"""
 CONNECTIONS: Final = MOST_AT_FIRST + MOST_AT_OTHERS + MOST_HANDSHAKES
-"""Open connections whose requests don't wait for a thread, below the customary 1024 files."""
+"""The maximum number of open connections, not counting those whose request a thread is handling.
+
+The number stays below the common limit of 1024 open files.
+"""
 HELD: Final = (16 * 1024**2, 256 * 1024**2)
-"""Bytes of unfinished bodies that are kept in all, at least and at most; else 4 largest bodies."""
+"""The lower and upper bound, in bytes, of the memory limit for all incomplete request bodies together.
+
+Within these bounds, the limit is four times the maximum size of one body.
+"""
 
 
-def options(settings: Settings, shown: Certificates | None = None) -> dict[str, object]:
-    """All of gunicorn's settings that aren't its defaults.
+def options(
+    settings: Settings, serving_certificates: Certificates | None = None
+) -> dict[str, object]:
+    """Return the gunicorn settings that differ from gunicorn's defaults.
 
-    ``shown`` are those of the settings, None if nobody has read them yet. Raises CertificateError if
-    there are certificates, and they can't be served with.
+    ``serving_certificates`` are the already loaded TLS files. If the argument is None and ``settings``
+    names TLS files, the files are loaded here. Raise CertificateError if they are unusable.
     """
     files = certificate_files(settings)
-    if shown is None and files is not None:
-        shown = Certificates(files)
+    if serving_certificates is None and files is not None:
+        serving_certificates = Certificates(files)
 
     class Worker(WholeRequestWorker):
         body_limit = settings.body_limit
         held = min(max(HELD[0], 4 * settings.body_limit), HELD[1])
         token = HookToken(settings.token_file)
-        certificates = shown
+        certificates = serving_certificates
 
     return {
         "bind": list(settings.bind),
@@ -53,14 +64,15 @@ def options(settings: Settings, shown: Certificates | None = None) -> dict[str, 
         "worker_class": Worker,
         "worker_connections": CONNECTIONS + settings.threads,
         "keepalive": KEPT,
-        # The worker's heart beats beside its threads; a slow pass must not look like a dead worker.
+        # Disable gunicorn's worker timeout. The heartbeat shares the process with the request threads,
+        # and a slow sync must not be mistaken for a dead worker.
         "timeout": 0,
         "graceful_timeout": math.ceil(settings.hook_timeout.total_seconds()) + 5,
-        # Nothing stands before the server: nobody's word counts on how a request came.
+        # No proxy runs in front of the server, so no client's forwarding headers are trusted.
         "forwarded_allow_ips": "",
         "loglevel": settings.log_level,
         "logger_class": ServerLogger,
-        # It would be a file in the home folder, and nobody uses it here.
+        # The control socket would be a file in the home directory, and nothing uses it.
         "control_socket_disable": True,
         "proc_name": "noderotation",
     }
@@ -88,11 +100,12 @@ class _Server(BaseApplication):
 def run(
     settings: Settings, load: Callable[[], WsgiApp], certificates: Certificates | None = None
 ) -> None:
-    """Serve until a signal ends it; leaves by SystemExit.
+    """Run the HTTP server until a signal stops it, then raise SystemExit.
 
-    ``load`` makes the application inside the worker, after the fork: no connection is shared with
-    the master. ``certificates`` are those of the settings, read here if nobody has read them yet. On
-    SIGTERM, requests that have arrived are answered first.
+    ``load`` builds the WSGI application. It is called in the worker after the fork, so that the worker
+    shares no API server connection with the master process. If ``certificates`` is None, any TLS files
+    named in ``settings`` are loaded here. On SIGTERM, the server first responds to the requests that
+    have already arrived.
     """
     configure_libraries()
     _Server(settings, load, certificates).run()

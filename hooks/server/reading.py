@@ -1,7 +1,8 @@
-"""Reading that never waits for a peer: in the event loop, and in the threads.
+"""This module reads request data without ever blocking on a client.
 
-Owns what the HTTP parser sees of a request: the bytes that are there, and nothing else. Leaves to
-:mod:`hooks.server.incoming` when there is enough of one.
+The event loop reads from sockets with :func:`receive`. A thread reads from a :class:`BufferedRequest`,
+so gunicorn's HTTP parser sees only bytes that have already arrived. :mod:`hooks.server.incoming`
+decides when enough of a request has arrived.
 """
 
 from __future__ import annotations
@@ -12,13 +13,19 @@ from errno import ECONNRESET
 from typing import Final
 
 LARGEST_READ: Final = 1024 * 1024
-"""Bytes received from one connection before the others get their turn."""
+"""The maximum number of bytes to read from one connection before the event loop serves the others."""
 PIECE: Final = 64 * 1024
-"""Bytes that the parser gets at once; it copies what it didn't need."""
+"""The number of bytes passed to gunicorn's parser at a time.
+
+The number is limited because the parser copies the bytes that it does not consume.
+"""
 
 
 def receive(peer: socket.socket) -> bytes | None:
-    """Receive what a connection has by now; None if there is nothing yet, empty at its end."""
+    """Return the bytes that are available on a non-blocking socket.
+
+    Return None if no data has arrived yet, and empty bytes if the connection is closed or broken.
+    """
     try:
         return peer.recv(LARGEST_READ)
     except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
@@ -28,9 +35,9 @@ def receive(peer: socket.socket) -> bytes | None:
 
 
 class BufferedRequest:
-    """The pieces of a request that has arrived, as gunicorn's parser takes them.
+    """An iterator that feeds an already received request to gunicorn's HTTP parser in pieces.
 
-    ``arrival`` is when it came, in seconds of the worker's clock.
+    ``arrival`` is when the request arrived, in seconds of the monotonic clock.
     """
 
     arrival: float
@@ -41,18 +48,18 @@ class BufferedRequest:
 
     @property
     def unread(self) -> int:
-        """How many bytes haven't been read yet."""
+        """The number of buffered bytes that the parser has not read yet."""
         return len(self._data)
 
     def __iter__(self) -> BufferedRequest:
         return self
 
     def __next__(self) -> bytes:
-        """Give a piece; raises ConnectionResetError when there are no more.
+        """Return the next piece of the request, or raise ConnectionResetError if no bytes are left.
 
-        What the event loop took for enough may look unfinished to the parser. A thread that waited
-        for the rest could be held by anybody. The end of the pieces would be the regular end of a
-        body.
+        The parser may find a request incomplete although the event loop considered it ready. The thread
+        must not wait for the rest, because any client could then block a thread. StopIteration is not
+        raised, because the parser would treat it as the regular end of the body.
         """
         if not self._data:
             raise ConnectionResetError(ECONNRESET, "the rest of the request isn't waited for")
@@ -61,5 +68,5 @@ class BufferedRequest:
         return piece
 
     def rest(self) -> bytes:
-        """What wasn't read: the beginning of the next request."""
+        """Return the bytes that the parser has not read, which are the start of the client's next request."""
         return bytes(self._data)

@@ -1,7 +1,7 @@
-"""What isn't HTTP: how it is refused, in the shape of all other errors.
+"""This module builds the error responses for requests that fail outside the WSGI application.
 
-Owns the statuses of what gunicorn's parser refuses before the application sees a request. Leaves all
-other errors to the table of :mod:`hooks.app.errors`.
+Most of these are requests that gunicorn's HTTP parser rejects. The responses have the same JSON format
+as the application's errors, whose status codes are defined in :mod:`hooks.app.errors`.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from gunicorn.http.errors import (
 from typing_extensions import override
 
 LONGEST_MESSAGE: Final = 200
-"""Characters; the parser's messages quote what it was sent."""
+"""The maximum number of characters in an error message. The parser's messages quote the client's input."""
 
 
 class Busy(ParseException):
-    """A request isn't small, and those that wait for a thread hold too much already."""
+    """A large request is rejected because the requests that wait for a thread already use too much memory."""
 
     @override
     def __str__(self) -> str:
@@ -31,7 +31,7 @@ class Busy(ParseException):
 
 
 class LargeBody(ParseException):
-    """A body in chunks turns out to be larger than is taken."""
+    """A chunked request body exceeds the maximum body size."""
 
     @override
     def __str__(self) -> str:
@@ -48,16 +48,24 @@ REFUSALS: Final = (
     (ParseException, 400, "Bad Request", "BadRequest"),
     (BaseException, 500, "Internal Server Error", "Internal"),
 )
-"""An error outside the application, status, reason phrase and code; the first that fits."""
+"""The HTTP status, reason phrase and error code for each type of exception raised outside the application.
+
+The first matching row applies.
+"""
 
 
 def refusal(error: BaseException) -> bytes:
-    """Write the whole answer to a request that could not be read; the connection ends with it."""
+    """Return the complete HTTP error response for an exception raised outside the WSGI application.
+
+    The response has the header ``Connection: close``.
+    """
     status, phrase, code = next(
-        (status, phrase, code) for kind, status, phrase, code in REFUSALS if isinstance(error, kind)
+        (status, phrase, code)
+        for error_type, status, phrase, code in REFUSALS
+        if isinstance(error, error_type)
     )
-    known = isinstance(error, ParseException)
-    message = str(error)[:LONGEST_MESSAGE] if known else "a defect; the log tells more"
+    is_parse_error = isinstance(error, ParseException)
+    message = str(error)[:LONGEST_MESSAGE] if is_parse_error else "a defect; the log tells more"
     body = json.dumps({"error": {"code": code, "field": "", "message": message}}).encode()
     head = (
         f"HTTP/1.1 {status} {phrase}\r\n"

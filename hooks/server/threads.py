@@ -1,8 +1,8 @@
-"""The threads of the worker: each takes a request that has arrived, and answers it.
+"""This module handles fully received requests on the threads of the gunicorn worker.
 
-Owns what the application is told of a request, and what a peer is told when there is no answer of the
-application's. No thread waits for a peer, but for one that takes its answer. Leaves the reading to
-:mod:`hooks.server.worker`.
+It adds per-request information to the WSGI environment, and it sends an error response when the
+application produces no response. A thread never waits for a client to send data, only for a client to
+read the response. :mod:`hooks.server.worker` receives the requests.
 """
 
 from __future__ import annotations
@@ -26,61 +26,68 @@ from hooks.server.reading import BufferedRequest
 from hooks.server.refusals import refusal
 
 WRITE_TIME: Final = 10.0
-"""Seconds that a peer may let one piece of an answer wait; then its connection is given up."""
+"""The seconds that one write of a response may wait for the client before the connection is dropped."""
 
 
 class AnsweringWorker(ThreadWorker):
-    """gunicorn's threaded worker, whose threads get their requests from memory."""
+    """A gunicorn threaded worker whose threads read requests from memory instead of from the socket."""
 
     background: BackgroundTasks
-    _taken: dict[object, tuple[RequestParser, BufferedRequest]]
-    """By its socket: what a connection's request is read with until it is answered."""
+    _in_flight: dict[object, tuple[RequestParser, BufferedRequest]]
+    """The parser and the buffer of each request that is queued or being handled, keyed by its socket."""
 
     @override
     def load_wsgi(self) -> None:
-        """Load the application, and tell it of each request when it came."""
+        """Load the WSGI application, and wrap it so that it receives the arrival time of each request."""
         super().load_wsgi()
-        # What is loaded stays: a full collection that walks through it stops all threads for 0.1 s.
+        # Exclude the objects loaded so far from garbage collection. They live as long as the process,
+        # and a full collection that scans them stops all threads for 0.1 s.
         gc.collect()
         gc.freeze()
         self.background = BackgroundTasks(self.log)
-        self._taken = {}
-        self.wsgi = partial(self._call, self.wsgi)
+        self._in_flight = {}
+        self.wsgi = partial(self._call_app, self.wsgi)
 
     def answer(self, conn: TConn, request: BufferedRequest) -> None:
-        """Let a thread answer a request; ``finish_request`` is called when it has."""
+        """Queue a received request for a thread. gunicorn calls ``finish_request`` when the thread ends."""
         conn.parser = parser = RequestParser(self.cfg, request, conn.client)
-        # Else gunicorn would wait for the peer, and read from the socket.
+        # Without this flag, gunicorn would wait for the client and read from the socket.
         conn.initialized = True
-        self._taken[conn.sock] = parser, request
+        self._in_flight[conn.sock] = parser, request
         super().enqueue_req(conn)
 
     def unread(self) -> int:
-        """How many bytes are kept of requests that wait for a thread, or are being read by one."""
-        return sum(request.unread for _, request in self._taken.values())
+        """Return the number of unread bytes in all requests that are queued or being handled by a thread."""
+        return sum(request.unread for _, request in self._in_flight.values())
 
     def following(self, conn: TConn) -> bytes:
-        """Let go of a request that is answered, and return what came behind it."""
-        parser, request = self._taken.pop(conn.sock)
+        """Release the buffer of a finished request, and return the bytes that the client sent after it."""
+        parser, request = self._in_flight.pop(conn.sock)
         return parser.unreader.take_buffered() + request.rest()
 
-    def _call(
+    def _call_app(
         self,
         app: Callable[..., Iterable[bytes]],
         environ: dict[str, Any],
         start_response: Callable[..., Any],
     ) -> Iterable[bytes]:
+        """Call the WSGI application with the arrival time, background queue and URL scheme of a request."""
         peer = environ["gunicorn.socket"]
-        environ[ARRIVAL] = self._taken[peer][1].arrival
+        environ[ARRIVAL] = self._in_flight[peer][1].arrival
         environ[LATER] = self.background
-        # gunicorn knows one scheme for all listeners, and would let a local peer name another.
+        # Derive the scheme from the socket. gunicorn has one scheme for all listeners, and would let a
+        # local client override it with a header.
         environ["wsgi.url_scheme"] = "https" if isinstance(peer, ssl.SSLSocket) else "http"
         environ["wsgi.input"] = Body(environ["wsgi.input"])
         return app(environ, start_response)
 
     @override
     def handle_request(self, req: Request, conn: TConn) -> bool:
-        """Run the application. Its answer may take long, but a peer that doesn't read it may not."""
+        """Run the application on one request, with a timeout for writing the response to the client.
+
+        The timeout does not limit how long the application takes. It only drops a client that does not
+        read the response.
+        """
         conn.sock.settimeout(WRITE_TIME)
         try:
             return super().handle_request(req, conn)
@@ -92,7 +99,10 @@ class AnsweringWorker(ThreadWorker):
     def handle_error(
         self, req: Request | None, client: socket.socket, addr: Any, exc: BaseException
     ) -> None:
-        """Refuse what isn't HTTP in the shape of all other errors."""
+        """Log a malformed request or an unexpected exception, and send the client a JSON error response.
+
+        After a TLS error, the connection is broken and no response is sent.
+        """
         if isinstance(exc, ssl.SSLError):
             self.log.debug("a peer broke its connection: %s", exc)
             return
@@ -108,23 +118,26 @@ class AnsweringWorker(ThreadWorker):
 
 
 class Readable(Protocol):
-    """Something that a body is read from."""
+    """A stream from which a request body can be read."""
 
     def read(self, size: int) -> bytes:
-        """Read up to ``size`` bytes; all there are if it is negative."""
+        """Read and return up to ``size`` bytes, or all remaining bytes if ``size`` is negative."""
 
 
 class Body:
-    """A request's body as the application reads it.
+    """A wrapper for the request body stream that converts gunicorn's parse errors to ValueError.
 
-    Malformed framing is a ValueError, so that the application needn't know gunicorn to refuse it.
+    The application can then reject a body with malformed framing without importing gunicorn.
     """
 
     def __init__(self, stream: Readable) -> None:
         self._stream = stream
 
     def read(self, size: int = -1) -> bytes:
-        """Read up to ``size`` bytes; raises OSError when they don't come, ValueError as above."""
+        """Read and return up to ``size`` bytes of the body, or all of it if ``size`` is negative.
+
+        Raise OSError if the body is truncated, and ValueError if its framing is malformed.
+        """
         try:
             return self._stream.read(size)
         except ParseException as error:

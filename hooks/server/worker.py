@@ -1,11 +1,12 @@
-"""gunicorn's threaded worker, with every request read before it takes a thread.
+"""This module defines a gunicorn worker that receives each request fully before a thread handles it.
 
-Owns the way of a connection: read in the event loop until the request is whole or its time is over,
-then a thread, then the loop again. So a peer that trickles costs no thread, however many there are
-of it, and a request's arrival is stamped before it queues. Leaves what comes before a request to
-:mod:`hooks.server.handshakes`, the threads to :mod:`hooks.server.threads`, what comes after the last
-request to :mod:`hooks.server.lingering`, and who is cut off for others' sake to
-:mod:`hooks.server.limits`.
+The event loop reads from a connection until the request is complete or times out. A thread then handles
+the request, and the connection returns to the event loop. Slow clients therefore occupy no threads,
+however many of them there are. A request's arrival time is recorded before it queues for a thread.
+
+Related work is in other modules: TLS handshakes in :mod:`hooks.server.handshakes`, the threads in
+:mod:`hooks.server.threads`, graceful closing in :mod:`hooks.server.lingering`, and the choice of
+connections to drop under load in :mod:`hooks.server.limits`.
 """
 
 from __future__ import annotations
@@ -34,17 +35,23 @@ from hooks.server.refusals import Busy, LargeBody, refusal
 from hooks.server.threads import AnsweringWorker
 
 READ_TIME: Final = 5.0
-"""Seconds within which a request must have arrived, from its first byte."""
+"""The seconds within which a request must arrive completely, counted from its first byte."""
 
 
 class WholeRequestWorker(AnsweringWorker):
-    """A worker whose threads see whole requests only.
+    """A gunicorn worker that receives requests in its event loop and gives only complete ones to threads.
 
-    A subclass for each server sets ``body_limit`` (bytes), ``held`` (bytes of unfinished bodies that
-    are kept in all, and as many of requests that wait for a thread), ``token``, whose bearers alone
-    have their bodies waited for, and ``certificates`` if its first listener speaks TLS. There
-    everyone's bodies are: whoever may call has shown it by a certificate, or nobody is asked for
-    anything.
+    Each server defines a subclass that sets these attributes:
+
+    - ``body_limit``: the maximum size of a request body, in bytes.
+    - ``held``: the maximum number of bytes buffered for all incomplete request bodies together. The same
+      limit applies separately to the complete requests that wait for a thread.
+    - ``token``: the bearer token. Over plain HTTP, the worker waits for a body only if the request
+      carries this token.
+    - ``certificates``: the TLS certificates if the first listener uses TLS, otherwise None.
+
+    Over TLS, the worker waits for every body, because the client has either presented a certificate
+    already or does not need to authenticate.
     """
 
     body_limit: int
@@ -58,7 +65,7 @@ class WholeRequestWorker(AnsweringWorker):
 
     @override
     def run(self) -> None:
-        """Begin with no connections, and run until the end of the process."""
+        """Set up the tracking of connections, then run gunicorn's event loop until the worker stops."""
         self._handshakes = None
         if self.certificates is not None:
             self.log.info("the first address of those speaks TLS only, the others never do")
@@ -67,7 +74,7 @@ class WholeRequestWorker(AnsweringWorker):
                 self.sockets[0].getsockname(),
                 self.certificates,
                 self.log,
-                done=self._read,
+                done=self._start_reading,
                 refused=self._linger,
                 gone=self._close,
             )
@@ -77,30 +84,40 @@ class WholeRequestWorker(AnsweringWorker):
 
     @override
     def notify(self) -> None:
-        """Touch no file in each round: nobody looks at it, and a disk holds up everything by that.
+        """Do nothing, instead of touching gunicorn's heartbeat file in every iteration of the event loop.
 
-        It is how gunicorn sees that a worker hangs, which its ``timeout`` of 0 leaves to the probes.
+        gunicorn uses the file to detect a hung worker. That check is disabled (``timeout`` is 0) in
+        favour of the Kubernetes probes. Touching the file would only let a slow disk block the event
+        loop.
         """
 
-    # --- A request arrives. ---
+    # --- Receiving a request ---
 
     @override
     def enqueue_req(self, conn: TConn) -> None:
-        """Begin with a connection that is new, or that was kept and has something to read."""
+        """Start the TLS handshake on a connection if it needs one, or else start reading its request.
+
+        gunicorn calls this method for a new connection, and for a keep-alive connection that has become
+        readable.
+        """
         if self._handshakes is not None and self._handshakes.concern(conn):
             self._handshakes.begin(conn)
         else:
-            self._read(conn)
+            self._start_reading(conn)
 
-    def _read(self, conn: TConn, early: bytes = b"") -> None:
-        """Begin to read a request, of which something may have come behind the last one."""
+    def _start_reading(self, conn: TConn, pipelined: bytes = b"") -> None:
+        """Start reading a request from a connection in the event loop.
+
+        ``pipelined`` is the part of this request that already arrived together with the previous
+        request.
+        """
         conn.sock.settimeout(0)
-        due = time.monotonic() + READ_TIME
-        admits = _admit_all if isinstance(conn.sock, ssl.SSLSocket) else self._admits
-        incoming = self._reading[conn] = Incoming(due, self.body_limit, admits)
+        deadline = time.monotonic() + READ_TIME
+        admits = _accept_any_token if isinstance(conn.sock, ssl.SSLSocket) else self._is_valid_token
+        incoming = self._reading[conn] = Incoming(deadline, self.body_limit, admits)
         self.poller.register(conn.sock, EVENT_READ, partial(self._on_readable, conn))
-        if early:
-            self._add(conn, incoming, early)
+        if pipelined:
+            self._on_data(conn, incoming, pipelined)
         elif not self.alive:
             incoming.due += LINGER - READ_TIME
 
@@ -110,59 +127,60 @@ class WholeRequestWorker(AnsweringWorker):
         if data is None:
             return
         if not data:
-            self._give_up(conn)
+            self._abandon_request(conn)
             return
         if not incoming.data:
             incoming.due = time.monotonic() + READ_TIME
-        self._add(conn, incoming, data)
+        self._on_data(conn, incoming, data)
 
-    def _add(self, conn: TConn, incoming: Incoming, data: bytes) -> None:
+    def _on_data(self, conn: TConn, incoming: Incoming, data: bytes) -> None:
+        """Buffer received bytes, then reject the request, queue it for a thread or keep waiting."""
         progress = incoming.add(data)
         if progress is Progress.OVERLONG:
-            self._refuse(conn, LimitRequestHeaders("the head has no end"))
+            self._reject(conn, LimitRequestHeaders("the head has no end"))
         elif progress is Progress.TOO_LARGE:
-            self._refuse(conn, LargeBody())
+            self._reject(conn, LargeBody())
         elif progress is Progress.READY:
             if len(incoming.data) > SMALL_REQUEST and self.unread() > self.held:
-                self._refuse(conn, Busy())
+                self._reject(conn, Busy())
             else:
                 del self._reading[conn]
                 self.poller.unregister(conn.sock)
                 self.answer(conn, BufferedRequest(incoming.data, incoming.due - READ_TIME))
         elif incoming.asks_first:
             incoming.asks_first = False
-            self._reply(conn, b"HTTP/1.1 100 Continue\r\n\r\n")
+            self._send(conn, b"HTTP/1.1 100 Continue\r\n\r\n")
 
-    def _refuse(self, conn: TConn, error: ParseException) -> None:
-        self._reply(conn, refusal(error))
+    def _reject(self, conn: TConn, error: ParseException) -> None:
+        self._send(conn, refusal(error))
         self._linger(conn)
 
-    def _reply(self, conn: TConn, data: bytes) -> None:
+    def _send(self, conn: TConn, data: bytes) -> None:
         try:
             conn.sock.send(data)
         except OSError:
             self.log.debug("a peer was gone before it could be told")
 
-    def _admits(self, token: bytes | None) -> bool:
+    def _is_valid_token(self, token: bytes | None) -> bool:
         try:
             return token is not None and self.token.admits(token)
         except (OSError, ValueError):
-            # The application says so, in its answer.
+            # The token file is unusable. The application reports that in its response.
             return False
 
-    # --- It is answered. ---
+    # --- After the response ---
 
     @override
     def finish_request(self, conn: TConn, fs: Future[bool]) -> None:
-        """Keep the connection for its next request, or close it without waiting for its peer.
+        """Keep a connection open for its next request, or close it without blocking on the client.
 
-        gunicorn lingers on a closing connection in the event loop; a peer that doesn't close its
-        side would hold up all the others by that.
+        gunicorn's own implementation blocks the event loop while it waits for the client to close its
+        side. One such client would delay all other connections.
         """
-        early = self.following(conn)
+        pipelined = self.following(conn)
         if not fs.cancelled() and fs.exception() is None and fs.result():
-            if early:
-                self._read(conn, early)
+            if pipelined:
+                self._start_reading(conn, pipelined)
             else:
                 super().finish_request(conn, fs)
             return
@@ -178,28 +196,31 @@ class WholeRequestWorker(AnsweringWorker):
         self._reading.pop(conn, None)
         self._lingering.begin(conn)
 
-    def _give_up(self, conn: TConn) -> None:
+    def _abandon_request(self, conn: TConn) -> None:
         del self._reading[conn]
         self._close(conn)
 
     def _close(self, conn: TConn) -> None:
-        # It isn't watched when it was gone before its handshake could begin.
+        # The socket is not registered if the client disconnected before the TLS handshake started.
         with suppress(KeyError, ValueError):
             self.poller.unregister(conn.sock)
         self.nr_conns -= 1
         conn.close()
 
-    # --- Time is over, or there are too many. ---
+    # --- Timeouts and limits ---
 
     @override
     def murder_pending(self) -> None:
-        """Cut off whatever has had its time. gunicorn calls this after each round of events."""
+        """Close the connections that have timed out or exceed a limit, and check the certificate files.
+
+        gunicorn calls this method after each iteration of the event loop.
+        """
         now = time.monotonic()
         for conn, incoming in list(self._reading.items()):
             if incoming.due <= now:
                 if incoming.data:
                     self.log.info("cut off a request that did not arrive within %g s", READ_TIME)
-                self._give_up(conn)
+                self._abandon_request(conn)
         self._lingering.end_overdue()
         if self._handshakes is not None:
             self._handshakes.end_overdue()
@@ -207,52 +228,62 @@ class WholeRequestWorker(AnsweringWorker):
         self._enforce_limits()
 
     def _enforce_limits(self) -> None:
-        """Cut off those who are too many. After a round: none of its events is about one of them."""
-        first = None if self._handshakes is None else self._handshakes.server
-        for conn in excess(self._waiting(), first):
+        """Close waiting connections until their number and their buffered bytes are within the limits.
+
+        This runs between iterations of the event loop, so no pending event refers to a closed
+        connection.
+        """
+        tls_address = None if self._handshakes is None else self._handshakes.server
+        for conn in excess(self._waiting_connections(), tls_address):
             self.log.debug("cut off the peer that was waited for longest, to make room")
-            self._cut_off(conn)
-        for one in largest(self._waiting(), self.held):
+            self._drop(conn)
+        for entry in largest(self._waiting_connections(), self.held):
             self.log.info(
                 "cut off the largest unfinished request (%d bytes): all of them held more than %d",
-                one.held,
+                entry.held,
                 self.held,
             )
-            self._cut_off(one.conn)
+            self._drop(entry.conn)
 
-    def _waiting(self) -> list[Waiting]:
-        kept = self.cfg.keepalive
+    def _waiting_connections(self) -> list[Waiting]:
+        """Return the connections that are idle, are receiving a request, or are half-closed."""
+        keepalive = self.cfg.keepalive
         return [
-            *(Waiting(conn, conn.timeout - kept) for conn in self.keepalived_conns),
-            *(Waiting(conn, one.due - READ_TIME, one.held) for conn, one in self._reading.items()),
-            *(Waiting(conn, due - LINGER) for conn, due in self._lingering.due.items()),
+            *(Waiting(conn, conn.timeout - keepalive) for conn in self.keepalived_conns),
+            *(
+                Waiting(conn, incoming.due - READ_TIME, incoming.held)
+                for conn, incoming in self._reading.items()
+            ),
+            *(Waiting(conn, deadline - LINGER) for conn, deadline in self._lingering.due.items()),
         ]
 
-    def _cut_off(self, conn: TConn) -> None:
+    def _drop(self, conn: TConn) -> None:
         if conn in self._reading:
-            self._give_up(conn)
+            self._abandon_request(conn)
         elif conn in self._lingering.due:
             self._lingering.end(conn)
         else:
             self.keepalived_conns.remove(conn)
             self._close(conn)
 
-    # --- The process ends. ---
+    # --- Shutdown ---
 
     @override
     def set_accept_enabled(self, enabled: bool | None) -> None:
-        """Begin or end to accept connections; when stopping, take those that wait and then close.
+        """Start or stop accepting connections, and close the listeners if the worker is shutting down.
 
-        A listener that stayed open would go on gathering connections, to reset them at the end.
+        On shutdown, the connections in the listen backlog are accepted first. A listener that stayed
+        open would keep collecting connections, which would be reset when the process exits. Idle new
+        connections and TLS handshakes get shorter deadlines, and background jobs stop pausing.
         """
         super().set_accept_enabled(enabled)
         if enabled or self.alive:
             return
         self.background.hurry()
         for listener in self.sockets:
-            before = -1
-            while before != self.nr_conns:
-                before = self.nr_conns
+            previous_count = -1
+            while previous_count != self.nr_conns:
+                previous_count = self.nr_conns
                 self.accept(listener)
             listener.close()
         for incoming in self._reading.values():
@@ -262,5 +293,5 @@ class WholeRequestWorker(AnsweringWorker):
             self._handshakes.hurry(LINGER)
 
 
-def _admit_all(_: bytes | None) -> bool:
+def _accept_any_token(_: bytes | None) -> bool:
     return True
