@@ -1,1 +1,1 @@
-"""What a RotationPolicy means for a NodePool: windows, deadlines, figures, and what is wrong."""
+"""Applies a RotationPolicy to a NodePool: maintenance windows, due times and checks of the settings."""

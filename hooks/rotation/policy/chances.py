@@ -1,8 +1,12 @@
-"""How many chances to start a rotation are left between two times, exclusions taken out.
+"""Counts the chances to start a rotation between two times, taking the policy's exclusions into account.
 
-A chance is an occurrence of the windows' union with at least a minute outside exclusions (of one
-that lasts for weeks, each day); of a union that never closes, each ``t_rot`` of open time. Owns the
-counting. Leaves to :mod:`.due` and :mod:`.findings` what follows from too few of them.
+An exclusion is a period in which no rotation may start. A chance is one opening of the maintenance
+windows that has at least a minute outside all exclusions. An opening that lasts for weeks counts as one
+chance a day. If the windows never close, the time outside exclusions is divided by the maximum duration
+of one rotation.
+
+This module only counts. :mod:`.due` and :mod:`.findings` decide what to do when a node has fewer
+chances than ``minRotationChances``.
 """
 
 from __future__ import annotations
@@ -29,98 +33,136 @@ from hooks.rotation.policy.windows import (
 Exclusions: TypeAlias = tuple[Exclusion, ...]
 
 FARTHEST: Final = 10 * HORIZON
-"""Nobody plans exclusions beyond; whatever lies there is left to the ordinary lead time."""
+"""How far ahead exclusions are considered: about ten years.
+
+Nobody plans exclusions beyond that, so a node that expires later becomes due at its usual age.
+"""
 ENOUGH: Final = timedelta(minutes=1)
-"""How much of an occurrence must lie outside exclusions."""
+"""How long a maintenance window must be open outside exclusions for a rotation to be able to start in it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Chances:
-    """The chances of windows with pauses; both tuples are in order and of one length."""
+    """The maintenance windows in which a rotation can start, for a policy whose windows open and close.
+
+    Each such window is one chance. The two tuples are sorted by time and have one entry for each
+    chance.
+    """
 
     usable: tuple[datetime, ...]
-    """When each one has been open outside exclusions for a minute."""
+    """For each window, the time at which it has been open for one minute outside the policy's exclusions."""
     over: tuple[datetime, ...]
-    """When each one closes, or its last time outside exclusions ends."""
+    """For each window, the time at which it closes, or at which an exclusion blocks the rest of it."""
 
     def count(self, after: datetime, until: datetime) -> int:
-        """How many aren't over at ``after`` (the open one counts) and are usable by ``until``."""
+        """Return the number of windows in which a rotation can start between ``after`` and ``until``.
+
+        A window that is already open at ``after`` counts. A window that has not been open for a minute
+        by ``until`` does not.
+        """
         return max(0, self.before(until) - self.gone(after))
 
     def before(self, until: datetime) -> int:
-        """How many of all are usable by ``until``: claims that agree in this share their last one."""
+        """Return the number of windows that have been open for at least a minute by ``until``.
+
+        If two NodeClaims get the same number for their latest start times, they share the same last
+        window.
+        """
         return bisect_right(self.usable, until)
 
     def gone(self, at: datetime) -> int:
-        """How many of all are over at that time."""
+        """Return the number of windows that have ended by the given time."""
         return bisect_right(self.over, at)
 
     def left(self, until: datetime, wanted: int) -> datetime | None:
-        """When at most ``wanted`` are left of those before ``until``; None: already at the start."""
-        at = self.before(until) - wanted - 1
-        return self.over[at] if at >= 0 else None
+        """Return the time from which at most ``wanted`` windows remain before ``until``.
+
+        Return None if no more than ``wanted`` windows lie before ``until`` in the first place.
+        """
+        index = self.before(until) - wanted - 1
+        return self.over[index] if index >= 0 else None
 
 
-def chances_between(policy: Policy, after: datetime, until: datetime, bound: timedelta) -> int:
-    """How many chances are left between two times; ``bound`` is the t_rot of the claim."""
+def chances_between(
+    policy: Policy, after: datetime, until: datetime, max_duration: timedelta
+) -> int:
+    """Return the number of maintenance windows in which a rotation can start between two times.
+
+    Windows that the policy's exclusions block do not count. If the windows never close, return how many
+    rotations of ``max_duration`` each fit into the time outside exclusions.
+    """
     if is_continuous(policy.windows, after):
-        return open_time(policy.exclusions, after, until) // bound
+        return open_time(policy.exclusions, after, until) // max_duration
     return chances(policy, after, until).count(after, until)
 
 
 def chances(policy: Policy, after: datetime, until: datetime) -> Chances:
-    """The chances of windows with pauses from about ``after`` to at least ``until``."""
+    """Return the maintenance windows between two times in which a rotation can start despite exclusions.
+
+    The result covers a wider range, from the midnight before ``after`` to at least ``until``. It is
+    meaningful only for a policy whose windows close at some point.
+    """
     day = _midnight(after)
-    pages = max(1, -(-(until - day) // HORIZON))
-    return _chances(policy.windows, policy.exclusions, day, pages)
+    horizons = max(1, -(-(until - day) // HORIZON))
+    return _cached_chances(policy.windows, policy.exclusions, day, horizons)
 
 
 def few_left_from(
-    policy: Policy, after: datetime, until: datetime, bound: timedelta
+    policy: Policy, after: datetime, until: datetime, max_duration: timedelta
 ) -> datetime | None:
-    """From when on at most K chances are left before ``until``; None when that holds at ``after``."""
+    """Return the time from which at most ``minRotationChances`` usable windows remain before ``until``.
+
+    Return None if that is already the case at ``after``. If the maintenance windows never close, each
+    ``max_duration`` (the longest that a rotation can take) outside exclusions counts as one window.
+    """
     if is_continuous(policy.windows, after):
-        return _open_time_left_from(
-            policy.exclusions, after, until, times(policy.chances + 1, bound)
+        return _open_time_runs_short_at(
+            policy.exclusions, after, until, times(policy.chances + 1, max_duration)
         )
     since = chances(policy, after, until).left(until, policy.chances)
     return since if since is not None and since > after else None
 
 
 def open_spans(policy: Policy, after: datetime, until: datetime) -> Iterator[Occurrence]:
-    """What exclusions leave of the occurrences that reach into ``[after, until)``, in order."""
-    for entry in occurrences(policy.windows, after, until):
-        yield from _free(entry, merged(policy.exclusions))
+    """Yield, in order, the periods in which a maintenance window is open and no exclusion applies.
+
+    Every window that overlaps ``[after, until)`` is included, and is not cut off at those two times.
+    """
+    for occurrence in occurrences(policy.windows, after, until):
+        yield from _subtract_exclusions(occurrence, merged(policy.exclusions))
 
 
 def open_time(exclusions: Exclusions, after: datetime, until: datetime) -> timedelta:
-    """How much of ``[after, until)`` lies outside the exclusions."""
-    parts = _free(Occurrence(after, until), merged(exclusions))
+    """Return how much of the period ``[after, until)`` is not covered by any exclusion."""
+    parts = _subtract_exclusions(Occurrence(after, until), merged(exclusions))
     return sum((part.end - part.start for part in parts), ZERO)
 
 
 @lru_cache(maxsize=256)
 def merged(exclusions: Exclusions) -> tuple[Occurrence, ...]:
-    """The exclusions' union: in order, disjoint, without empty ones."""
+    """Return the exclusions as sorted periods, joining any that overlap or touch and dropping empty ones."""
     spans: list[Occurrence] = []
-    for entry in sorted(exclusions, key=lambda entry: (entry.start, entry.end)):
-        if entry.start >= entry.end:
+    for exclusion in sorted(exclusions, key=lambda exclusion: (exclusion.start, exclusion.end)):
+        if exclusion.start >= exclusion.end:
             continue
-        if spans and entry.start <= spans[-1].end:
-            spans[-1] = Occurrence(spans[-1].start, max(spans[-1].end, entry.end))
+        if spans and exclusion.start <= spans[-1].end:
+            spans[-1] = Occurrence(spans[-1].start, max(spans[-1].end, exclusion.end))
         else:
-            spans.append(Occurrence(entry.start, entry.end))
+            spans.append(Occurrence(exclusion.start, exclusion.end))
     return tuple(spans)
 
 
-def _open_time_left_from(
+def _open_time_runs_short_at(
     exclusions: Exclusions, after: datetime, until: datetime, wanted: timedelta
 ) -> datetime | None:
-    """From when on less than ``wanted`` of open time is left before ``until``; None: already so."""
-    for part in reversed(tuple(_free(Occurrence(after, until), merged(exclusions)))):
+    """Return the time from which less than ``wanted`` remains before ``until``, not counting exclusions.
+
+    Return None if that is already the case at ``after``.
+    """
+    for part in reversed(tuple(_subtract_exclusions(Occurrence(after, until), merged(exclusions)))):
         length = part.end - part.start
         if length >= wanted:
-            # At that very time all of it is still left.
+            # At `part.end - wanted`, exactly `wanted` still remains, so return the next instant.
             return part.end - wanted + timedelta.resolution
         wanted -= length
     return None
@@ -131,21 +173,23 @@ def _midnight(at: datetime) -> datetime:
 
 
 @lru_cache(maxsize=256)
-def _chances(windows: Windows, exclusions: Exclusions, day: datetime, pages: int) -> Chances:
-    spans = merged(exclusions)
+def _cached_chances(
+    windows: Windows, exclusions: Exclusions, day: datetime, horizons: int
+) -> Chances:
+    excluded = merged(exclusions)
     usable: list[datetime] = []
     over: list[datetime] = []
-    for entry in turns(occurrences(windows, day, shifted(day, pages * HORIZON))):
-        parts = tuple(_free(entry, spans))
-        since = _usable(parts)
+    for occurrence in turns(occurrences(windows, day, shifted(day, horizons * HORIZON))):
+        parts = tuple(_subtract_exclusions(occurrence, excluded))
+        since = _usable_from(parts)
         if since is not None:
             usable.append(since)
             over.append(parts[-1].end)
     return Chances(tuple(usable), tuple(over))
 
 
-def _usable(parts: tuple[Occurrence, ...]) -> datetime | None:
-    """When the parts have been open for a minute together; None when they never are."""
+def _usable_from(parts: tuple[Occurrence, ...]) -> datetime | None:
+    """Return the time at which the periods add up to one minute, or None if they are shorter in total."""
     missing = ENOUGH
     for part in parts:
         if part.end - part.start >= missing:
@@ -154,15 +198,20 @@ def _usable(parts: tuple[Occurrence, ...]) -> datetime | None:
     return None
 
 
-def _free(entry: Occurrence, spans: tuple[Occurrence, ...]) -> Iterator[Occurrence]:
-    """The parts of an occurrence outside disjoint spans, in order."""
-    start = entry.start
-    first = bisect_right(spans, start, key=lambda span: span.end)
-    for span in spans[first:]:
-        if span.start >= entry.end:
+def _subtract_exclusions(
+    occurrence: Occurrence, excluded: tuple[Occurrence, ...]
+) -> Iterator[Occurrence]:
+    """Yield, in order, the parts of an open window that lie outside the ``excluded`` periods.
+
+    ``excluded`` must be sorted and must not overlap.
+    """
+    start = occurrence.start
+    first = bisect_right(excluded, start, key=lambda span: span.end)
+    for span in excluded[first:]:
+        if span.start >= occurrence.end:
             break
         if span.start > start:
             yield Occurrence(start, span.start)
         start = span.end
-    if start < entry.end:
-        yield Occurrence(start, entry.end)
+    if start < occurrence.end:
+        yield Occurrence(start, occurrence.end)

@@ -1,8 +1,11 @@
-"""When a NodeClaim is due to be rotated, which one comes first, and when starts are gated by time.
+"""Decides when a NodeClaim becomes due for rotation, and in which order due NodeClaims are rotated.
 
-Owns the trigger (deadline minus lead time, an explicit age, a request, exclusions ahead) and the
-order. Leaves the figures to :mod:`hooks.rotation.policy.schedule` and all other conditions of a candidate
-to :mod:`hooks.rotation.selection.candidates`.
+A NodeClaim becomes due some time before it expires, at an explicit ``ageThreshold``, on request, on
+drift, or ahead of an exclusion (a period in which no rotation may start). This module also finds the
+times at which maintenance windows and exclusions begin and end.
+
+:mod:`hooks.rotation.policy.schedule` computes the durations used here.
+:mod:`hooks.rotation.selection.candidates` checks all other conditions for rotating a NodeClaim.
 """
 
 from __future__ import annotations
@@ -28,125 +31,167 @@ OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
 
 
 def is_due(policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime) -> bool:
-    """Whether the claim is to be rotated as soon as the gates let it.
+    """Return whether the NodeClaim should be rotated as soon as a rotation is allowed to start.
 
-    So it is once its lead time has begun (strictly after that instant), when somebody asked for
-    it, when it has drifted and the policy says so, or when an exclusion ahead leaves
-    no more than K chances.
+    A NodeClaim is due strictly after it reaches its age threshold, when a user has requested its
+    rotation, or when it has drifted and the policy rotates drifted nodes. It is also due when an
+    upcoming exclusion leaves it no more than ``minRotationChances`` maintenance windows before it
+    expires.
     """
     if is_requested(pool, claim) or (claim.drifted and policy.rotate_drifted):
         return True
-    since = _ordinarily(policy, claim, schedule)
+    since = _due_by_age_at(policy, claim, schedule)
     if since is not None and now > since:
         return True
     if not policy.exclusions:
         return False
-    since = _with_exclusions(policy, claim, schedule, now)
+    since = _due_by_exclusions_at(policy, claim, schedule, now)
     return since is not None and since <= now
 
 
 def due_at(
     policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime
 ) -> datetime | None:
-    """The time from which the claim is due, as things look now; in the past or now: due already.
+    """Return the time at which the NodeClaim becomes due for rotation, given the current state.
 
-    None: never by itself (no deadline and no explicit ageThreshold).
+    A time at or before ``now`` means that the NodeClaim is already due. None means that it never
+    becomes due by age, because it does not expire and the policy sets no explicit ``ageThreshold``.
     """
     if is_requested(pool, claim) or (claim.drifted and policy.rotate_drifted):
         return now
-    since = _ordinarily(policy, claim, schedule)
-    sooner = _with_exclusions(policy, claim, schedule, now) if policy.exclusions else None
-    if since is None or sooner is None:
-        return since
-    return min(since, sooner)
+    by_age = _due_by_age_at(policy, claim, schedule)
+    by_exclusions = (
+        _due_by_exclusions_at(policy, claim, schedule, now) if policy.exclusions else None
+    )
+    if by_age is None or by_exclusions is None:
+        return by_age
+    return min(by_age, by_exclusions)
 
 
 def is_requested(pool: Pool, claim: Claim) -> bool:
-    """Whether an operator asked for this claim, or for all that were created before some time."""
-    before = pool.due_before
-    return claim.due_requested or (isinstance(before, datetime) and claim.created < before)
+    """Return whether a user has requested the rotation of this NodeClaim.
+
+    The request is either on the NodeClaim itself, or on the NodePool for all NodeClaims created before
+    a given time.
+    """
+    cutoff = pool.due_before
+    return claim.due_requested or (isinstance(cutoff, datetime) and claim.created < cutoff)
 
 
 def has_only_drifted(
     policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime
 ) -> bool:
-    """Whether a due claim wouldn't be but for its drift; those come after all others."""
+    """Return whether drift is the only reason why a due NodeClaim needs to be rotated.
+
+    Such NodeClaims are rotated after all other due NodeClaims.
+    """
     return claim.drifted and not is_due(policy, pool, replace(claim, drifted=False), schedule, now)
 
 
 def order_key(claim: Claim) -> OrderKey:
-    """What claims are sorted by: deadline, then age, then name; those without a deadline come last."""
-    end = deadline(claim)
-    return (end is None, end or claim.created, claim.created, claim.name)
+    """Return the key that sorts NodeClaims for rotation: by expiry time, then creation time, then name.
+
+    NodeClaims that never expire sort last.
+    """
+    expiry = deadline(claim)
+    return (expiry is None, expiry or claim.created, claim.created, claim.name)
 
 
 def is_excluded(policy: Policy, now: datetime) -> Exclusion | None:
-    """The exclusion that gates starts now; of several the one that lasts longest."""
-    active = [entry for entry in policy.exclusions if entry.start <= now < entry.end]
-    return max(active, key=lambda entry: entry.end, default=None)
+    """Return the policy's exclusion that currently blocks rotations from starting, or None.
+
+    If several exclusions apply, return the one that ends last.
+    """
+    active = [
+        exclusion for exclusion in policy.exclusions if exclusion.start <= now < exclusion.end
+    ]
+    return max(active, key=lambda exclusion: exclusion.end, default=None)
 
 
 def next_gate_edge(policy: Policy, now: datetime) -> datetime | None:
-    """When a window or an exclusion next begins or ends after now; None when neither ever does."""
-    spans = merged(policy.exclusions)
-    edges = (
-        _window_edge(policy, now),
-        *(edge for span in spans for edge in (span.start, span.end)),
+    """Return the next time at which a maintenance window or an exclusion begins or ends.
+
+    Return None if there is no such time after ``now``.
+    """
+    excluded = merged(policy.exclusions)
+    boundaries = (
+        _next_window_boundary(policy, now),
+        *(boundary for span in excluded for boundary in (span.start, span.end)),
     )
-    return min((edge for edge in edges if edge is not None and edge > now), default=None)
+    return min(
+        (boundary for boundary in boundaries if boundary is not None and boundary > now),
+        default=None,
+    )
 
 
-def _window_edge(policy: Policy, now: datetime) -> datetime | None:
+def _next_window_boundary(policy: Policy, now: datetime) -> datetime | None:
+    """Return the next time at which the maintenance windows open or close, or None if they never do."""
     if is_continuous(policy.windows, now):
         return None
     current = open_occurrence(policy.windows, now)
     return next_opening(policy.windows, now) if current is None else current.end
 
 
-def _ordinarily(policy: Policy, claim: Claim, schedule: Schedule) -> datetime | None:
-    """When the lead time begins; an explicit age holds for claims without a deadline as well."""
+def _due_by_age_at(policy: Policy, claim: Claim, schedule: Schedule) -> datetime | None:
+    """Return the time at which the NodeClaim becomes due by age alone, or None if it never does.
+
+    An explicit ``ageThreshold`` also applies to NodeClaims that never expire.
+    """
     if policy.age_threshold is not None:
         return shifted(claim.created, policy.age_threshold)
-    end, lead = deadline(claim), lead_time(policy, schedule, claim)
-    return None if end is None or lead is None else shifted(end, -lead)
+    expiry, lead = deadline(claim), lead_time(policy, schedule, claim)
+    return None if expiry is None or lead is None else shifted(expiry, -lead)
 
 
-def _with_exclusions(
+def _due_by_exclusions_at(
     policy: Policy, claim: Claim, schedule: Schedule, now: datetime
 ) -> datetime | None:
-    """When few chances are left while an exclusion still lies ahead; now when that holds already."""
-    end = deadline(claim)
-    ahead = None if end is None else _last_before(policy, end)
-    if end is None or ahead is None or ahead.end <= now:
+    """Return the time at which the NodeClaim becomes due because an exclusion blocks its later windows.
+
+    That is when at most ``minRotationChances`` maintenance windows remain while a current or upcoming
+    exclusion has not ended. Return ``now`` if that is already the case, and None if no exclusion makes
+    the NodeClaim due.
+    """
+    expiry = deadline(claim)
+    exclusion = None if expiry is None else _last_exclusion_before(policy, expiry)
+    if expiry is None or exclusion is None or exclusion.end <= now:
         return None
-    bound = t_rot(policy, claim.termination_grace_period)
-    until = shifted(end, -bound)
-    # Beyond the last exclusion K + 1 chances take K + 1 periods at most, so these need no count.
-    plenty = schedule.window_lead + 2 * schedule.period
-    if not schedule.continuous and (until - ahead.end > plenty or until - now > FARTHEST):
+    max_duration = t_rot(policy, claim.termination_grace_period)
+    latest_start = shifted(expiry, -max_duration)
+    # After the last exclusion, minRotationChances + 1 windows take at most that many window periods. A
+    # NodeClaim with more time than that has enough windows, so there is no need to count them.
+    ample_time = schedule.window_lead + 2 * schedule.period
+    if not schedule.continuous and (
+        latest_start - exclusion.end > ample_time or latest_start - now > FARTHEST
+    ):
         return None
-    since = few_left_from(policy, now, until, bound)
+    since = few_left_from(policy, now, latest_start, max_duration)
     if since is None:
         return now
-    return since if since < ahead.end else None
+    return since if since < exclusion.end else None
 
 
-def _last_before(policy: Policy, end: datetime) -> Occurrence | None:
-    spans = merged(policy.exclusions)
-    at = bisect_left(spans, end, key=lambda span: span.start) - 1
-    return spans[at] if at >= 0 else None
+def _last_exclusion_before(policy: Policy, end: datetime) -> Occurrence | None:
+    """Return the last excluded period that begins before ``end``, or None if there is none."""
+    excluded = merged(policy.exclusions)
+    index = bisect_left(excluded, end, key=lambda span: span.start) - 1
+    return excluded[index] if index >= 0 else None
 
 
 def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
-    """Whether a surge can't finish before the claim's deadline."""
-    due = deadline(claim)
-    if not policy.fallback or due is None:
+    """Return whether the NodeClaim should be deleted without waiting for a successor node.
+
+    That is the case when the policy enables ``surge.forcefulFallback`` and the NodeClaim expires too
+    soon for a normal rotation to be sure to finish.
+    """
+    expiry = deadline(claim)
+    if not policy.fallback or expiry is None:
         return False
-    return due - now < t_rot(policy, claim.termination_grace_period)
+    return expiry - now < t_rot(policy, claim.termination_grace_period)
 
 
 def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:
-    """How the claim would be rotated now."""
+    """Return the mode in which the NodeClaim would be rotated now: surge, forceful fallback or recreate."""
     if policy.recreate:
         return Mode.RECREATE
     return Mode.FALLBACK if fallback_applies(policy, claim, now) else Mode.SURGE

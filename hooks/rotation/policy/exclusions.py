@@ -1,6 +1,9 @@
-"""What exclusions take away from nodes: are K chances left to each, from its creation on?
+"""Warns when a policy's exclusions leave nodes too few maintenance windows in which to be rotated.
 
-They aren't part of P, or one holiday would make A negative all year; so this is looked at apart.
+An exclusion is a period in which no rotation may start. Each node should get ``minRotationChances``
+windows between its creation and its expiry. Exclusions are checked separately instead of being counted
+into the time between windows, because one holiday would otherwise make the age threshold negative for
+the whole year.
 """
 
 from __future__ import annotations
@@ -19,73 +22,97 @@ from hooks.rotation.policy.windows import HORIZON, Occurrence
 
 
 @dataclass(frozen=True, slots=True)
-class _Life:
-    """A node's time: that of a claim, or, without a name, of one that could be born then."""
+class _Lifespan:
+    """The time from a node's creation to its expiry.
+
+    ``max_duration`` is the longest that the node's rotation can take. ``name`` is the NodeClaim's name,
+    and is empty for a hypothetical node that does not exist yet.
+    """
 
     begin: datetime
     end: datetime
-    bound: timedelta
+    max_duration: timedelta
     name: str = ""
 
 
 def exclusion_findings(
     policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """Warn when an exclusion leaves a claim, or a node born now or as it begins, fewer than K chances."""
-    ahead = tuple(span for span in merged(policy.exclusions) if span.end > now)
-    lives = [
-        life
-        for life in (*_claims(policy, claims, schedule), *_births(policy, pool, ahead, now))
-        if life.end > now and any(span.start < life.end and span.end > life.begin for span in ahead)
+    """Yield a warning if exclusions leave a node fewer than ``minRotationChances`` maintenance windows.
+
+    The check covers the existing NodeClaims, a hypothetical node created now, and a hypothetical node
+    created at the start of each upcoming exclusion.
+    """
+    upcoming = tuple(span for span in merged(policy.exclusions) if span.end > now)
+    lifespans = [
+        lifespan
+        for lifespan in (
+            *_existing_lifespans(policy, claims, schedule),
+            *_future_lifespans(policy, pool, upcoming, now),
+        )
+        if lifespan.end > now
+        and any(span.start < lifespan.end and span.end > lifespan.begin for span in upcoming)
     ]
-    if not lives:
+    if not lifespans:
         return
-    line = chances(policy, min(life.begin for life in lives), max(life.end for life in lives))
-    short = [
-        (count, life)
-        for life in lives
-        if (count := _count(policy, schedule, line, life)) < policy.chances
+    timeline = chances(
+        policy,
+        min(lifespan.begin for lifespan in lifespans),
+        max(lifespan.end for lifespan in lifespans),
+    )
+    affected = [
+        (count, lifespan)
+        for lifespan in lifespans
+        if (count := _count_chances(policy, schedule, timeline, lifespan)) < policy.chances
     ]
-    if short:
-        yield warning(Code.EXCLUSION_SHORTENS_LEAD, _message(policy, short))
+    if affected:
+        yield warning(Code.EXCLUSION_SHORTENS_LEAD, _message(policy, affected))
 
 
-def _claims(policy: Policy, claims: tuple[Claim, ...], schedule: Schedule) -> Iterator[_Life]:
+def _existing_lifespans(
+    policy: Policy, claims: tuple[Claim, ...], schedule: Schedule
+) -> Iterator[_Lifespan]:
+    """Yield the lifespan of each existing NodeClaim that would have enough windows without exclusions."""
     for claim in claims:
         lifetime = known(claim.expire_after)
-        bound = t_rot(policy, claim.termination_grace_period)
-        # One whose own expireAfter is too short is told as ShortLead, exclusions or not.
-        if claim.deleting or lifetime is None or lifetime <= schedule.window_lead + bound:
+        max_duration = t_rot(policy, claim.termination_grace_period)
+        # A NodeClaim whose own expireAfter is too short gets a ShortLead warning, with or without
+        # exclusions.
+        if claim.deleting or lifetime is None or lifetime <= schedule.window_lead + max_duration:
             continue
-        yield _Life(claim.created, shifted(claim.created, lifetime), bound, claim.name)
+        yield _Lifespan(claim.created, shifted(claim.created, lifetime), max_duration, claim.name)
 
 
-def _births(
-    policy: Policy, pool: Pool, ahead: tuple[Occurrence, ...], now: datetime
-) -> Iterator[_Life]:
+def _future_lifespans(
+    policy: Policy, pool: Pool, upcoming: tuple[Occurrence, ...], now: datetime
+) -> Iterator[_Lifespan]:
+    """Yield the lifespans of hypothetical nodes created now and at the start of each upcoming exclusion."""
     lifetime = known(pool.expire_after)
     if lifetime is None:
         return
-    bound = t_rot(policy, pool.termination_grace_period)
-    for begin in (now, *(span.start for span in ahead)):
+    max_duration = t_rot(policy, pool.termination_grace_period)
+    for begin in (now, *(span.start for span in upcoming)):
         if now <= begin <= now + HORIZON:
-            yield _Life(begin, shifted(begin, lifetime), bound)
+            yield _Lifespan(begin, shifted(begin, lifetime), max_duration)
 
 
-def _count(policy: Policy, schedule: Schedule, line: Chances, life: _Life) -> int:
-    until = shifted(life.end, -life.bound)
+def _count_chances(
+    policy: Policy, schedule: Schedule, timeline: Chances, lifespan: _Lifespan
+) -> int:
+    """Return the number of maintenance windows in which the node's rotation can start and finish in time."""
+    latest_start = shifted(lifespan.end, -lifespan.max_duration)
     if schedule.continuous:
-        return open_time(policy.exclusions, life.begin, until) // life.bound
-    return line.count(life.begin, until)
+        return open_time(policy.exclusions, lifespan.begin, latest_start) // lifespan.max_duration
+    return timeline.count(lifespan.begin, latest_start)
 
 
-def _message(policy: Policy, short: list[tuple[int, _Life]]) -> str:
-    fewest, life = min(short, key=lambda entry: (entry[0], entry[1].begin, entry[1].name))
-    named = sorted(entry.name for _, entry in short if entry.name)
-    whom = f"NodeClaims {listed(named)}" if named else "new nodes"
+def _message(policy: Policy, affected: list[tuple[int, _Lifespan]]) -> str:
+    fewest, worst = min(affected, key=lambda entry: (entry[0], entry[1].begin, entry[1].name))
+    claim_names = sorted(entry.name for _, entry in affected if entry.name)
+    subject = f"NodeClaims {listed(claim_names)}" if claim_names else "new nodes"
     return (
-        f"exclusions leave {whom} fewer than K = {policy.chances} chances; worst, a node of "
-        f"{format_stamp(life.begin)} with deadline {format_stamp(life.end)} gets {fewest}: shorten "
+        f"exclusions leave {subject} fewer than K = {policy.chances} chances; worst, a node of "
+        f"{format_stamp(worst.begin)} with deadline {format_stamp(worst.end)} gets {fewest}: shorten "
         f"the exclusions, open a window between them, or raise expireAfter "
-        f"({format_people(life.end - life.begin)})"
+        f"({format_people(worst.end - worst.begin)})"
     )

@@ -1,7 +1,9 @@
-"""Can the settings guarantee K chances before each deadline, and do they fit together?
+"""Checks that the settings of a RotationPolicy and a NodePool let each node be rotated before it expires.
 
-Owns the checks of single settings and of A and G. Leaves numbers of nodes to
-:mod:`hooks.rotation.policy.throughput`. Each message tells the figures and what to change.
+The checks cover individual settings, the age at which a node becomes due, and whether each node is
+guaranteed ``minRotationChances`` maintenance windows. :mod:`hooks.rotation.policy.throughput` has the
+checks that depend on the number of nodes. Each message gives the values involved and says what to
+change.
 """
 
 from __future__ import annotations
@@ -17,15 +19,15 @@ from hooks.rotation.model.objects import Claim, Policy, Pool, Span
 from hooks.rotation.policy.schedule import Schedule, known, t_rot
 
 HARD_CAP: Final = timedelta(days=21)
-"""EKS Auto Mode ends every node at that age, its drain included."""
+"""The maximum lifetime of a node in EKS Auto Mode, including the time to drain the node."""
 _RECOMMENDED_CHANCES: Final = 2
 _NODES: Final = "nodes"
-_OF_EVERY_NODE: Final = frozenset({"cpu", "memory"})
+_RESOURCES_OF_EVERY_NODE: Final = frozenset({"cpu", "memory"})
 
 
 def blockers_of_policy(policy: Policy) -> Iterator[Finding]:
-    """What makes a policy unusable for every pool."""
-    yield from _without_windows(policy)
+    """Yield a fatal finding for each setting that makes the RotationPolicy unusable for any NodePool."""
+    yield from _check_windows_open(policy)
     if policy.chances < 1:
         yield fatal(
             Code.K_BELOW_ONE,
@@ -41,12 +43,13 @@ def blockers_of_policy(policy: Policy) -> Iterator[Finding]:
         )
 
 
-def _without_windows(policy: Policy) -> Iterator[Finding]:
-    closed = [place for place, window in enumerate(policy.windows) if not window.days]
-    if policy.windows and not closed:
+def _check_windows_open(policy: Policy) -> Iterator[Finding]:
+    """Yield a fatal finding if the policy has no maintenance windows, or has a window without any days."""
+    without_days = [index for index, window in enumerate(policy.windows) if not window.days]
+    if policy.windows and not without_days:
         return
-    field = "spec.maintenanceWindows" + (f"[{closed[0]}].days" if closed else "")
-    if len(closed) == len(policy.windows):
+    field = "spec.maintenanceWindows" + (f"[{without_days[0]}].days" if without_days else "")
+    if len(without_days) == len(policy.windows):
         text = (
             "the maintenance windows never open (P = 0): "
             "give maintenanceWindows an entry with at least one day"
@@ -57,23 +60,30 @@ def _without_windows(policy: Policy) -> Iterator[Finding]:
 
 
 def blockers_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> Iterator[Finding]:
-    """Whether A and G, of a policy that is usable as such, let the pool be rotated in time."""
+    """Yield a fatal finding if the NodePool's nodes expire too early to be rotated under the policy.
+
+    That is the case when the derived age threshold is not positive, or when an explicit
+    ``ageThreshold`` guarantees no maintenance window before expiry. The policy must already have passed
+    :func:`blockers_of_policy`.
+    """
     lifetime, age = schedule.expire_after, schedule.age_threshold
     if lifetime is None or age is None:
         return
     if policy.age_threshold is None and age <= ZERO:
-        yield fatal(Code.A_NON_POSITIVE, _no_age(policy, pool, schedule, lifetime, age))
+        yield fatal(
+            Code.A_NON_POSITIVE, _non_positive_age_message(policy, pool, schedule, lifetime, age)
+        )
     if policy.age_threshold is not None and schedule.chances is not None and schedule.chances < 1:
         yield fatal(
             Code.OVERRIDE_G_BELOW_ONE,
             f"ageThreshold A = {format_people(age)} leaves no complete window (G = "
             f"{schedule.chances}) before expireAfter E = {format_people(lifetime)} of NodePool "
-            f"{pool.name}: " + _lower_age(schedule, lifetime, 1),
+            f"{pool.name}: " + _lower_age_advice(schedule, lifetime, 1),
         )
 
 
 def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
-    """What is questionable in a policy whatever pool it governs."""
+    """Yield warnings about settings of the RotationPolicy that are risky for any NodePool."""
     if policy.chances == 1:
         yield warning(
             Code.K_BELOW_TWO,
@@ -103,7 +113,10 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
 
 
 def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> Iterator[Finding]:
-    """What is questionable in a pool's own settings, whatever the windows are."""
+    """Yield warnings about the NodePool's ``terminationGracePeriod``, ``expireAfter`` and ``limits``.
+
+    None of these warnings depends on the maintenance windows.
+    """
     grace, estimate = pool.termination_grace_period, policy.drain_estimate
     if grace is None:
         yield warning(
@@ -118,26 +131,32 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
             f"terminationGracePeriod {format_people(grace)}, which ends every drain: "
             "lower drainEstimate, or raise terminationGracePeriod",
         )
-    over = _over_the_cap(pool, claims)
-    if over:
+    excess = _describe_excess_lifetime(pool, claims)
+    if excess:
         yield warning(
             Code.HARD_CAP_EXCEEDED,
             f"expireAfter + terminationGracePeriod is over the 21d that EKS Auto Mode allows: "
-            f"{over}; lower either of them",
+            f"{excess}; lower either of them",
         )
-    full = sorted(_exhausted(pool))
-    if full and not policy.recreate:
+    exhausted = sorted(_exhausted_limits(pool))
+    if exhausted and not policy.recreate:
         yield warning(
             Code.NO_HEADROOM,
-            f"limits leave no room for a successor: {', '.join(full)}; raise spec.limits",
+            f"limits leave no room for a successor: {', '.join(exhausted)}; raise spec.limits",
         )
 
 
 def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
-    """Whether A and G, which are feasible, are wise."""
+    """Yield warnings if the age at which nodes become due for rotation is valid but poorly chosen.
+
+    A low age threshold rotates nodes very often. A high explicit ``ageThreshold`` leaves nodes fewer
+    than ``minRotationChances`` maintenance windows before they expire.
+    """
     lifetime, age, chances = schedule.expire_after, schedule.age_threshold, schedule.chances
     if age is not None and age < schedule.period:
-        yield hardly_older(policy, age, schedule.period, _longer_life(policy, schedule))
+        yield hardly_older(
+            policy, age, schedule.period, _recommended_expire_after(policy, schedule)
+        )
     if policy.age_threshold is None or lifetime is None or chances is None:
         return
     if chances < policy.chances:
@@ -145,86 +164,108 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
             Code.OVERRIDE_G_BELOW_K,
             f"ageThreshold A = {format_people(policy.age_threshold)} leaves G = {chances} windows "
             f"before expireAfter E = {format_people(lifetime)}, fewer than minRotationChances K = "
-            f"{policy.chances}: " + _lower_age(schedule, lifetime, policy.chances),
+            f"{policy.chances}: " + _lower_age_advice(schedule, lifetime, policy.chances),
         )
 
 
-def _longer_life(policy: Policy, schedule: Schedule) -> timedelta | None:
-    """The expireAfter that lets A be as long as P; None if the pool's does."""
+def _recommended_expire_after(policy: Policy, schedule: Schedule) -> timedelta | None:
+    """Return the ``expireAfter`` that allows an age threshold as long as the time between two windows.
+
+    Return None if the policy has an explicit ``ageThreshold`` and the NodePool's ``expireAfter`` needs
+    no change.
+    """
     lifetime = schedule.expire_after
     needed = schedule.window_lead + schedule.t_rot + schedule.period
-    short = policy.age_threshold is None or (lifetime is not None and lifetime < needed)
-    return needed if short else None
+    too_short = policy.age_threshold is None or (lifetime is not None and lifetime < needed)
+    return needed if too_short else None
 
 
 def hardly_older(
-    policy: Policy, age: timedelta, period: timedelta, longer_life: timedelta | None = None
+    policy: Policy, age: timedelta, period: timedelta, expire_after: timedelta | None = None
 ) -> Finding:
-    """Told of an A below P."""
+    """Return the warning that nodes become due at an age shorter than the time between two windows.
+
+    ``period`` is the longest time from one maintenance window's opening to the next. ``expire_after``
+    is the value to recommend for the NodePool, or None to recommend none.
+    """
     settings = []
-    if longer_life is not None:
-        settings.append(f"expireAfter to {format_setting(longer_life)} or more")
+    if expire_after is not None:
+        settings.append(f"expireAfter to {format_setting(expire_after)} or more")
     if policy.age_threshold is not None:
         settings.append(f"ageThreshold to {format_setting(period)} or more")
-    lever = f"raise {' and '.join(settings)}, or add windows"
+    advice = f"raise {' and '.join(settings)}, or add windows"
     if policy.age_threshold is None and policy.chances > _RECOMMENDED_CHANCES:
-        lever += ", or lower minRotationChances"
+        advice += ", or lower minRotationChances"
     return warning(
         Code.A_VERY_AGGRESSIVE,
         f"ageThreshold A = {format_people(age)} is shorter than the window period P = "
         f"{format_people(period)}, so each node is renewed within its first "
-        f"{format_people(age + period)}: {lever}",
+        f"{format_people(age + period)}: {advice}",
     )
 
 
 def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | None:
-    """Told of a claim whose own expireAfter doesn't leave it K windows, or with an explicit A one."""
+    """Return a warning if the NodeClaim's own ``expireAfter`` leaves it too few maintenance windows.
+
+    The NodeClaim must live long enough for ``minRotationChances`` windows. With an explicit
+    ``ageThreshold``, it must also get one window after reaching that age. Return None if it does.
+    """
     lifetime = known(claim.expire_after)
     if lifetime is None or not is_short_of_lead(policy, schedule, claim):
         return None
-    formula, needed = "K*P + t_rot", _lead(policy, schedule, claim)
-    prospect = "it is rotated at the first opportunity and may be expired by force"
-    lever = "add windows"
-    one = _until_one(policy, schedule, claim)
-    if one is not None and lifetime < one:
-        formula, needed = "A + P + t_rot", one
-    elif one is not None:
-        prospect = f"it can't be sure of K = {policy.chances} windows, whatever its ageThreshold"
+    formula, needed = "K*P + t_rot", _required_lead_time(policy, schedule, claim)
+    consequence = "it is rotated at the first opportunity and may be expired by force"
+    advice = "add windows"
+    for_one_window = _lifetime_for_one_window(policy, schedule, claim)
+    if for_one_window is not None and lifetime < for_one_window:
+        formula, needed = "A + P + t_rot", for_one_window
+    elif for_one_window is not None:
+        consequence = f"it can't be sure of K = {policy.chances} windows, whatever its ageThreshold"
     if policy.age_threshold is not None and lifetime <= policy.age_threshold:
-        prospect, lever = "it is expired by force before it comes due", "lower ageThreshold"
+        consequence, advice = "it is expired by force before it comes due", "lower ageThreshold"
     return warning(
         Code.SHORT_LEAD,
         f"NodeClaim {claim.name} lives {format_people(lifetime)} (its own expireAfter), but "
-        f"{formula} = {format_people(needed)}: {prospect}; raise expireAfter in the NodePool for its "
-        f"successors, or {lever}",
+        f"{formula} = {format_people(needed)}: {consequence}; raise expireAfter in the NodePool for its "
+        f"successors, or {advice}",
     )
 
 
 def is_short_of_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
-    """Whether :func:`short_lead` has something to tell; this alone is cheap."""
+    """Return whether the NodeClaim's own ``expireAfter`` leaves it too few maintenance windows.
+
+    This is the same check as :func:`short_lead`, but cheaper because it builds no message.
+    """
     lifetime = known(claim.expire_after)
     if lifetime is None or claim.deleting or schedule.period <= ZERO:
         return False
-    one = _until_one(policy, schedule, claim)
-    return lifetime <= _lead(policy, schedule, claim) or (one is not None and lifetime < one)
+    for_one_window = _lifetime_for_one_window(policy, schedule, claim)
+    return lifetime <= _required_lead_time(policy, schedule, claim) or (
+        for_one_window is not None and lifetime < for_one_window
+    )
 
 
-def _lead(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta:
-    """What K windows before its deadline take of a claim's life."""
+def _required_lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta:
+    """Return the time that the NodeClaim needs for ``minRotationChances`` windows plus one rotation."""
     return schedule.window_lead + t_rot(policy, claim.termination_grace_period)
 
 
-def _until_one(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
-    """How long a claim must live to be sure of one window; None: an automatic A sees to it."""
+def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
+    """Return how long the NodeClaim must live to get one maintenance window after its ``ageThreshold``.
+
+    Return None if ``ageThreshold`` is ``auto``, because the derived threshold already allows for that
+    window.
+    """
     if policy.age_threshold is None:
         return None
-    bound = t_rot(policy, claim.termination_grace_period)
-    return policy.age_threshold + schedule.period + bound
+    max_duration = t_rot(policy, claim.termination_grace_period)
+    return policy.age_threshold + schedule.period + max_duration
 
 
-def _no_age(
+def _non_positive_age_message(
     policy: Policy, pool: Pool, schedule: Schedule, lifetime: timedelta, age: timedelta
 ) -> str:
+    """Return the message for an ``expireAfter`` that is too short to derive a positive age threshold."""
     period, count = schedule.period, policy.chances
     needed = format_setting(schedule.window_lead + schedule.t_rot)
     advice = [f"raise expireAfter of NodePool {pool.name} above {needed}"]
@@ -242,7 +283,8 @@ def _no_age(
     )
 
 
-def _lower_age(schedule: Schedule, lifetime: timedelta, count: int) -> str:
+def _lower_age_advice(schedule: Schedule, lifetime: timedelta, count: int) -> str:
+    """Return advice on which setting to change so that each node is guaranteed ``count`` windows."""
     highest = lifetime - schedule.t_rot - count * schedule.period
     if highest > ZERO:
         return f"lower ageThreshold to {format_setting(highest)} or less, or set it to auto"
@@ -250,38 +292,44 @@ def _lower_age(schedule: Schedule, lifetime: timedelta, count: int) -> str:
     return f"raise expireAfter above {format_setting(needed)}, or add windows"
 
 
-def _over_the_cap(pool: Pool, claims: tuple[Claim, ...]) -> str:
-    """Who lives too long, in words; the pool's template goes before the claims it no longer shapes."""
+def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
+    """Return a phrase that names what exceeds EKS Auto Mode's maximum node lifetime, or "" if nothing does.
+
+    The NodePool's template is reported first. Existing NodeClaims, which keep the values that they were
+    created with, are named only if the template is within the maximum.
+    """
     if not pool.auto_mode:
         return ""
     if pool.expire_after is None:
         return "Never in the NodePool's template"
-    total = _lifetime(pool.expire_after, pool.termination_grace_period)
+    total = _lifetime_with_drain(pool.expire_after, pool.termination_grace_period)
     if total > HARD_CAP:
         return f"{format_people(total)} in the NodePool's template"
-    long = sorted(
+    too_long = sorted(
         claim.name
         for claim in claims
-        if _lifetime(claim.expire_after, claim.termination_grace_period) > HARD_CAP
+        if _lifetime_with_drain(claim.expire_after, claim.termination_grace_period) > HARD_CAP
     )
-    return f"existing NodeClaims {listed(long)}" if long else ""
+    return f"existing NodeClaims {listed(too_long)}" if too_long else ""
 
 
-def _lifetime(expire_after: Span, grace: Span) -> timedelta:
+def _lifetime_with_drain(expire_after: Span, grace: Span) -> timedelta:
     lifetime = known(expire_after)
     return ZERO if lifetime is None else lifetime + (known(grace) or ZERO)
 
 
-def _exhausted(pool: Pool) -> Iterator[str]:
+def _exhausted_limits(pool: Pool) -> Iterator[str]:
+    """Yield the resources in the NodePool's ``spec.limits`` that leave no capacity for another node."""
     for resource, limit in pool.limits.items():
         used = pool.used.get(resource, 0)
-        # A limit of zero on what no node here has bars other nodes, and takes no room from these.
-        counts = used > 0 or resource in _OF_EVERY_NODE
-        if used + 1 > limit if resource == _NODES else counts and used >= limit:
+        # A zero limit on a resource that no node uses, such as GPUs, only rules out other instance
+        # types. It does not prevent another node like the existing ones.
+        is_relevant = used > 0 or resource in _RESOURCES_OF_EVERY_NODE
+        if used + 1 > limit if resource == _NODES else is_relevant and used >= limit:
             yield resource
 
 
-def listed(items: list[str], most: int = 5) -> str:
-    """Names for people: the first few, and how many more there are."""
-    more = f" and {len(items) - most} more" if len(items) > most else ""
-    return ", ".join(items[:most]) + more
+def listed(items: list[str], limit: int = 5) -> str:
+    """Return the first ``limit`` items as a comma-separated list for a message, as in "a, b and 3 more"."""
+    more = f" and {len(items) - limit} more" if len(items) > limit else ""
+    return ", ".join(items[:limit]) + more

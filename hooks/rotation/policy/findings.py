@@ -1,7 +1,7 @@
-"""All that is wrong with a pool's settings, collected: severity, code, figures, what to change.
+"""Runs all checks of a RotationPolicy and its NodePool, and returns the problems found in a fixed order.
 
-Owns which checks apply when, and the order. Findings are data: a fatal one blocks starts, no
-finding ever stops a rotation in flight.
+A problem is called a finding. It has a severity, a code, and a message that says what to change. A
+fatal finding prevents new rotations from starting. No finding stops a rotation that is in progress.
 """
 
 from __future__ import annotations
@@ -30,33 +30,37 @@ __all__ = ["fatal_findings", "findings", "policy_findings", "short_lead"]
 def findings(
     policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> tuple[Finding, ...]:
-    """Every finding about a governed pool, in the order of :class:`Code`, one for each code.
+    """Return all problems with the settings of a NodePool and its RotationPolicy, sorted by code.
 
-    What would follow from a fatal figure is left out: it would only hide the cause. Claims that
-    come with a short lead are told one by one by :func:`short_lead`.
+    There is at most one finding for each :class:`Code`. If a finding is fatal, the warnings that would
+    follow from it are omitted because they would hide the cause. Warnings about individual NodeClaims
+    that expire too early are not included: :func:`short_lead` returns those.
     """
-    blocking = fatal_findings(policy, pool, schedule)
-    found = [*blocking, *warnings_of_policy(policy), *warnings_of_pool(policy, pool, claims)]
-    if not blocking:
-        found += warnings_of_age(policy, schedule)
-        found += throughput_findings(policy, pool, claims, schedule, now)
-        found += exclusion_findings(policy, pool, claims, schedule, now)
-    return tuple(sorted(found, key=place))
+    fatal = fatal_findings(policy, pool, schedule)
+    result = [*fatal, *warnings_of_policy(policy), *warnings_of_pool(policy, pool, claims)]
+    if not fatal:
+        result += warnings_of_age(policy, schedule)
+        result += throughput_findings(policy, pool, claims, schedule, now)
+        result += exclusion_findings(policy, pool, claims, schedule, now)
+    return tuple(sorted(result, key=place))
 
 
 def fatal_findings(policy: Policy, pool: Pool, schedule: Schedule) -> tuple[Finding, ...]:
-    """The findings that block starts, without a look at the claims; ``schedule`` is the pool's."""
+    """Return the problems with the settings that prevent any rotation from starting in the NodePool.
+
+    The NodeClaims are not examined. ``schedule`` must be the one computed for this NodePool.
+    """
     unusable = tuple(blockers_of_policy(policy))
     return unusable or tuple(blockers_of_pool(policy, pool, schedule))
 
 
 def policy_findings(policy: Policy | BrokenPolicy, now: datetime) -> tuple[Finding, ...]:
-    """What can be told of a policy alone, as long as no pool is governed by it."""
+    """Return the problems that can be found in a RotationPolicy alone, for one that governs no NodePool."""
     if isinstance(policy, BrokenPolicy):
         return policy.problems
-    blocking = tuple(blockers_of_policy(policy))
-    found = [*blocking, *warnings_of_policy(policy)]
+    fatal = tuple(blockers_of_policy(policy))
+    result = [*fatal, *warnings_of_policy(policy)]
     age, period = policy.age_threshold, window_figures(policy.windows, now).period
-    if not blocking and age is not None and age < period:
-        found.append(hardly_older(policy, age, period))
-    return tuple(sorted(found, key=place))
+    if not fatal and age is not None and age < period:
+        result.append(hardly_older(policy, age, period))
+    return tuple(sorted(result, key=place))

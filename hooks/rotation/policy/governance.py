@@ -1,4 +1,8 @@
-"""Which RotationPolicy governs a NodePool: the most specific selector that matches; a tie is nobody."""
+"""Decides which RotationPolicy applies to (governs) a NodePool.
+
+The policy with the most specific matching ``nodePoolSelector`` wins. If several are equally specific,
+none applies.
+"""
 
 from __future__ import annotations
 
@@ -12,30 +16,37 @@ from hooks.rotation.model.selectors import matches
 
 
 class Kind(StrEnum):
-    """How a pool stands to the policies."""
+    """Whether a RotationPolicy applies to a NodePool and, if none does, why not."""
 
     GOVERNED = "governed"
     NONE = "none"
-    """No selector matches: the pool isn't rotated."""
+    """No RotationPolicy's selector matches the NodePool, so its nodes are not rotated."""
     CONFLICT = "conflict"
-    """Several match with the same number of constraints: refused."""
+    """Several RotationPolicies match the NodePool with equally specific selectors, so none applies."""
     INVALID = "invalid"
-    """The most specific one can't be read; it wins all the same, and no other takes over."""
+    """The most specific matching RotationPolicy is invalid. No less specific policy takes its place."""
 
 
 @dataclass(frozen=True, slots=True)
 class Governance:
-    """The outcome; ``policy`` is there only when governed, ``names`` are the winners' by name."""
+    """The result of looking up the RotationPolicy that applies to a NodePool.
+
+    ``policy`` is set only if ``kind`` is ``GOVERNED``. ``names`` holds the sorted names of the most
+    specific matching policies, of which there are several in a conflict.
+    """
 
     kind: Kind
     policy: Policy | None = None
     names: tuple[str, ...] = ()
     problems: tuple[Finding, ...] = ()
-    """Of an invalid winner."""
+    """The validation errors of the matching RotationPolicy if it is invalid, and otherwise empty."""
 
 
 def govern(policies: tuple[Policy | BrokenPolicy, ...], labels: Mapping[str, str]) -> Governance:
-    """Resolve the governing policy of a pool with these labels; the order of policies is of no matter."""
+    """Return which RotationPolicy applies to a NodePool with these labels, or why none does.
+
+    The most specific matching selector wins. The order of ``policies`` does not matter.
+    """
     best = -1
     winners: list[Policy | BrokenPolicy] = []
     for policy in policies:
@@ -59,5 +70,8 @@ def govern(policies: tuple[Policy | BrokenPolicy, ...], labels: Mapping[str, str
 
 
 def specificity(selector: Selector) -> int:
-    """How many constraints a selector makes; the empty one, which matches all, makes none."""
+    """Return the number of labels and expressions in a selector.
+
+    The empty selector, which matches everything, has zero.
+    """
     return len(selector.match_labels) + len(selector.match_expressions)

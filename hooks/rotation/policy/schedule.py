@@ -1,8 +1,8 @@
-"""The derived figures: when nodes come due, how many chances they have, how many fit a window.
+"""Computes when a NodePool's nodes become due, how many windows each gets, and how many fit in a window.
 
-Owns the formulas and their symbols (P, D, K, E, A, G, C, t_rot, t_rot_est). Leaves the judgement
-on them to :mod:`hooks.rotation.policy.findings`. ``t_rot`` bounds one rotation and guards deadlines;
-``t_rot_est`` is what one is expected to take and only measures throughput.
+docs/sizing.md explains the formulas, and :mod:`hooks.rotation.policy.findings` checks the results. Two
+durations of a rotation are used. The maximum duration makes sure that a rotation ends before the node
+expires. The expected duration is used only to estimate throughput.
 """
 
 from __future__ import annotations
@@ -22,110 +22,131 @@ from hooks.rotation.model.objects import (
 from hooks.rotation.policy.windows import window_figures
 
 BUFFER: Final = timedelta(minutes=2)
-"""Slack on the side of deadlines: for the passes that a rotation has to wait for."""
+"""A margin added to the maximum duration of a rotation, for the time spent waiting between syncs."""
 UNSET_GRACE: Final = timedelta(hours=1)
-"""What an absent terminationGracePeriod counts as, because nothing bounds such a drain."""
-_USUAL_FAILURE_PAUSE: Final = timedelta(minutes=10)
+"""The drain duration to assume when ``terminationGracePeriod`` is unset and the drain has no time limit."""
+_DEFAULT_FAILURE_PAUSE: Final = timedelta(minutes=10)
 
 USUAL_PROVISIONING: Final = timedelta(minutes=5)
-_USUAL_DRAIN: Final = timedelta(minutes=10)
-_SHORTEST_SERVICE: Final = timedelta(seconds=1)
-_BACKOFF_CAP: Final = 8
-_DOUBLINGS: Final = 3
-_FOREVER: Final = timedelta(days=365_000)
+_DEFAULT_DRAIN_ESTIMATE: Final = timedelta(minutes=10)
+_MIN_START_INTERVAL: Final = timedelta(seconds=1)
+_MAX_BACKOFF_FACTOR: Final = 8
+_MAX_BACKOFF_DOUBLINGS: Final = 3
+_MAX_DURATION: Final = timedelta(days=365_000)
 
 
 @dataclass(frozen=True, slots=True)
 class Schedule:
-    """The figures of one pool under one policy, its template standing for its nodes."""
+    """The timing of rotations in one NodePool under its RotationPolicy.
+
+    The values are computed from the NodePool's template, not from its existing NodeClaims.
+    """
 
     period: timedelta
-    """P; zero when the windows never open."""
+    """The longest time from one maintenance window's opening to the next, or zero if none ever opens."""
     shortest: timedelta
-    """D, the shortest occurrence."""
+    """The length of the shortest maintenance window."""
     gap: timedelta
-    """The shortest closed time between two occurrences."""
+    """The shortest time from one maintenance window's closing to the next one's opening."""
     continuous: bool
-    """Whether the union of the windows never closes."""
+    """Whether the maintenance windows together are open all the time."""
     window_lead: timedelta
-    """K times P."""
+    """The time in which ``minRotationChances`` windows are sure to open: that number times ``period``."""
     t_rot: timedelta
-    """Upper bound of one rotation."""
+    """The longest that one rotation can take."""
     t_rot_est: timedelta
-    """Expected duration of one rotation."""
+    """The time that one rotation is expected to take."""
     service: timedelta
-    """From one start to the next: t_rot_est and cooldownAfter."""
+    """The expected time from the start of one rotation to the next, including ``cooldownAfter``."""
     expire_after: timedelta | None
-    """E of the template; None for Never, absent and unreadable."""
+    """The ``expireAfter`` of the NodePool's template, or None if it is ``Never``, unset or invalid."""
     age_threshold: timedelta | None
-    """A, which may be negative; None when there is neither E nor an explicit one."""
+    """The age at which a node becomes due for rotation.
+
+    The value is negative if ``expireAfter`` is too short. It is None if nodes never expire and the
+    policy sets no explicit ``ageThreshold``.
+    """
     chances: int | None
-    """G, the window occurrences that each node is sure to get; None without E or windows."""
+    """The number of maintenance windows that each node is guaranteed between becoming due and expiring.
+
+    The value is None if nodes never expire or no window ever opens.
+    """
     capacity: int
-    """C, the starts that fit the shortest occurrence (or 24 hours of a union that never closes)."""
+    """The number of rotations that can start in the shortest window, or in 24 hours if always open."""
     lanes: int = 1
-    """How many rotations run side by side; C counts them all."""
+    """The number of rotations that may run concurrently. ``capacity`` is already multiplied by it."""
 
 
 def derive(policy: Policy, pool: Pool, now: datetime) -> Schedule:
-    """All figures of a pool under its policy, from the UTC date of ``now`` on."""
+    """Compute the timing of rotations for a NodePool under its RotationPolicy.
+
+    The maintenance windows are evaluated from the UTC date of ``now`` onward.
+    """
     figures = window_figures(policy.windows, now)
-    bound = t_rot(policy, pool.termination_grace_period)
-    expected = t_rot_est(policy, pool.termination_grace_period)
-    service = max(expected + policy.cooldown_after, _SHORTEST_SERVICE)
+    max_duration = t_rot(policy, pool.termination_grace_period)
+    expected_duration = t_rot_est(policy, pool.termination_grace_period)
+    start_interval = max(expected_duration + policy.cooldown_after, _MIN_START_INTERVAL)
     expire_after = known(pool.expire_after)
     window_lead = times(policy.chances, figures.period)
     threshold = policy.age_threshold
     if threshold is None and expire_after is not None:
-        threshold = expire_after - (window_lead + bound)
+        threshold = expire_after - (window_lead + max_duration)
     return Schedule(
         period=figures.period,
         shortest=figures.shortest,
         gap=figures.gap,
         continuous=figures.continuous,
         window_lead=window_lead,
-        t_rot=bound,
-        t_rot_est=expected,
-        service=service,
+        t_rot=max_duration,
+        t_rot_est=expected_duration,
+        service=start_interval,
         expire_after=expire_after,
         age_threshold=threshold,
-        chances=_chances(policy, expire_after, threshold, bound, figures.period),
-        capacity=-(-figures.shortest // service) * policy.parallelism,
+        chances=_guaranteed_windows(policy, expire_after, threshold, max_duration, figures.period),
+        capacity=-(-figures.shortest // start_interval) * policy.parallelism,
         lanes=policy.parallelism,
     )
 
 
 def t_rot(policy: Policy, grace: Span) -> timedelta:
-    """The bound of one rotation: readyTimeout, terminationGracePeriod (1h when unset), 2 minutes."""
+    """Return the longest that one rotation can take: ``readyTimeout``, plus ``grace``, plus two minutes.
+
+    ``grace`` is the node's ``terminationGracePeriod``. It counts as one hour if it is unset or invalid.
+    """
     known_grace = known(grace)
     return policy.ready_timeout + (UNSET_GRACE if known_grace is None else known_grace) + BUFFER
 
 
 def t_rot_est(policy: Policy, grace: Span) -> timedelta:
-    """What one rotation is expected to take: the estimates for provisioning and drain.
+    """Return how long one rotation is expected to take: the time to provision a node plus the time to drain.
 
-    Unset, they are the usual 5 and 10 minutes. Neither counts more than what ends that part,
-    readyTimeout and terminationGracePeriod.
+    The policy's two estimates default to 5 and 10 minutes. The provisioning estimate is capped at
+    ``readyTimeout``, and the drain estimate at ``grace``, the node's ``terminationGracePeriod``.
     """
     provisioning, drain = policy.provisioning_estimate, policy.drain_estimate
     if provisioning is None:
         provisioning = USUAL_PROVISIONING
     if drain is None:
-        drain = _USUAL_DRAIN
+        drain = _DEFAULT_DRAIN_ESTIMATE
     limit = known(grace)
     return min(provisioning, policy.ready_timeout) + (drain if limit is None else min(drain, limit))
 
 
 def deadline(claim: Claim) -> datetime | None:
-    """When Karpenter expires the claim by force; None when it never does or that can't be read."""
+    """Return the time at which Karpenter forcefully expires the NodeClaim.
+
+    Return None if its ``expireAfter`` is ``Never``, unset or invalid.
+    """
     lifetime = known(claim.expire_after)
     return None if lifetime is None else shifted(claim.created, lifetime)
 
 
 def lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
-    """How long before its deadline the claim comes due, by its own E and tGP; None without a deadline.
+    """Return how long before its expiry the NodeClaim becomes due for rotation, or None if it never expires.
 
-    With an explicit ageThreshold that is E - A, otherwise K times P and one t_rot.
+    With an explicit ``ageThreshold``, that is ``expireAfter`` minus the threshold. Otherwise it is the
+    time for ``minRotationChances`` maintenance windows plus the maximum duration of one rotation. The
+    NodeClaim's own ``expireAfter`` and ``terminationGracePeriod`` are used, not the NodePool's.
     """
     lifetime = known(claim.expire_after)
     if lifetime is None:
@@ -136,50 +157,65 @@ def lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | N
 
 
 def failure_pause(policy: Policy) -> timedelta:
-    """The policy's failurePause, or when unset 10 minutes and never less than cooldownAfter."""
+    """Return how long a NodePool waits after a failed rotation before it starts another.
+
+    That is the policy's ``failurePause`` or, if unset, the longer of 10 minutes and ``cooldownAfter``.
+    """
     if policy.failure_pause is not None:
         return policy.failure_pause
-    return max(_USUAL_FAILURE_PAUSE, policy.cooldown_after)
+    return max(_DEFAULT_FAILURE_PAUSE, policy.cooldown_after)
 
 
 def backoff(policy: Policy, retry_count: int | Malformed) -> timedelta:
-    """How long a failed claim waits: retryBackoff, doubled with each further failure, to 8 times at most.
+    """Return how long to wait before retrying a NodeClaim whose rotation has failed ``retry_count`` times.
 
-    An unreadable count waits longest.
+    The wait starts at ``retryBackoff`` and doubles with each further failure, up to 8 times that value.
+    An invalid count gets the longest wait.
     """
     if isinstance(retry_count, Malformed):
-        return policy.retry_backoff * _BACKOFF_CAP
-    return policy.retry_backoff * (1 << min(max(retry_count - 1, 0), _DOUBLINGS))
+        return policy.retry_backoff * _MAX_BACKOFF_FACTOR
+    return policy.retry_backoff * (1 << min(max(retry_count - 1, 0), _MAX_BACKOFF_DOUBLINGS))
 
 
 def known(span: Span) -> timedelta | None:
-    """The duration, if there is one that can be read."""
+    """Return the value if it is a valid duration, or None if it is unset, ``Never`` or invalid."""
     return span if isinstance(span, timedelta) else None
 
 
 def times(count: int, span: timedelta) -> timedelta:
-    """Multiply without overflow, up to a thousand years."""
-    return span * max(0, min(count, _FOREVER // span)) if span > ZERO else ZERO
+    """Return ``count`` times ``span``, limited to between zero and a thousand years to avoid an overflow."""
+    return span * max(0, min(count, _MAX_DURATION // span)) if span > ZERO else ZERO
 
 
-def _chances(
+def _guaranteed_windows(
     policy: Policy,
     expire_after: timedelta | None,
     threshold: timedelta | None,
-    bound: timedelta,
+    max_duration: timedelta,
     period: timedelta,
 ) -> int | None:
+    """Return the number of maintenance windows that a node is guaranteed between becoming due and expiring.
+
+    Return None if nodes never expire or no window ever opens.
+    """
     if expire_after is None or threshold is None or period <= ZERO:
         return None
-    # A derived A below zero can't make a node due before it exists; an explicit one is refused.
+    # A node cannot be due before it exists, so a negative derived threshold counts as zero. A negative
+    # explicit threshold is rejected elsewhere.
     age = threshold if policy.age_threshold is not None else max(threshold, ZERO)
-    return (expire_after - age - bound) // period
+    return (expire_after - age - max_duration) // period
 
 
 def is_overdue(policy: Policy, started: datetime | Malformed | None, now: datetime) -> bool:
-    """Whether an attempt has waited longer than readyTimeout."""
+    """Return whether more than the policy's ``readyTimeout`` has passed since ``started``.
+
+    Return False if ``started`` is missing or invalid.
+    """
     return isinstance(started, datetime) and now - started > policy.ready_timeout
 
 
 NOT_CREATED_AFTER: Final = timedelta(seconds=30)
-"""A placeholder that has been listed for this long and still isn't there was refused."""
+"""How long to wait for Metacontroller to create a requested placeholder Pod.
+
+If the Pod still does not exist after this time, the API server is assumed to have rejected it.
+"""

@@ -1,7 +1,9 @@
-"""Do enough starts fit into the windows for all the nodes there are?
+"""Warns when the maintenance windows are too short or too rare to rotate all of a NodePool's nodes in time.
 
-Owns arrival against capacity, nodes that come due together, and windows that lie too close.
-Leaves single nodes to :mod:`hooks.rotation.policy.feasibility`. It only warns and never changes A.
+There are three checks: nodes become due faster than they can be rotated, many nodes become due
+together, and windows lie too close to each other. The checks only warn, and never change the age at
+which nodes become due. :mod:`hooks.rotation.policy.feasibility` has the checks that concern a single
+node.
 """
 
 from __future__ import annotations
@@ -21,33 +23,45 @@ from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.schedule import Schedule, deadline, lead_time, t_rot, times
 from hooks.rotation.policy.windows import DAY, HORIZON
 
-_MOST_NODES: Final = 10**6
-"""Beyond what any cluster holds; a status may claim any number."""
+_MAX_NODES: Final = 10**6
+"""A cap on the node count taken from a NodePool's status, which can hold any number.
+
+No real cluster has this many nodes.
+"""
 
 
 @dataclass(frozen=True, slots=True)
-class _Life:
-    """The end of a claim's life: its deadline, when it comes due, its last start in time."""
+class _ClaimTimes:
+    """The times at which a NodeClaim expires, becomes due, and must start rotating at the latest."""
 
-    end: datetime
+    expiry: datetime
     due: datetime
-    latest: datetime
+    latest_start: datetime
 
 
 def throughput_findings(
     policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """Warn of more nodes than starts, for a pool whose A is feasible."""
-    yield from _arrival(pool, claims, schedule)
-    yield from _burst(policy, claims, schedule, now)
-    yield from _spillover(schedule)
+    """Yield warnings if the maintenance windows cannot fit the rotations of all the NodePool's nodes.
+
+    Call this only for a NodePool whose settings have no fatal finding.
+    """
+    yield from _check_average_rate(pool, claims, schedule)
+    yield from _check_burst(policy, claims, schedule, now)
+    yield from _check_window_gap(schedule)
 
 
-def _arrival(pool: Pool, claims: tuple[Claim, ...], schedule: Schedule) -> Iterator[Finding]:
-    """C < N*P/A: more nodes come due in a period than can be started in its window."""
+def _check_average_rate(
+    pool: Pool, claims: tuple[Claim, ...], schedule: Schedule
+) -> Iterator[Finding]:
+    """Yield a warning if, on average, more nodes become due between two windows than one window can rotate.
+
+    The number of nodes that become due is the node count, times the time between windows, divided by
+    the age threshold.
+    """
     count = sum(not claim.deleting for claim in claims)
     if not claims:
-        count = int(min(pool.used.get("nodes", 0), _MOST_NODES))
+        count = int(min(pool.used.get("nodes", 0), _MAX_NODES))
     age = schedule.age_threshold
     if age is None or age <= ZERO:
         return
@@ -58,75 +72,84 @@ def _arrival(pool: Pool, claims: tuple[Claim, ...], schedule: Schedule) -> Itera
             Code.THROUGHPUT_BELOW_ARRIVAL,
             f"{count} nodes, each due at age A = {format_people(age)}, take up to {needed} starts in "
             f"each {format_people(period)}, but only C = {schedule.capacity} fit: "
-            + _more_room(schedule, needed),
+            + _capacity_advice(schedule, needed),
         )
 
 
-def _burst(
+def _check_burst(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """More nodes with one deadline than can be started in all the chances that they share."""
-    lives = _lives(policy, claims, schedule, now)
+    """Yield a warning if more NodeClaims expire at about the same time than their windows can rotate.
+
+    NodeClaims are grouped by the last maintenance window in which their rotation can start.
+    """
+    claim_times = _upcoming_claim_times(policy, claims, schedule, now)
     if schedule.continuous:
-        yield from _burst_without_pauses(lives, schedule, now)
+        yield from _check_burst_always_open(claim_times, schedule, now)
         return
-    line = chances(policy, now, shifted(now, HORIZON))
-    groups = Counter(line.before(life.latest) for life in lives)
-    turns = policy.chances if schedule.chances is None else schedule.chances
-    # Whether a batch is too large is a matter of all its windows; who is late, of those still left.
-    room = {
-        last: min(turns, max(0, last - line.gone(now))) * schedule.capacity
+    timeline = chances(policy, now, shifted(now, HORIZON))
+    groups = Counter(timeline.before(entry.latest_start) for entry in claim_times)
+    window_count = policy.chances if schedule.chances is None else schedule.chances
+    # Whether a group is too large depends on all of its windows. How many of its NodeClaims will be
+    # late depends only on the windows that remain.
+    starts_left = {
+        last: min(window_count, max(0, last - timeline.gone(now))) * schedule.capacity
         for last, size in groups.items()
-        if size > turns * schedule.capacity
+        if size > window_count * schedule.capacity
     }
-    late = {last: groups[last] - fit for last, fit in room.items()}
+    late = {last: groups[last] - starts for last, starts in starts_left.items()}
     if not late:
         return
     last = max(late, key=lambda last: (late[last], -last))
-    who, count = f"{groups[last]} NodeClaims have", sum(late.values())
-    if not room[last]:
+    subject, count = f"{groups[last]} NodeClaims have", sum(late.values())
+    if not starts_left[last]:
         text = (
-            f"{who} no window left in which they could make it before their deadlines, so {count} "
+            f"{subject} no window left in which they could make it before their deadlines, so {count} "
             "can't: add a window before then"
         )
     else:
         text = (
-            f"{who} the window of {format_stamp(line.usable[last - 1] - ENOUGH)} as their last "
-            f"chance, but only {room[last]} starts fit till then "
-            f"({room[last] // schedule.capacity}*C, C = {schedule.capacity}): {count} can't make "
+            f"{subject} the window of {format_stamp(timeline.usable[last - 1] - ENOUGH)} as their last "
+            f"chance, but only {starts_left[last]} starts fit till then "
+            f"({starts_left[last] // schedule.capacity}*C, C = {schedule.capacity}): {count} can't make "
             "it before their deadlines; "
-            + _more_room(schedule, -(-groups[last] // turns))
+            + _capacity_advice(schedule, -(-groups[last] // window_count))
             + ", or renew some of them earlier (noderotation rotate)"
         )
     yield warning(Code.THROUGHPUT_BURST_SHORTFALL, text)
 
 
-def _burst_without_pauses(
-    lives: list[_Life], schedule: Schedule, now: datetime
+def _check_burst_always_open(
+    claim_times: list[_ClaimTimes], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """Of a union that never closes: serve all in order, lane by lane, and see who is late.
+    """Yield a warning if NodeClaims would expire before their turn although the windows are always open.
 
-    K*P is minutes there, so K*C, a figure of days, would tell nothing about nodes of one deadline.
+    The rotations are simulated in order, each in the next free lane (concurrent rotation). Counting
+    starts per window would say nothing here: the capacity is given per day, but nodes become due only
+    minutes before they must start.
     """
-    free, late = [now] * schedule.lanes, 0
-    for life in lives:
-        start = max(free[0], life.due)
-        if shifted(start, schedule.t_rot_est) > life.end:
+    lane_free_at, late = [now] * schedule.lanes, 0
+    for entry in claim_times:
+        start = max(lane_free_at[0], entry.due)
+        if shifted(start, schedule.t_rot_est) > entry.expiry:
             late += 1
         else:
-            heapreplace(free, shifted(start, schedule.service))
+            heapreplace(lane_free_at, shifted(start, schedule.service))
     if late:
         yield warning(
             Code.THROUGHPUT_BURST_SHORTFALL,
-            f"{len(lives)} NodeClaims come due so close together, one every "
+            f"{len(claim_times)} NodeClaims come due so close together, one every "
             f"{format_people(schedule.service / schedule.lanes)}, that {late} can't make it "
             "before their deadlines: set an explicit ageThreshold that is lower, "
             "shorten cooldownAfter, or renew some of them earlier (noderotation rotate)",
         )
 
 
-def _spillover(schedule: Schedule) -> Iterator[Finding]:
-    """A rotation that starts late in one window is still running when the next one opens."""
+def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
+    """Yield a warning if a rotation started late in one maintenance window would run into the next window.
+
+    The rotation's ``cooldownAfter`` counts as part of its duration.
+    """
     if schedule.continuous or schedule.service <= schedule.gap:
         return
     yield warning(
@@ -138,29 +161,34 @@ def _spillover(schedule: Schedule) -> Iterator[Finding]:
     )
 
 
-def _lives(
+def _upcoming_claim_times(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
-) -> list[_Life]:
-    """Those whose last possible start lies in the coming 54 weeks, in order; what is later may wait."""
-    lives = []
+) -> list[_ClaimTimes]:
+    """Return the expiry, due and latest start times of the NodeClaims that must start within 54 weeks.
+
+    The result is in rotation order. NodeClaims whose latest start lies further ahead can wait, and are
+    omitted.
+    """
+    claim_times = []
     for claim in sorted(claims, key=order_key):
-        end, lead = deadline(claim), lead_time(policy, schedule, claim)
-        if claim.deleting or end is None or lead is None:
+        expiry, lead = deadline(claim), lead_time(policy, schedule, claim)
+        if claim.deleting or expiry is None or lead is None:
             continue
-        latest = shifted(end, -t_rot(policy, claim.termination_grace_period))
-        if now < latest <= shifted(now, HORIZON):
-            lives.append(_Life(end, shifted(end, -lead), latest))
-    return lives
+        latest_start = shifted(expiry, -t_rot(policy, claim.termination_grace_period))
+        if now < latest_start <= shifted(now, HORIZON):
+            claim_times.append(_ClaimTimes(expiry, shifted(expiry, -lead), latest_start))
+    return claim_times
 
 
-def _more_room(schedule: Schedule, starts: int) -> str:
+def _capacity_advice(schedule: Schedule, starts: int) -> str:
+    """Return advice on which settings to change so that ``starts`` rotations fit in one window."""
     if schedule.continuous:
         return "raise expireAfter, or shorten cooldownAfter"
-    longer = times((starts - 1) // schedule.lanes, schedule.service)
-    if longer >= DAY:
-        # No entry is as long, so that would help nobody.
+    min_length = times((starts - 1) // schedule.lanes, schedule.service)
+    if min_length >= DAY:
+        # A single maintenanceWindows entry cannot be longer than a day, so do not suggest that.
         return "add windows, or shorten cooldownAfter"
     return (
-        f"make each window longer than {format_people(longer)}, add windows, "
+        f"make each window longer than {format_people(min_length)}, add windows, "
         "or shorten cooldownAfter"
     )

@@ -1,7 +1,8 @@
-"""NodePools in which nothing is rotated, whatever their ages and windows are.
+"""Warns about NodePool settings that prevent rotation regardless of node ages and maintenance windows.
 
-Owns these findings, which warn and block nothing by themselves: somebody may want it so. Leaves to
-:mod:`hooks.rotation.selection.candidates` and :mod:`hooks.rotation.steps.start` what keeps a start away.
+The warnings themselves block nothing, because the settings may be intentional.
+:mod:`hooks.rotation.selection.candidates` and :mod:`hooks.rotation.steps.start` decide whether a
+rotation starts.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from hooks.rotation.successor.requirements import follows_from
 
 
 def unrotatable(policy: Policy, pool: Pool) -> Iterator[Finding]:
-    """Why nodes of the pool are never rotated under the policy."""
+    """Yield a warning for each setting of the NodePool that keeps the policy from rotating its nodes."""
     if pool.built_in:
         yield warning(
             ObjectCode.BUILT_IN_NODEPOOL,
@@ -44,15 +45,16 @@ def unrotatable(policy: Policy, pool: Pool) -> Iterator[Finding]:
             '(if there are none, add the default too: {nodes: "10%"})',
             "spec.disruption.budgets",
         )
-    narrowed = [
-        f"{each.key} (minValues: {each.min_values})"
-        for each in pool.requirements
-        if each.min_values > 1 and any(follows_from(each.key, key) for key in policy.required)
+    conflicting = [
+        f"{requirement.key} (minValues: {requirement.min_values})"
+        for requirement in pool.requirements
+        if requirement.min_values > 1
+        and any(follows_from(requirement.key, key) for key in policy.required)
     ]
-    if narrowed and not pool.static and not policy.recreate:
+    if conflicting and not pool.static and not policy.recreate:
         yield warning(
             ObjectCode.MIN_VALUES_CONFLICT,
-            f"the NodePool wants a choice of {', '.join(narrowed)}, but "
+            f"the NodePool wants a choice of {', '.join(conflicting)}, but "
             "surge.matchNodeRequirements.required allows only the old node's value, so Karpenter can "
             "bring no such successor: take minValues out of the NodePool, or what fixes it out of required",
             "spec.template.spec.requirements",

@@ -1,9 +1,12 @@
-"""When maintenance windows are open: their union's real occurrences, and figures about them.
+"""Computes when a policy's maintenance windows are open, and how long and how far apart the openings are.
 
-Owns the calendar: days, midnight, 24:00, DST, merging. Leaves exclusions to
-:mod:`hooks.rotation.policy.chances`, and what P and D are good for to :mod:`hooks.rotation.policy.schedule`.
-All times are aware UTC; an occurrence is ``[start, end)`` and belongs to the local day on which it
-starts. Everything is cached by the windows and a UTC date, so that a pass costs microseconds.
+Windows that overlap or touch are merged. Each resulting open period is an occurrence, ``[start, end)``
+in timezone-aware UTC, and belongs to the local day on which it starts. This module handles weekdays,
+midnight, ``24:00`` and daylight saving time. Results are cached by windows and UTC date, so a sync
+spends only microseconds here.
+
+:mod:`hooks.rotation.policy.chances` subtracts the policy's exclusions.
+:mod:`hooks.rotation.policy.schedule` derives the timing of rotations from the results.
 """
 
 from __future__ import annotations
@@ -37,27 +40,39 @@ __all__ = [
 Windows: TypeAlias = tuple[Window, ...]
 
 DAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
-"""As a policy writes them, by their numbers."""
+"""The weekday names used in a RotationPolicy, indexed by weekday number (Monday is 0)."""
 HORIZON: Final = timedelta(weeks=54)
-"""How far ahead the figures look: a year with all its DST changes, and a bit."""
+"""How far ahead maintenance windows are evaluated.
+
+This is a little over a year, so that it includes every daylight saving time change.
+"""
 NO_TIME: Final = timedelta(0)
 TICK: Final = timedelta(minutes=1)
-"""What P collapses to when the union never closes."""
+"""The value used as the time between two window openings when the maintenance windows never close."""
 DAY: Final = timedelta(days=1)
 
-_CYCLE: Final = timedelta(days=8)
-"""A week and more than DST can add to it: what is open for longer left nothing of its week out."""
+_MAX_WEEKLY_OCCURRENCE: Final = timedelta(days=8)
+"""A week, plus more than a daylight saving time change can add to a week.
+
+Maintenance windows that stay open for longer than this cover every hour of the week.
+"""
 _HORIZON_DAYS: Final = HORIZON.days
-_MARGIN: Final = 9
-"""Days enumerated before and after: more than a week, so that what is open there is seen whole."""
-_MINUTES: Final = 24 * 60
+_MARGIN_DAYS: Final = 9
+"""The number of extra days for which windows are computed before and after a requested range.
+
+This is more than a week, so that a window that is open at either end of the range is seen in full.
+"""
+_MINUTES_PER_DAY: Final = 24 * 60
 _FIRST_DAY: Final = date.min.toordinal() + 2
 _LAST_DAY: Final = date.max.toordinal() - 2
 
 
 @dataclass(frozen=True, slots=True)
 class Occurrence:
-    """One span ``[start, end)`` in which the union of the windows is open."""
+    """An uninterrupted period ``[start, end)`` in which at least one maintenance window is open.
+
+    The same type also represents other periods, such as merged exclusions.
+    """
 
     start: datetime
     end: datetime
@@ -65,117 +80,142 @@ class Occurrence:
 
 @dataclass(frozen=True, slots=True)
 class WindowFigures:
-    """What the coming 54 weeks of a union look like; all zero when it never opens."""
+    """The length and spacing of a policy's maintenance windows over the next 54 weeks.
+
+    All durations are zero if no window ever opens.
+    """
 
     period: timedelta
-    """P: largest gap between two turns' starts; one minute when the union never closes."""
+    """The longest time from one window's opening to the next, or one minute if the windows never close.
+
+    A window that stays open for weeks counts as opening once a day.
+    """
     shortest: timedelta
-    """D: shortest occurrence; 24 hours when the union never closes."""
+    """The length of the shortest maintenance window, or 24 hours if the windows never close."""
     gap: timedelta
-    """Shortest closed time between two occurrences; zero when the union never closes."""
+    """The shortest time from one window's closing to the next opening, or zero if they never close."""
     continuous: bool = False
-    """Whether the union never closes."""
+    """Whether the maintenance windows together are open all the time."""
 
 
 def occurrences(windows: Windows, after: datetime, until: datetime) -> tuple[Occurrence, ...]:
-    """All occurrences of the union that reach into ``[after, until)``, in order and disjoint.
+    """Return the periods in which a maintenance window is open and that overlap ``[after, until)``.
 
-    Overlapping and touching ones are merged. They aren't cut at ``after`` and ``until``; one that
-    has been open for more than a week before may seem to start later than it did, and one that is
-    open for more than a week beyond may seem to end sooner.
+    The periods are sorted, and those that overlap or touch are merged. They are not cut off at
+    ``after`` and ``until``. However, a period that extends more than a week outside that range may be
+    returned shorter than it really is.
     """
-    pages = max(1, -(-(until - after) // HORIZON))
-    line = _line(windows, after.toordinal(), pages)
-    return tuple(entry for entry in line if entry.end > after and entry.start < until)
+    horizons = max(1, -(-(until - after) // HORIZON))
+    timeline = _timeline(windows, after.toordinal(), horizons)
+    return tuple(
+        occurrence for occurrence in timeline if occurrence.end > after and occurrence.start < until
+    )
 
 
-def turns(line: Iterable[Occurrence]) -> Iterator[Occurrence]:
-    """The occurrences as turns to start in: one that lasts for weeks is a turn on each of its days.
+def turns(timeline: Iterable[Occurrence]) -> Iterator[Occurrence]:
+    """Yield the open periods of the maintenance windows, splitting any longer than eight days into days.
 
-    Windows of several zones may leave no gap in one season and a daily one in the other. No node
-    waits half a year for the next opening then.
+    Windows in several time zones can leave a daily gap in one season and no gap in the other. Without
+    the split, that season would count as one opening, as if nodes had to wait half a year for the next.
     """
-    for entry in line:
-        start = entry.start
-        while entry.end - entry.start > _CYCLE and entry.end - start > DAY:
+    for occurrence in timeline:
+        start = occurrence.start
+        while (
+            occurrence.end - occurrence.start > _MAX_WEEKLY_OCCURRENCE
+            and occurrence.end - start > DAY
+        ):
             yield Occurrence(start, start + DAY)
             start += DAY
-        yield Occurrence(start, entry.end)
+        yield Occurrence(start, occurrence.end)
 
 
 def open_occurrence(windows: Windows, now: datetime) -> Occurrence | None:
-    """The occurrence that is open now; None when the union is closed."""
-    line = _line(windows, now.toordinal(), 1)
-    at = bisect_right(line, now, key=_start) - 1
-    return line[at] if at >= 0 and now < line[at].end else None
+    """Return the start and end of the maintenance window that is open at ``now``, or None if none is open."""
+    timeline = _timeline(windows, now.toordinal(), 1)
+    index = bisect_right(timeline, now, key=_start) - 1
+    return timeline[index] if index >= 0 and now < timeline[index].end else None
 
 
 def next_opening(windows: Windows, now: datetime) -> datetime | None:
-    """When the union opens next after now (one that is open now must close first), or None."""
-    line = _line(windows, now.toordinal(), 1)
-    at = bisect_right(line, now, key=_start)
-    return line[at].start if at < len(line) else None
+    """Return the next time after ``now`` at which the maintenance windows change from closed to open.
+
+    Return None if there is no such time.
+    """
+    timeline = _timeline(windows, now.toordinal(), 1)
+    index = bisect_right(timeline, now, key=_start)
+    return timeline[index].start if index < len(timeline) else None
 
 
 def is_continuous(windows: Windows, now: datetime) -> bool:
-    """Whether the union doesn't close in the coming 54 weeks."""
+    """Return whether the maintenance windows together stay open for all of the next 54 weeks."""
     return window_figures(windows, now).continuous
 
 
 def window_figures(windows: Windows, now: datetime) -> WindowFigures:
-    """P, D and the shortest gap over the coming 54 weeks, counted from the UTC date of now."""
-    return _figures(windows, now.toordinal())
+    """Return the length and spacing of the maintenance windows over the next 54 weeks.
+
+    The weeks are counted from the UTC date of ``now``.
+    """
+    return _cached_figures(windows, now.toordinal())
 
 
-def _start(entry: Occurrence) -> datetime:
-    return entry.start
+def _start(occurrence: Occurrence) -> datetime:
+    return occurrence.start
 
 
 @lru_cache(maxsize=256)
-def _figures(windows: Windows, day: int) -> WindowFigures:
-    line = _line(windows, day, 1)
-    if not line:
+def _cached_figures(windows: Windows, day: int) -> WindowFigures:
+    timeline = _timeline(windows, day, 1)
+    if not timeline:
         return WindowFigures(NO_TIME, NO_TIME, NO_TIME)
     begin = datetime.fromordinal(day).replace(tzinfo=UTC)
     finish = begin + timedelta(days=min(_HORIZON_DAYS, _LAST_DAY - day))
-    if any(entry.start <= begin and entry.end >= finish for entry in line):
+    if any(occurrence.start <= begin and occurrence.end >= finish for occurrence in timeline):
         return WindowFigures(TICK, DAY, NO_TIME, continuous=True)
-    coming = [entry for entry in line if begin <= entry.start <= finish]
+    upcoming = [occurrence for occurrence in timeline if begin <= occurrence.start <= finish]
     return WindowFigures(
-        period=max((b.start - a.start for a, b in pairwise(turns(coming))), default=HORIZON),
-        shortest=min((entry.end - entry.start for entry in coming), default=DAY),
-        gap=min((b.start - a.end for a, b in pairwise(coming)), default=HORIZON),
+        period=max((b.start - a.start for a, b in pairwise(turns(upcoming))), default=HORIZON),
+        shortest=min((occurrence.end - occurrence.start for occurrence in upcoming), default=DAY),
+        gap=min((b.start - a.end for a, b in pairwise(upcoming)), default=HORIZON),
     )
 
 
 @lru_cache(maxsize=256)
-def _line(windows: Windows, day: int, pages: int) -> tuple[Occurrence, ...]:
-    """The union from nine days before ``day`` to nine days after ``pages`` horizons, merged."""
-    first = max(day - _MARGIN, _FIRST_DAY)
-    last = min(day + pages * _HORIZON_DAYS + _MARGIN, _LAST_DAY)
-    found = (
-        _on_day(window, ordinal)
+def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ...]:
+    """Return the sorted, merged open periods of the maintenance windows for ``horizons`` times 54 weeks.
+
+    ``day`` is the first day, as a date ordinal. Nine more days are included at each end.
+    """
+    first = max(day - _MARGIN_DAYS, _FIRST_DAY)
+    last = min(day + horizons * _HORIZON_DAYS + _MARGIN_DAYS, _LAST_DAY)
+    unmerged = (
+        _occurrence_on_day(window, ordinal)
         for window in set(windows)
         for ordinal in range(first, last)
         if (ordinal - 1) % 7 in window.days  # 0001-01-01, ordinal 1, was a Monday
     )
     merged: list[Occurrence] = []
-    for entry in sorted(found, key=_start):
-        if merged and entry.start <= merged[-1].end:
-            merged[-1] = Occurrence(merged[-1].start, max(entry.end, merged[-1].end))
+    for occurrence in sorted(unmerged, key=_start):
+        if merged and occurrence.start <= merged[-1].end:
+            merged[-1] = Occurrence(merged[-1].start, max(occurrence.end, merged[-1].end))
         else:
-            merged.append(entry)
+            merged.append(occurrence)
     return tuple(merged)
 
 
 @lru_cache(maxsize=8192)
-def _on_day(window: Window, ordinal: int) -> Occurrence:
-    """The occurrence of one window that starts on that local day; tomorrow's line needs it again."""
-    place = zone(window.timezone)
-    until = window.end if window.end > window.start else window.end + _MINUTES
-    start, end = timedelta(minutes=window.start), timedelta(minutes=until)
+def _occurrence_on_day(window: Window, ordinal: int) -> Occurrence:
+    """Return the UTC start and end of the maintenance window that opens on the given local day.
+
+    ``ordinal`` is that day's date ordinal. The result is cached because tomorrow's calculation covers
+    almost the same days.
+    """
+    local_zone = zone(window.timezone)
+    end_minute = window.end if window.end > window.start else window.end + _MINUTES_PER_DAY
+    start, end = timedelta(minutes=window.start), timedelta(minutes=end_minute)
     midnight = datetime.fromordinal(ordinal)
-    opens = first_reading(place, midnight + start).replace(tzinfo=UTC)
-    closes = last_reading(place, midnight + end).replace(tzinfo=UTC)
-    # A DST gap may swallow all of it; a weekly window must not lose its week.
+    opens = first_reading(local_zone, midnight + start).replace(tzinfo=UTC)
+    closes = last_reading(local_zone, midnight + end).replace(tzinfo=UTC)
+    # The hour skipped for daylight saving time can contain the whole window. Keep the window's normal
+    # length in that case, so that a weekly window does not miss a week.
     return Occurrence(opens, closes if closes > opens else opens + (end - start))

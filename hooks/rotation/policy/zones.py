@@ -1,7 +1,7 @@
-"""Time zones: which names are known, and what instant a local wall-clock time is.
+"""Looks up time zones by name and converts local wall-clock times to UTC.
 
-The data is that of the ``tzdata`` package and no other: an image without a zone database, or with
-an old one, must not change what a window means.
+Zone data comes only from the ``tzdata`` package. That way, a container image with a missing or outdated
+zone database cannot change when a maintenance window opens.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from types import MappingProxyType
 from typing import Final
 from zoneinfo import ZoneInfo
 
-_DATA: Final = "tzdata"
-_NO_ZONES: Final = frozenset({"Factory"})
-"""In the list, but it means "not configured yet"."""
+_TZDATA_PACKAGE: Final = "tzdata"
+_PSEUDO_ZONES: Final = frozenset({"Factory"})
+"""Names that tzdata lists but that are not real time zones. "Factory" means "not configured yet"."""
 
-_OFFSET: Final = re.compile("Etc/GMT[+-][1-9][0-9]?")
-_WINTER_TIMES: Final = MappingProxyType(
+_FIXED_OFFSET_ZONE: Final = re.compile("Etc/GMT[+-][1-9][0-9]?")
+_ZONE_SUGGESTIONS: Final = MappingProxyType(
     {
         "EST": "America/New_York",
         "MST": "America/Denver",
@@ -30,52 +30,64 @@ _WINTER_TIMES: Final = MappingProxyType(
 
 
 def is_known_zone(name: str) -> bool:
-    """Whether ``name`` is spelt exactly as a zone of the IANA database; never touches a file path."""
+    """Return whether ``name`` exactly matches a time zone in the IANA database.
+
+    The name is looked up in a list, and is never used as a file path.
+    """
     return name in known_zones()
 
 
 @lru_cache(maxsize=1024)
 def zone(name: str) -> ZoneInfo:
-    """The zone of that name; raises :class:`LookupError` when there is none."""
+    """Return the time zone with this IANA name, or raise :class:`LookupError` if there is none."""
     if not is_known_zone(name):
         raise LookupError(f"unknown time zone {name[:64]!r}")
-    with files(_DATA).joinpath("zoneinfo", *name.split("/")).open("rb") as data:
+    with files(_TZDATA_PACKAGE).joinpath("zoneinfo", *name.split("/")).open("rb") as data:
         return ZoneInfo.from_file(data, key=name)
 
 
 def fixed_time(name: str) -> str:
-    """What to know about a zone that reads like one with summer time and has none; or nothing."""
-    if name in _WINTER_TIMES:
-        place = _WINTER_TIMES[name]
-        return f"{name} never switches to summer time: write the zone of a place, such as {place}"
-    if _OFFSET.fullmatch(name):
-        hours = f"UTC{'-' if '+' in name else '+'}{name[8:]}"
-        return f"{name} means {hours} all year: write the zone of a place, such as Europe/Berlin"
+    """Return a hint if the time zone, such as ``EST``, is easily mistaken for one with daylight saving time.
+
+    Return an empty string for any other time zone.
+    """
+    if name in _ZONE_SUGGESTIONS:
+        suggestion = _ZONE_SUGGESTIONS[name]
+        return (
+            f"{name} never switches to summer time: write the zone of a place, such as {suggestion}"
+        )
+    if _FIXED_OFFSET_ZONE.fullmatch(name):
+        offset = f"UTC{'-' if '+' in name else '+'}{name[8:]}"
+        return f"{name} means {offset} all year: write the zone of a place, such as Europe/Berlin"
     return ""
 
 
-def first_reading(place: ZoneInfo, local: datetime) -> datetime:
-    """What UTC clocks show at a local wall-clock time; of two such times at the first.
+def first_reading(local_zone: ZoneInfo, local: datetime) -> datetime:
+    """Convert a local time to UTC, choosing the earlier instant if a clock change repeats that time.
 
-    A time inside a DST gap moves forward by the gap, because the offset before it is applied.
-    Both times are naive, which halves the cost of resolving a year of windows.
+    A time that daylight saving time skips moves forward by the length of the gap, because the offset
+    from before the change is applied. The argument and the result are naive datetimes, which halves the
+    cost of computing a year of maintenance windows.
     """
-    return local - _offset(place, local)
+    return local - _offset(local_zone, local)
 
 
-def last_reading(place: ZoneInfo, local: datetime) -> datetime:
-    """As :func:`first_reading`, but of two such times at the second."""
-    # Inside a gap fold=1 would move backwards: the smaller offset, which is the later time, is
-    # right in each case.
-    return local - min(_offset(place, local), _offset(place, local.replace(fold=1)))
+def last_reading(local_zone: ZoneInfo, local: datetime) -> datetime:
+    """Convert a local time to UTC, choosing the later instant if a clock change repeats that time.
+
+    In all other respects, this is the same as :func:`first_reading`.
+    """
+    # For a skipped time, fold=1 alone would move the result backward. The smaller offset gives the
+    # later instant, which is correct for both skipped and repeated times.
+    return local - min(_offset(local_zone, local), _offset(local_zone, local.replace(fold=1)))
 
 
-def _offset(place: ZoneInfo, local: datetime) -> timedelta:
-    return place.utcoffset(local) or timedelta(0)
+def _offset(local_zone: ZoneInfo, local: datetime) -> timedelta:
+    return local_zone.utcoffset(local) or timedelta(0)
 
 
 @lru_cache(maxsize=1)
 def known_zones() -> frozenset[str]:
-    """The names of all zones."""
-    text = files(_DATA).joinpath("zones").read_text(encoding="utf-8")
-    return frozenset(text.split()) - _NO_ZONES
+    """Return the names of all IANA time zones."""
+    text = files(_TZDATA_PACKAGE).joinpath("zones").read_text(encoding="utf-8")
+    return frozenset(text.split()) - _PSEUDO_ZONES

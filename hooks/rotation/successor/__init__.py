@@ -1,1 +1,4 @@
-"""What is asked of a successor: the placeholder Pod, its size and where it may run."""
+"""Works out what the successor, the node that replaces a rotated node, must provide for the old node's Pods.
+
+This package also builds the placeholder Pod that makes Karpenter provision the successor.
+"""

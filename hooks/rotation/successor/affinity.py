@@ -1,4 +1,9 @@
-"""Writes where a placeholder must go, would rather go, and had better not go."""
+"""Chooses the placeholder Pod's node affinity, and renders its affinity rules as manifest fragments.
+
+The node affinity combines the policy's ``matchNodeRequirements``, which makes the successor node
+resemble the old node, with the constraints of the old node's Pods. The policy's requirements are
+relaxed when no such node is available. The Pods' constraints never are.
+"""
 
 from __future__ import annotations
 
@@ -11,17 +16,20 @@ from hooks import names
 from hooks.rotation.model.objects import PodTerm, Requirement, Selector
 
 Manifest: TypeAlias = dict[str, Any]
-"""Plain JSON data, in a fixed order of keys."""
+"""A Kubernetes manifest, or part of one, as plain JSON data with its keys in a fixed order."""
 
-_MOST_AVOIDED_HOSTS: Final = 100
-_MOST_TERMS: Final = 100
+_MAX_AVOIDED_HOSTS: Final = 100
+_MAX_ANTI_AFFINITY_TERMS: Final = 100
 _LABEL_VALUE: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")
 
 _WEIGHT_ALL_PREFERRED: Final = 100
 _WEIGHT_ONE_PREFERRED: Final = 50
 _WEIGHT_AVOIDED_HOSTS: Final = 25
-"""Karpenter heeds only the heaviest preference, and the next lighter one when it can't be met: so
-all that the operator prefers comes first together, and hosts, which a new node never shares, last.
+"""The weight of the preference to avoid certain nodes, which is the lowest of the three weights.
+
+Karpenter considers only the preference with the highest weight, and moves on to the next when that one
+cannot be met. So the policy's preferred labels, all together, come first. Avoiding nodes comes last,
+because a new node never has the hostname of an existing one.
 """
 
 
@@ -31,75 +39,92 @@ def node_affinity(
     avoided: Iterable[str],
     one_of: tuple[Requirement, ...] = (),
 ) -> Manifest:
-    """Write a Pod's node affinity; empty when there is nothing to say.
+    """Return the ``nodeAffinity`` of a Pod manifest, or an empty dict if there are no rules.
 
-    ``avoided`` are host names, the most important first; at most 100 are named, and only softly,
-    since Karpenter provisions for no Pod that must not be on a host.
+    A node must meet all of ``required`` and, if ``one_of`` is given, at least one of those
+    requirements. ``avoided`` lists hostnames to stay away from, the most important first, and only the
+    first 100 are used. Avoiding them is only a preference, because Karpenter provisions no node for a
+    Pod with a hostname requirement.
     """
     affinity: Manifest = {}
     if required or one_of:
         terms = {
-            "nodeSelectorTerms": [_term((*required, each)) for each in one_of] or [_term(required)]
+            "nodeSelectorTerms": [
+                _match_expressions((*required, alternative)) for alternative in one_of
+            ]
+            or [_match_expressions(required)]
         }
         affinity["requiredDuringSchedulingIgnoredDuringExecution"] = terms
-    soft = [*_preferences(preferred), *_avoidance(avoided)]
-    if soft:
-        affinity["preferredDuringSchedulingIgnoredDuringExecution"] = soft
+    preferences = [*_preferred_terms(preferred), *_avoid_hosts_terms(avoided)]
+    if preferences:
+        affinity["preferredDuringSchedulingIgnoredDuringExecution"] = preferences
     return affinity
 
 
-def _preferences(preferred: tuple[Requirement, ...]) -> list[Manifest]:
-    """Ask for all keys together, and, should that be too much, for each alone."""
+def _preferred_terms(preferred: tuple[Requirement, ...]) -> list[Manifest]:
+    """Return weighted affinity terms that prefer all the labels together, and then each label by itself."""
     keys = dict.fromkeys(requirement.key for requirement in preferred)
-    alone = [tuple(each for each in preferred if each.key == key) for key in keys]
+    groups = [tuple(item for item in preferred if item.key == key) for key in keys]
     return [
-        *([_weighted(_WEIGHT_ALL_PREFERRED, preferred)] if preferred else []),
-        *(_weighted(_WEIGHT_ONE_PREFERRED, one) for one in alone if len(alone) > 1),
+        *([_weighted_term(_WEIGHT_ALL_PREFERRED, preferred)] if preferred else []),
+        *(_weighted_term(_WEIGHT_ONE_PREFERRED, group) for group in groups if len(groups) > 1),
     ]
 
 
-def _avoidance(hosts: Iterable[str]) -> list[Manifest]:
-    # A name that is no label value is no host's label either, and would spoil the whole Pod.
-    usable = (host for host in dict.fromkeys(hosts) if _LABEL_VALUE.fullmatch(host))
-    named = tuple(sorted(islice(usable, _MOST_AVOIDED_HOSTS)))
-    if not named:
+def _avoid_hosts_terms(hosts: Iterable[str]) -> list[Manifest]:
+    """Return a weighted affinity term that prefers nodes other than ``hosts``, or [] if there are none."""
+    # A name that is not a valid label value cannot be any node's hostname label, and would make the
+    # whole Pod invalid.
+    valid = (host for host in dict.fromkeys(hosts) if _LABEL_VALUE.fullmatch(host))
+    hostnames = tuple(sorted(islice(valid, _MAX_AVOIDED_HOSTS)))
+    if not hostnames:
         return []
-    avoid = Requirement(names.HOSTNAME_LABEL, "NotIn", named)
-    return [_weighted(_WEIGHT_AVOIDED_HOSTS, (avoid,))]
+    avoid = Requirement(names.HOSTNAME_LABEL, "NotIn", hostnames)
+    return [_weighted_term(_WEIGHT_AVOIDED_HOSTS, (avoid,))]
 
 
-def _weighted(weight: int, requirements: tuple[Requirement, ...]) -> Manifest:
-    return {"weight": weight, "preference": _term(requirements)}
+def _weighted_term(weight: int, requirements: tuple[Requirement, ...]) -> Manifest:
+    return {"weight": weight, "preference": _match_expressions(requirements)}
 
 
-def _term(requirements: tuple[Requirement, ...]) -> Manifest:
+def _match_expressions(requirements: tuple[Requirement, ...]) -> Manifest:
     return {
         "matchExpressions": [
-            {"key": each.key, "operator": each.operator}
-            | ({"values": list(each.values)} if each.values else {})
-            for each in requirements
+            {"key": requirement.key, "operator": requirement.operator}
+            | ({"values": list(requirement.values)} if requirement.values else {})
+            for requirement in requirements
         ]
     }
 
 
 def anti_affinity(terms: Iterable[PodTerm]) -> Manifest:
-    """Write a Pod's anti-affinity; what is beyond 100 terms is only asked before the delete."""
-    written = [_pod_term(term) for term in islice(dict.fromkeys(terms), _MOST_TERMS)]
-    return {"requiredDuringSchedulingIgnoredDuringExecution": written} if written else {}
+    """Return the ``podAntiAffinity`` of a Pod manifest, or an empty dict if there are no terms.
+
+    Only the first 100 distinct terms are included. The rest are still checked before the old node is
+    deleted.
+    """
+    rendered = [
+        _pod_affinity_term(term) for term in islice(dict.fromkeys(terms), _MAX_ANTI_AFFINITY_TERMS)
+    ]
+    return {"requiredDuringSchedulingIgnoredDuringExecution": rendered} if rendered else {}
 
 
-def _pod_term(term: PodTerm) -> Manifest:
-    spaces = term.namespace_selector
+def _pod_affinity_term(term: PodTerm) -> Manifest:
+    namespace_selector = term.namespace_selector
     return {
-        "labelSelector": _selector(term.selector),
+        "labelSelector": _label_selector(term.selector),
         **({"namespaces": list(term.namespaces)} if term.namespaces else {}),
-        **({"namespaceSelector": _selector(spaces)} if spaces is not None else {}),
+        **(
+            {"namespaceSelector": _label_selector(namespace_selector)}
+            if namespace_selector is not None
+            else {}
+        ),
         "topologyKey": term.topology_key,
     }
 
 
-def _selector(selector: Selector) -> Manifest:
+def _label_selector(selector: Selector) -> Manifest:
     return {
         **({"matchLabels": dict(selector.match_labels)} if selector.match_labels else {}),
-        **(_term(selector.match_expressions) if selector.match_expressions else {}),
+        **(_match_expressions(selector.match_expressions) if selector.match_expressions else {}),
     }

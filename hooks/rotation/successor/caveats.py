@@ -1,6 +1,7 @@
-"""Pods that may have to wait whichever successor comes. That is told, and the rotation goes on.
+"""Finds Pods that may stay Pending after the old node is drained, whichever node replaces it.
 
-The node's expiry would do the same to them, at any hour and without a successor for the others.
+Such a Pod causes a warning, and the rotation continues. The node's expiry would affect the Pod in the
+same way, but at any hour and without a successor node for the other Pods.
 """
 
 from __future__ import annotations
@@ -22,113 +23,147 @@ from hooks.rotation.successor.taints import keeping_off
 
 
 class Cluster(Protocol):
-    """What of a :class:`hooks.rotation.model.reader.Reader` tells who runs in which zone."""
+    """The methods of :class:`hooks.rotation.model.reader.Reader` that show which Pods run in which zone."""
 
     def all_nodes(self) -> tuple[Node, ...]:
-        """All Nodes."""
+        """Return all Nodes in the cluster."""
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """All Pods of one namespace."""
+        """Return all Pods in the namespace."""
 
 
 def caveat(old: Node, pods: Sequence[Pod], cluster: Cluster) -> str | None:
-    """The first of a node's Pods that may have to wait, why, and what to change.
+    """Return a warning about the first Pod of the old node that may stay Pending after the drain, or None.
 
-    ``cluster`` is asked only about Pods that mind others beyond their host, and needn't answer.
+    The warning gives the reason and says what to change. ``cluster`` is queried only for Pods whose
+    affinity or topology spread depends on other nodes. If a query fails, there is no warning.
     """
-    if named := pinned(pods):
-        return named
+    if pinned_warning := pinned(pods):
+        return pinned_warning
     with suppress(Unanswered):
-        for pod, why in chain(
-            _by_host(pods),
-            _beside_daemons(old, pods, cluster),
-            _by_domain(old, reschedulable(pods), cluster),
+        for pod, reason in chain(
+            _hostname_risks(pods),
+            _daemon_set_spread_risks(old, pods, cluster),
+            _topology_domain_risks(old, reschedulable(pods), cluster),
         ):
-            return f"Pod {pod.key} {why}"
+            return f"Pod {pod.key} {reason}"
     return None
 
 
 def pinned(pods: Sequence[Pod]) -> str | None:
-    """The first Pod that names its node, and so has no use for any other."""
-    why = "can run on this node only: take the node's name out of its spec"
-    found = (pod for pod in pods if why_skipped(pod) is Skipped.NODE_PINNED)
-    return next((f"Pod {pod.key} {why}" for pod in found), None)
+    """Return a warning about the first Pod whose spec ties it to its current node, or None."""
+    reason = "can run on this node only: take the node's name out of its spec"
+    pinned_pods = (pod for pod in pods if why_skipped(pod) is Skipped.NODE_PINNED)
+    return next((f"Pod {pod.key} {reason}" for pod in pinned_pods), None)
 
 
-def _by_host(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
-    movers = reschedulable(pods)
+def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
+    """Yield each Pod that may stay Pending because of a per-node spread or affinity rule, with the reason."""
+    moving_pods = reschedulable(pods)
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
-    for term, pod in {t: p for p in movers for t in by_host(p.spread)}.items():
-        # The old node counts as an empty host until it is gone.
-        alike = sum(selects(term, other) for other in movers)
-        if alike > term.max_skew:
-            yield pod, _skewed(term, f"{alike} like it leave this node")
-    for term, pod in {t: p for p in movers for t in by_host(p.affinity)}.items():
+    for term, pod in {t: p for p in moving_pods for t in by_host(p.spread)}.items():
+        # Until the drained node is deleted, the scheduler counts it as a node with no matching Pods.
+        matching = sum(selects(term, other) for other in moving_pods)
+        if matching > term.max_skew:
+            yield pod, _skew_message(term, f"{matching} like it leave this node")
+    for term, pod in {t: p for p in moving_pods for t in by_host(p.affinity)}.items():
         if not any(selects(term, other) for other in daemons):
-            yield pod, _follows(term)
+            yield pod, _affinity_message(term)
 
 
-def _beside_daemons(old: Node, pods: Sequence[Pod], cluster: Cluster) -> Iterator[tuple[Pod, str]]:
-    """A spread by host may count a DaemonSet's Pod, which the successor has and some node hasn't."""
-    movers = reschedulable(pods)
-    for term, pod in {t: p for p in movers for t in by_host(p.spread)}.items():
-        daemons = sum(selects(term, each) for each in pods if each.controller_kind == "DaemonSet")
-        if daemons:
-            counts = _counts(term, pod, _eligible(term, pod, old, cluster.all_nodes()), cluster)
-            there = daemons + sum(selects(term, each) for each in movers)
-            if there - min(counts.values(), default=0) > term.max_skew:
-                yield pod, _skewed(term, "it counts Pods of a DaemonSet that not every node has")
+def _daemon_set_spread_risks(
+    old: Node, pods: Sequence[Pod], cluster: Cluster
+) -> Iterator[tuple[Pod, str]]:
+    """Yield each Pod whose per-node topology spread may be violated by DaemonSet Pods, with the reason.
+
+    This happens when the spread's selector also matches a DaemonSet that runs on the successor node but
+    not on every node.
+    """
+    moving_pods = reschedulable(pods)
+    for term, pod in {t: p for p in moving_pods for t in by_host(p.spread)}.items():
+        daemon_count = sum(
+            selects(term, other) for other in pods if other.controller_kind == "DaemonSet"
+        )
+        if daemon_count:
+            counts = _pods_per_domain(
+                term, pod, _nodes_in_spread(term, pod, old, cluster.all_nodes()), cluster
+            )
+            on_successor = daemon_count + sum(selects(term, other) for other in moving_pods)
+            if on_successor - min(counts.values(), default=0) > term.max_skew:
+                yield (
+                    pod,
+                    _skew_message(term, "it counts Pods of a DaemonSet that not every node has"),
+                )
 
 
-def _by_domain(old: Node, movers: Sequence[Pod], cluster: Cluster) -> Iterator[tuple[Pod, str]]:
-    """The successor is in the old node's zone, which the other Pods may no longer allow."""
+def _topology_domain_risks(
+    old: Node, moving_pods: Sequence[Pod], cluster: Cluster
+) -> Iterator[tuple[Pod, str]]:
+    """Yield each Pod whose spread or affinity may rule out the old node's zone, with the reason.
+
+    The successor node is in the same zone as the old node, but the placement of other Pods may have
+    changed since the Pod was scheduled. The same applies to any other topology key except the hostname.
+    """
     keys = old.labels.keys() - {names.HOSTNAME_LABEL}
-    for term, pod in {t: p for p in movers for t in p.spread if t.topology_key in keys}.items():
-        nodes = _eligible(term, pod, old, cluster.all_nodes())
-        counts, own = _counts(term, pod, nodes, cluster), old.labels[term.topology_key]
-        skew = counts[own] - (
+    for term, pod in {
+        t: p for p in moving_pods for t in p.spread if t.topology_key in keys
+    }.items():
+        nodes = _nodes_in_spread(term, pod, old, cluster.all_nodes())
+        counts, domain = _pods_per_domain(term, pod, nodes, cluster), old.labels[term.topology_key]
+        skew = counts[domain] - (
             min(counts.values(), default=0) if len(counts) >= term.min_domains else 0
         )
         if skew > term.max_skew:
-            yield pod, _skewed(term, f"{own} has {skew} more like it than another")
-    for term, pod in {t: p for p in movers for t in p.affinity if t.topology_key in keys}.items():
+            yield pod, _skew_message(term, f"{domain} has {skew} more like it than another")
+    for term, pod in {
+        t: p for p in moving_pods for t in p.affinity if t.topology_key in keys
+    }.items():
         others = (node for node in cluster.all_nodes() if node.name != old.name)
-        if not _counts(term, pod, others, cluster)[old.labels[term.topology_key]]:
-            yield pod, _follows(term)
+        if not _pods_per_domain(term, pod, others, cluster)[old.labels[term.topology_key]]:
+            yield pod, _affinity_message(term)
 
 
-def _eligible(term: PodTerm, pod: Pod, old: Node, nodes: Iterable[Node]) -> Iterator[Node]:
-    """The Nodes that a spread counts. The old one stands for its successor, which has no cordon."""
-    plain = replace(pod, affinity=(), anti_affinity=(), spread=(), volumes=())
-    wishes = list(needs(plain, old)) if term.honors_node_affinity else []
+def _nodes_in_spread(term: PodTerm, pod: Pod, old: Node, nodes: Iterable[Node]) -> Iterator[Node]:
+    """Yield the Nodes that the scheduler counts for a Pod's topology spread constraint.
+
+    The old node stands in for its successor, which is not cordoned, so the old node's taints are
+    ignored.
+    """
+    bare_pod = replace(pod, affinity=(), anti_affinity=(), spread=(), volumes=())
+    constraints = list(needs(bare_pod, old)) if term.honors_node_affinity else []
     for node in nodes:
-        barred = term.honors_taints and node.name != old.name and keeping_off(pod, node.taints)
-        if not barred and all(need.is_met(node) for need in wishes):
+        untolerated = term.honors_taints and node.name != old.name and keeping_off(pod, node.taints)
+        if not untolerated and all(constraint.is_met(node) for constraint in constraints):
             yield node
 
 
-def _counts(term: PodTerm, pod: Pod, nodes: Iterable[Node], cluster: Cluster) -> Counter[str]:
-    """How many Pods that the term means run in each domain of these nodes, empty ones included."""
+def _pods_per_domain(
+    term: PodTerm, pod: Pod, nodes: Iterable[Node], cluster: Cluster
+) -> Counter[str]:
+    """Return the number of active Pods that match ``term`` in each topology domain of ``nodes``.
+
+    Domains without a matching Pod are included with a count of zero.
+    """
     domains = {n.name: n.labels[term.topology_key] for n in nodes if term.topology_key in n.labels}
     counts = Counter(dict.fromkeys(domains.values(), 0))
     for namespace in term.namespaces or (pod.namespace,):
-        living = (
+        active = (
             p for p in cluster.pods_in(namespace) if not p.deleting and p.phase not in FINISHED
         )
         counts.update(
-            domains[p.node_name] for p in living if p.node_name in domains and selects(term, p)
+            domains[p.node_name] for p in active if p.node_name in domains and selects(term, p)
         )
     return counts
 
 
-def _skewed(term: PodTerm, found: str) -> str:
+def _skew_message(term: PodTerm, detail: str) -> str:
     return (
-        f"is spread by {term.topology_key} with maxSkew {term.max_skew}, and {found}, so it may need"
+        f"is spread by {term.topology_key} with maxSkew {term.max_skew}, and {detail}, so it may need"
         " another node than the successor: raise maxSkew, or write ScheduleAnyway"
     )
 
 
-def _follows(term: PodTerm) -> str:
+def _affinity_message(term: PodTerm) -> str:
     return (
         f"must share {term.topology_key} with Pods that move too or are elsewhere, and no room is"
         " held beside them: make its affinity a preferred one"

@@ -1,7 +1,8 @@
-"""Keeps a placeholder as small as the node that Karpenter believes it can make.
+"""Limits the placeholder Pod's requests to what Karpenter expects a new node to offer.
 
-Karpenter plans with one allocatable per instance type, and real nodes can be a little larger. A
-node filled past that figure would give a placeholder that no new node can take.
+Karpenter plans with one allocatable figure for each instance type, and a real node can be slightly
+larger. Without the limit, a node filled beyond that figure would produce a placeholder Pod that fits on
+no new node.
 """
 
 from __future__ import annotations
@@ -12,25 +13,36 @@ from fractions import Fraction
 
 from hooks.rotation.model.objects import Quantity, Resources
 
-_NOTHING = Fraction(0)
+_ZERO = Fraction(0)
 
 
 class ClampOutcome(StrEnum):
-    """What the clamp did; everything but NONE is worth telling."""
+    """Whether the placeholder Pod's requests were reduced to fit on a new node.
+
+    Every outcome except ``NONE`` is reported to the user.
+    """
 
     NONE = "none"
     CLAMPED = "clamped"
     BAND_EXCEEDED = "bandExceeded"
-    """Clamped, by more than this node is larger than planned: something else is wrong too."""
+    """The requests were reduced by more than the Node's allocatable exceeds its NodeClaim's.
+
+    Karpenter's low estimate of the node size does not explain that, so something else is wrong too.
+    """
     REFUSED = "refused"
-    """No node of this shape has room for the largest Pod: the full sum stays, for a larger node."""
+    """The requests were not reduced, because the largest Pod would not fit on a node of the same type.
+
+    The placeholder Pod requests the full sum, so that Karpenter provisions a larger node.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """One resource of which more is wanted than a new node of this shape offers.
+    """A resource of which the old node's Pods request more than a new node of the same type offers.
 
-    ``band`` is how much more the Node has than its NodeClaim says; None when not both report it.
+    ``wanted`` is the sum of the Pods' requests, and ``limit`` is what the new node has left after its
+    DaemonSets. ``band`` is the amount by which the Node's allocatable exceeds its NodeClaim's, or None
+    unless both report the resource.
     """
 
     resource: str
@@ -40,18 +52,25 @@ class Cut:
 
     @property
     def shortfall(self) -> Quantity:
-        """How much of the wanted amount the placeholder doesn't reserve."""
+        """The amount that the Pods request beyond what a new node of the same type offers."""
         return self.wanted - self.limit
 
     @property
     def exceeds_band(self) -> bool:
-        """Whether the difference between Node and NodeClaim can't explain the shortfall."""
+        """Whether the shortfall is larger than the Node's extra allocatable compared with its NodeClaim.
+
+        This is also true if that difference is unknown.
+        """
         return self.band is None or self.shortfall > self.band
 
 
 @dataclass(frozen=True, slots=True)
 class Clamp:
-    """The outcome and its figures, by resource name; no cuts when everything fits."""
+    """The result of reducing the placeholder Pod's requests to fit on a new node.
+
+    ``cuts`` has one entry for each resource that did not fit, sorted by name. It is empty if everything
+    fits.
+    """
 
     outcome: ClampOutcome = ClampOutcome.NONE
     cuts: tuple[Cut, ...] = ()
@@ -63,26 +82,30 @@ def clamp(
     planned: Resources | None,
     actual: Resources | None,
 ) -> tuple[Resources, Clamp]:
-    """Cut ``wanted`` to what Karpenter plans for such a node, less its DaemonSets.
+    """Reduce the ``wanted`` requests to what a new node of the same type offers after its DaemonSets.
 
-    ``planned`` is the NodeClaim's allocatable and ``actual`` the Node's. A resource that the
-    NodeClaim doesn't report has no known bound and stays as it is, and so does everything when it
-    reports none. Refused as a whole when a wanted resource has no room at all: a placeholder
-    without it would fit anywhere and reserve nothing.
+    Return the resulting requests and a record of what was reduced. ``planned`` is the old NodeClaim's
+    allocatable, and ``actual`` is the old Node's. A resource that the NodeClaim does not report has no
+    known limit and is left unchanged.
+
+    If the DaemonSets leave nothing of a wanted resource, no request is reduced and the outcome is
+    ``REFUSED``. A placeholder Pod without that request would fit anywhere and reserve nothing.
     """
     cuts = tuple(
-        cut for name in sorted(wanted) if (cut := _cut(name, wanted, daemons, planned, actual))
+        cut
+        for name in sorted(wanted)
+        if (cut := _cut_for_resource(name, wanted, daemons, planned, actual))
     )
     if not cuts:
         return wanted, Clamp()
-    if any(cut.limit == _NOTHING for cut in cuts):
+    if any(cut.limit == _ZERO for cut in cuts):
         return wanted, Clamp(ClampOutcome.REFUSED, cuts)
     exceeded = any(cut.exceeds_band for cut in cuts)
     outcome = ClampOutcome.BAND_EXCEEDED if exceeded else ClampOutcome.CLAMPED
     return {**wanted, **{cut.resource: cut.limit for cut in cuts}}, Clamp(outcome, cuts)
 
 
-def _cut(
+def _cut_for_resource(
     name: str,
     wanted: Resources,
     daemons: Resources,
@@ -91,9 +114,9 @@ def _cut(
 ) -> Cut | None:
     if planned is None or name not in planned:
         return None
-    limit = max(planned[name] - daemons.get(name, _NOTHING), _NOTHING)
+    limit = max(planned[name] - daemons.get(name, _ZERO), _ZERO)
     if wanted[name] <= limit:
         return None
-    real = (actual or {}).get(name)
-    band = None if real is None else real - planned[name]
+    actual_amount = (actual or {}).get(name)
+    band = None if actual_amount is None else actual_amount - planned[name]
     return Cut(name, wanted[name], limit, band)

@@ -1,4 +1,4 @@
-"""What the Pods that move demand of a node's labels, and whether the pool can bring such a node."""
+"""Works out which node labels the old node's Pods require, and whether the NodePool can provide them."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from hooks.rotation.successor.taints import keeping_off
 
 Term: TypeAlias = tuple[Requirement, ...]
 Demands: TypeAlias = Mapping[str, Term]
-"""By label, what a successor has to meet."""
+"""The requirements that the successor node must meet for the old node's Pods, by label key."""
 
 _NODE_NAME: Final = "metadata.name"
 _REGION: Final = "topology.kubernetes.io/region"
-_ALIASES: Final = {
+_LABEL_ALIASES: Final = {
     "failure-domain.beta.kubernetes.io/zone": names.ZONE_LABEL,
     "failure-domain.beta.kubernetes.io/region": _REGION,
     "beta.kubernetes.io/arch": names.ARCH_LABEL,
@@ -32,12 +32,14 @@ _ALIASES: Final = {
     "beta.kubernetes.io/instance-type": names.INSTANCE_TYPE_LABEL,
     "topology.ebs.csi.aws.com/zone": names.ZONE_LABEL,
 }
-_WELL_KNOWN: Final = frozenset({*_ALIASES.values(), "node.kubernetes.io/windows-build"})
-_OF_NODE_GROUPS: Final = frozenset(
+_WELL_KNOWN_LABELS: Final = frozenset(
+    {*_LABEL_ALIASES.values(), "node.kubernetes.io/windows-build"}
+)
+_NODE_GROUP_LABELS: Final = frozenset(
     {"eks.amazonaws.com/nodegroup", "eks.amazonaws.com/capacityType"}
 )
-"""Left over from managed node groups: only a template gives them."""
-_OF_AGENTS: Final = (
+"""Labels of EKS managed node groups. A Karpenter node has them only if the NodePool's template sets them."""
+_AGENT_LABEL_DOMAINS: Final = (
     ".feature.node.kubernetes.io",
     ".nvidia.com",
     ".amd.com",
@@ -45,15 +47,21 @@ _OF_AGENTS: Final = (
     ".kubevirt.io",
     ".katacontainers.io",
 )
-"""Domains under which an agent labels a node once it runs there; Karpenter knows nothing of them."""
-_MOST_VALUES: Final = 5
+"""The domains of labels that an agent, such as Node Feature Discovery, adds once the node is running.
+
+Karpenter does not know these labels when it provisions a node.
+"""
+_MAX_ITEMS_IN_MESSAGE: Final = 5
 
 
 @dataclass(frozen=True, slots=True)
 class Need:
-    """One demand of a Pod: a node has to meet one of ``terms``.
+    """One constraint that a Pod places on its node's labels. The node must match at least one of ``terms``.
 
-    Of an ``implied`` one the labels may be those that a driver puts on each node.
+    ``source`` names the origin of the constraint for messages, such as "nodeSelector". ``implied`` is
+    true if the constraint is not a node selector or node affinity, but follows from a volume, a device
+    or other Pods. Such a constraint may use labels that Karpenter does not know, because a driver adds
+    them to each node.
     """
 
     pod: Pod
@@ -62,43 +70,53 @@ class Need:
     implied: bool = False
 
     def is_met(self, node: Node) -> bool:
-        """Whether the node meets it."""
-        return any(_meets(node, term) for term in self.terms)
+        """Return whether the node matches at least one of the constraint's terms."""
+        return any(_matches_term(node, term) for term in self.terms)
 
     @property
     def worded(self) -> str:
-        """The rest of a sentence about its Pod."""
+        """The constraint as text to follow the Pod's name, as in "needs disk In ssd (nodeSelector)"."""
         others = " or another of its terms" if len(self.terms) > 1 else ""
-        return f"needs {_worded(self.terms[0]) or 'what no node has'}{others} ({self.source})"
+        return f"needs {_format_term(self.terms[0]) or 'what no node has'}{others} ({self.source})"
 
 
 def needs(pod: Pod, old: Node) -> Iterator[Need]:
-    """All that a Pod which leaves ``old`` demands of its next node's labels."""
+    """Yield every constraint on node labels that the Pod has when it moves off the node ``old``.
+
+    The constraints come from the Pod's node selector, node affinity, volumes and ResourceClaims, and
+    from its affinity, anti-affinity and topology spread relative to other Pods.
+    """
     for key, value in sorted(pod.node_selector.items()):
         yield Need(pod, "nodeSelector", ((Requirement(key, "In", (value,)),),))
     if pod.required_node_terms:
         yield Need(pod, "node affinity", pod.required_node_terms)
-    # In the zone where it is, its neighbours allow it; of any other that isn't known.
+    # The Pod's affinity and spread rules are known to allow its current zone. Nothing is known about
+    # other zones, so keep the old node's value of each topology key.
     terms = (*pod.affinity, *pod.anti_affinity, *pod.spread)
-    same = {term.topology_key: "its affinity to other Pods, or its spread" for term in terms}
-    same.pop(names.HOSTNAME_LABEL, None)
-    for volume in (each for each in pod.volumes if not each.ephemeral):
+    keep_labels = {term.topology_key: "its affinity to other Pods, or its spread" for term in terms}
+    keep_labels.pop(names.HOSTNAME_LABEL, None)
+    for volume in (mounted for mounted in pod.volumes if not mounted.ephemeral):
         if volume.node_terms is None:
-            same[names.ZONE_LABEL] = f"volume {volume.claim}, which may be zonal"
+            keep_labels[names.ZONE_LABEL] = f"volume {volume.claim}, which may be zonal"
         elif volume.node_terms:
             yield Need(pod, f"volume {volume.claim}", volume.node_terms, implied=True)
     if pod.claims_devices:
-        same[names.INSTANCE_TYPE_LABEL] = "resourceClaims"
-    for key in sorted(same.keys() & old.labels.keys()):
-        yield Need(pod, same[key], ((Requirement(key, "In", (old.labels[key],)),),), implied=True)
+        keep_labels[names.INSTANCE_TYPE_LABEL] = "resourceClaims"
+    for key in sorted(keep_labels.keys() & old.labels.keys()):
+        yield Need(
+            pod, keep_labels[key], ((Requirement(key, "In", (old.labels[key],)),),), implied=True
+        )
 
 
 def demands(
     pool: Pool, old: Node, pods: Sequence[Pod], *, surging: bool = True, turn: int = 0
 ) -> Demands | str:
-    """What one node of the pool has to be for all these Pods; or, in words, why there can be none.
+    """Return the label requirements that one new node of the NodePool must meet to run all of ``pods``.
 
-    With each ``turn`` a Pod that has alternatives begins with the next of them.
+    If the NodePool cannot provide such a node, return a message that says why. ``surging`` is whether a
+    placeholder Pod requests the node, rather than the evicted Pods themselves. Where a Pod accepts
+    several alternatives, ``turn`` selects the one to try first, so that each retry can start with a
+    different one.
     """
     for pod in pods:
         if pod.unreadable:
@@ -109,105 +127,154 @@ def demands(
                 f"Pod {pod.key} doesn't tolerate {taint}, which each new node gets: add the"
                 " toleration, or take the taint out of the NodePool's template"
             )
-    offered = (
-        *(_normal(each, old) for each in pool.requirements),
+    pool_requirements = (
+        *(_normalize_key(item, old) for item in pool.requirements),
         Requirement(names.NODEPOOL_LABEL, "In", (pool.name,)),
     )
-    found: Demands = {}
-    # Who has no choice comes first; of a choice, what the old node meets, as that suits the others.
+    combined: Demands = {}
+    # Handle the constraints with the fewest alternatives first. Among alternatives, try those that the
+    # old node matches first, because they also suit the other Pods.
     for need in sorted((n for pod in pods for n in needs(pod, old)), key=lambda n: len(n.terms)):
-        terms = sorted((term for term in need.terms if term), key=lambda t: not _meets(old, t))
+        terms = sorted(
+            (term for term in need.terms if term), key=lambda t: not _matches_term(old, t)
+        )
         first = turn % max(len(terms), 1)
         terms = terms[first:] + terms[:first]
         if surging or pool.static:
-            # Otherwise the Pod itself has to ask for its node, and Karpenter would bring none.
-            terms = [_by_hardware(term, offered, old) for term in terms]
-        ways = (_with(found, term, offered, old, implied=need.implied) for term in terms)
-        way = next((each for each in ways if each is not None), None)
-        if way is None and turn:
+            # Karpenter provisions no node for a label that an agent adds. The instance type can stand
+            # in for such a label, unless the evicted Pod itself has to trigger the provisioning.
+            terms = [_replace_agent_labels(term, pool_requirements, old) for term in terms]
+        options = (
+            _add_term(combined, term, pool_requirements, old, implied=need.implied)
+            for term in terms
+        )
+        option = next((item for item in options if item is not None), None)
+        if option is None and turn:
             return demands(pool, old, pods, surging=surging)
-        if way is None:
-            return f"Pod {need.pod.key} {need.worded}, {_why_not(need, offered, old)}"
-        found = way
-    return {key: found[key] for key in sorted(found) if key != names.NODEPOOL_LABEL}
+        if option is None:
+            return (
+                f"Pod {need.pod.key} {need.worded}, {_explain_unmet(need, pool_requirements, old)}"
+            )
+        combined = option
+    return {key: combined[key] for key in sorted(combined) if key != names.NODEPOOL_LABEL}
 
 
-def _by_hardware(term: Term, offered: Term, old: Node) -> Term:
-    """The old instance type, where the pool still allows it, in place of what an agent found on it."""
-    rest = tuple(each for each in term if not _is_discovered(each, offered, old))
-    return rest if rest == term else (*rest, *same_type(old.labels, offered))
+def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Term:
+    """Return the term with its requirements on agent-added labels replaced by the old instance type.
 
-
-def _is_discovered(requirement: Requirement, offered: Term, old: Node) -> bool:
-    key = requirement.key
-    found = needs_the_label(requirement) and holds(requirement, old.labels)
-    of_an_agent = f".{key.rpartition('/')[0]}".endswith(_OF_AGENTS)
-    return found and of_an_agent and not _is_given(key, offered)
-
-
-def _with(found: Demands, term: Term, offered: Term, old: Node, *, implied: bool) -> Demands | None:
-    """The demands with one more term; None when no new node meets them all.
-
-    What Karpenter lets nobody ask for is left to :mod:`hooks.rotation.successor.fit`.
+    Karpenter cannot provision for a label that an agent adds later, but the same hardware gets the same
+    label. If the NodePool no longer allows the old instance type, those requirements are only removed.
     """
-    more = dict(found)
-    for each in (_normal(requirement, old) for requirement in term):
-        if _is_about_hosts(each, old):
-            if each.operator not in {"NotIn", "Exists"}:
+    rest = tuple(
+        requirement
+        for requirement in term
+        if not _needs_agent_label(requirement, pool_requirements, old)
+    )
+    return rest if rest == term else (*rest, *same_type(old.labels, pool_requirements))
+
+
+def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: Node) -> bool:
+    """Return whether the requirement needs a label that an agent, not Karpenter, added to the old node."""
+    key = requirement.key
+    met_by_old_node = needs_the_label(requirement) and holds(requirement, old.labels)
+    in_agent_domain = f".{key.rpartition('/')[0]}".endswith(_AGENT_LABEL_DOMAINS)
+    return (
+        met_by_old_node and in_agent_domain and not _is_known_to_karpenter(key, pool_requirements)
+    )
+
+
+def _add_term(
+    combined: Demands, term: Term, pool_requirements: Term, old: Node, *, implied: bool
+) -> Demands | None:
+    """Return the ``combined`` label requirements with ``term`` added, or None if no new node can meet them.
+
+    Labels that Karpenter does not let a Pod require are skipped. :mod:`hooks.rotation.successor.fit`
+    checks those on the actual node.
+    """
+    result = dict(combined)
+    for normalized in (_normalize_key(requirement, old) for requirement in term):
+        if _is_node_name_requirement(normalized, old):
+            if normalized.operator not in {"NotIn", "Exists"}:
                 return None
-        elif needs_the_label(each) and not _is_given(each.key, offered):
+        elif needs_the_label(normalized) and not _is_known_to_karpenter(
+            normalized.key, pool_requirements
+        ):
             if not implied:
                 return None
-        elif is_replicable(each.key):
-            both = intersection((*more.get(each.key, ()), each), offered)
-            if both is None:
+        elif is_replicable(normalized.key):
+            narrowed = intersection(
+                (*result.get(normalized.key, ()), normalized), pool_requirements
+            )
+            if narrowed is None:
                 return None
-            more[each.key] = both
-    return more
+            result[normalized.key] = narrowed
+    return result
 
 
-def _why_not(need: Need, offered: Term, old: Node) -> str:
-    term = [_normal(each, old) for each in need.terms[0]]
-    if any(_is_about_hosts(each, old) and each.operator == "In" for each in term):
+def _explain_unmet(constraint: Need, pool_requirements: Term, old: Node) -> str:
+    """Return the end of a message that says why no new node meets the constraint, and what to change."""
+    term = [_normalize_key(requirement, old) for requirement in constraint.terms[0]]
+    if any(
+        _is_node_name_requirement(requirement, old) and requirement.operator == "In"
+        for requirement in term
+    ):
         return "which no new node is: move the Pod by hand"
-    keys = {each.key for each in term}
-    allowed = _worded(tuple(each for each in offered if each.key in keys))
-    has = f"the NodePool allows {allowed}" if allowed else "the NodePool's template doesn't name it"
+    keys = {requirement.key for requirement in term}
+    allowed = _format_term(
+        tuple(requirement for requirement in pool_requirements if requirement.key in keys)
+    )
+    detail = (
+        f"the NodePool allows {allowed}" if allowed else "the NodePool's template doesn't name it"
+    )
     return (
-        f"which no new node can be for all Pods of this one: {has}. Allow it in"
+        f"which no new node can be for all Pods of this one: {detail}. Allow it in"
         " spec.template of the NodePool, or change the Pod"
     )
 
 
-def _is_about_hosts(requirement: Requirement, old: Node) -> bool:
-    """Drivers of local volumes name the node under a label of their own."""
+def _is_node_name_requirement(requirement: Requirement, old: Node) -> bool:
+    """Return whether the requirement selects nodes by name.
+
+    That includes any label whose value is the old node's name, because drivers of local volumes use
+    their own label for it.
+    """
     key = requirement.key
     return key in {names.HOSTNAME_LABEL, _NODE_NAME} or old.labels.get(key) == old.name
 
 
-def _is_given(key: str, offered: Term) -> bool:
-    """Whether Karpenter knows that a new node gets the label; for any other it brings none."""
-    provided = is_of_a_provider(key) and key not in _OF_NODE_GROUPS
-    return key in _WELL_KNOWN or provided or any(each.key == key for each in offered)
+def _is_known_to_karpenter(key: str, pool_requirements: Term) -> bool:
+    """Return whether Karpenter knows in advance that a new node will have this label.
+
+    Karpenter provisions no node for a Pod that requires any other label.
+    """
+    set_by_provider = is_of_a_provider(key) and key not in _NODE_GROUP_LABELS
+    return (
+        key in _WELL_KNOWN_LABELS
+        or set_by_provider
+        or any(requirement.key == key for requirement in pool_requirements)
+    )
 
 
-def _normal(requirement: Requirement, old: Node) -> Requirement:
-    """Under the key that Karpenter knows; each CSI driver has a name of its own for the zone."""
+def _normalize_key(requirement: Requirement, old: Node) -> Requirement:
+    """Return the requirement with its label key replaced by the standard key that Karpenter knows.
+
+    This covers deprecated beta labels and the zone labels that CSI drivers define for themselves.
+    """
     key = requirement.key
     if key.endswith("/zone") and old.labels.get(key, "") == old.labels.get(names.ZONE_LABEL):
         return replace(requirement, key=names.ZONE_LABEL)
-    return replace(requirement, key=_ALIASES.get(key, key))
+    return replace(requirement, key=_LABEL_ALIASES.get(key, key))
 
 
-def _meets(node: Node, term: Term) -> bool:
+def _matches_term(node: Node, term: Term) -> bool:
     labels = {**node.labels, _NODE_NAME: node.name}
     return bool(term) and all(holds(requirement, labels) for requirement in term)
 
 
-def _worded(term: Term) -> str:
+def _format_term(term: Term) -> str:
     parts = (
-        f"{each.key} {each.operator} {','.join(each.values[:_MOST_VALUES])}".rstrip()
-        + (",..." if len(each.values) > _MOST_VALUES else "")
-        for each in term[:_MOST_VALUES]
+        f"{rule.key} {rule.operator} {','.join(rule.values[:_MAX_ITEMS_IN_MESSAGE])}".rstrip()
+        + (",..." if len(rule.values) > _MAX_ITEMS_IN_MESSAGE else "")
+        for rule in term[:_MAX_ITEMS_IN_MESSAGE]
     )
     return " and ".join(parts)

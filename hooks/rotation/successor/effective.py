@@ -1,8 +1,7 @@
-"""What Pods ask for, and which of them a new node would have to take.
+"""Computes the resource requests of Pods, and decides which Pods of a drained node need capacity elsewhere.
 
-Owns Kubernetes' arithmetic of effective requests and the list of Pods that don't count. Leaves
-what becomes of the sum to :mod:`hooks.rotation.successor.clamp`. The rules are those of Kubernetes'
-``component-helpers/resource``.
+Requests are computed as the scheduler does, following Kubernetes' ``component-helpers/resource``.
+:mod:`hooks.rotation.successor.size` turns their sum into the placeholder Pod's requests.
 """
 
 from __future__ import annotations
@@ -19,13 +18,13 @@ from hooks.rotation.model.objects import Container, Pod, Quantity, Requirement, 
 
 FINISHED: Final = frozenset({"Succeeded", "Failed"})
 SLOTS: Final = "pods"
-"""The resource of which each Pod takes one, and which none can request."""
-_NAMES_ONE_NODE: Final = frozenset({names.HOSTNAME_LABEL, "metadata.name"})
-"""The label of a host, and the one field that node affinity's matchFields knows."""
+"""The name of the ``pods`` resource. Each Pod uses one unit of it, but no Pod can request it."""
+_NODE_NAME_KEYS: Final = frozenset({names.HOSTNAME_LABEL, "metadata.name"})
+"""The keys that select a node by name: the hostname label, and the only field allowed in ``matchFields``."""
 
 
 class Skipped(StrEnum):
-    """Why a Pod takes no part in the sum."""
+    """The reason why a Pod on the old node needs no capacity on the successor node."""
 
     PLACEHOLDER = "placeholder"
     DAEMON_SET = "daemonSet"
@@ -37,59 +36,72 @@ class Skipped(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Census:
-    """How many Pods were counted, and how many were skipped for which reason, by its name."""
+    """The number of Pods that counted toward the placeholder Pod's size, and the number skipped.
+
+    ``skipped`` holds a count for each reason, sorted by the reason's name.
+    """
 
     counted: int = 0
     skipped: tuple[tuple[Skipped, int], ...] = ()
 
 
 def effective_requests(pod: Pod) -> Resources:
-    """Return what the scheduler reserves for a Pod.
+    """Return the resources that the scheduler reserves for a Pod.
 
-    The containers and sidecars together, or the peak of the init phase where that is more; the
-    Pod's own requests instead, for the resources that may be set for a whole Pod; the overhead of
-    its runtime once.
+    That is the sum of the containers and sidecars, or the peak of the init containers if that is
+    higher. Pod-level requests take precedence for the resources that support them. The RuntimeClass
+    overhead is added once.
     """
-    of_the_pod = {
+    pod_level = {
         name: amount
-        for name, amount in _resized(pod, pod.pod_requests, pod.pod_granted).items()
+        for name, amount in _requests_during_resize(pod, pod.pod_requests, pod.pod_granted).items()
         if name in {"cpu", "memory"} or name.startswith("hugepages-")
     }
-    # As the API server defaults it: what no container asks for, the Pod's limit does.
-    asked = {**pod.pod_limits, **_container_requests(pod), **of_the_pod}
-    return _add(asked, pod.overhead)
+    # Apply the API server's default: if no container requests a resource, the Pod-level limit is the
+    # request.
+    requests = {**pod.pod_limits, **_container_requests(pod), **pod_level}
+    return _add(requests, pod.overhead)
 
 
 def _container_requests(pod: Pod) -> dict[str, Quantity]:
     running: dict[str, Quantity] = {}
     for container in pod.containers:
-        running = _add(running, _asked(pod, container))
+        running = _add(running, _requests_of_container(pod, container))
     peak: dict[str, Quantity] = {}
     sidecars: dict[str, Quantity] = {}
     for container in pod.init_containers:
-        # While one init container runs, the sidecars declared before it run beside it.
-        phase = _add(sidecars, _asked(pod, container))
+        # An init container runs together with the sidecars that are declared before it.
+        phase = _add(sidecars, _requests_of_container(pod, container))
         peak = larger(peak, phase)
         if container.restartable:
             sidecars = phase
-            running = _add(running, _asked(pod, container))
+            running = _add(running, _requests_of_container(pod, container))
     return larger(running, peak)
 
 
-def _asked(pod: Pod, container: Container) -> Resources:
-    """Return its requests; a limit alone is a request too, as the API server defaults it."""
-    return _resized(pod, {**container.limits, **container.requests}, container.granted)
+def _requests_of_container(pod: Pod, container: Container) -> Resources:
+    """Return a container's requests. As in Kubernetes, a limit without a request counts as the request."""
+    return _requests_during_resize(
+        pod, {**container.limits, **container.requests}, container.granted
+    )
 
 
-def _resized(pod: Pod, spec: Resources, granted: Resources | None) -> Resources:
-    """During a resize in place the larger size counts, unless the node can never grant the new one."""
+def _requests_during_resize(pod: Pod, spec: Resources, granted: Resources | None) -> Resources:
+    """Return the requests that count during an in-place resize: the larger of ``spec`` and ``granted``.
+
+    If the resize is infeasible on the node, only ``granted`` counts. If ``granted`` is None, only
+    ``spec`` counts.
+    """
     if granted is None:
         return spec
     return granted if pod.resize_infeasible else larger(spec, granted)
 
 
 def is_extended(resource: str) -> bool:
-    """Whether it is a device or huge pages: what only some nodes have, and none overcommits."""
+    """Return whether the resource is an extended resource, such as a GPU, or huge pages.
+
+    Only some nodes have these resources, and they cannot be overcommitted.
+    """
     return "/" in resource or resource.startswith("hugepages-")
 
 
@@ -98,23 +110,24 @@ def _add(left: Resources, right: Resources) -> dict[str, Quantity]:
 
 
 def larger(left: Resources, right: Resources) -> dict[str, Quantity]:
-    """Return the larger amount of each resource."""
+    """Return, for each resource in either argument, the larger of the two amounts."""
     return _merge(left, right, max)
 
 
 def _merge(
-    left: Resources, right: Resources, of: Callable[[Quantity, Quantity], Quantity]
+    left: Resources, right: Resources, combine: Callable[[Quantity, Quantity], Quantity]
 ) -> dict[str, Quantity]:
     merged = dict(left)
     for name, amount in right.items():
-        merged[name] = of(merged[name], amount) if name in merged else amount
+        merged[name] = combine(merged[name], amount) if name in merged else amount
     return merged
 
 
 def reschedulable_requests(pods: Iterable[Pod]) -> tuple[Resources, Census]:
-    """Sum the requests of the Pods on a node that need room elsewhere when it goes.
+    """Return the total requests of a node's Pods that need capacity elsewhere when the node is drained.
 
-    Zero sums are left out. The Pods are those of one node; their order doesn't matter.
+    Also return how many Pods were counted and skipped. Resources that sum to zero are omitted. The
+    order of ``pods`` does not matter.
     """
     counted = []
     skipped: Counter[Skipped] = Counter()
@@ -128,47 +141,53 @@ def reschedulable_requests(pods: Iterable[Pod]) -> tuple[Resources, Census]:
 
 
 def reschedulable(pods: Iterable[Pod]) -> tuple[Pod, ...]:
-    """Return those of a node's Pods that need a place elsewhere when it goes."""
+    """Return those of a node's Pods that need to be scheduled elsewhere when the node is drained."""
     return tuple(pod for pod in pods if why_skipped(pod) is None)
 
 
-def daemon_overhead(pods: Iterable[Pod], coming: Iterable[Pod] = ()) -> Resources:
-    """Sum the requests of the DaemonSet Pods that a new node carries."""
-    return summed(daemon_requests(pods, coming))
+def daemon_overhead(pods: Iterable[Pod], expected: Iterable[Pod] = ()) -> Resources:
+    """Return the total requests of the DaemonSet Pods that a new node will run.
 
-
-def daemon_requests(pods: Iterable[Pod], coming: Iterable[Pod]) -> list[Resources]:
-    """Return the requests of each of them.
-
-    ``pods`` are the old node's, ``coming`` those that the DaemonSets would make today. Of one
-    DaemonSet the larger counts: admission may add to what its template says. A terminating one counts,
-    since its DaemonSet brings it back; a finished one holds nothing.
+    ``pods`` are the old node's Pods. ``expected`` are the Pods that the current DaemonSets would create
+    on the new node.
     """
-    each: dict[tuple[str, str], Resources] = {}
-    for index, pod in enumerate((*pods, *coming)):
+    return summed(daemon_requests(pods, expected))
+
+
+def daemon_requests(pods: Iterable[Pod], expected: Iterable[Pod]) -> list[Resources]:
+    """Return the requests of each DaemonSet Pod that a new node will run.
+
+    ``pods`` are the old node's Pods. ``expected`` are the Pods that the current DaemonSets would create
+    on the new node. If a DaemonSet appears in both, the larger requests count, because admission may
+    add to the Pod template. A terminating Pod counts, because its DaemonSet recreates it. A finished
+    Pod does not.
+    """
+    by_daemon_set: dict[tuple[str, str], Resources] = {}
+    for index, pod in enumerate((*pods, *expected)):
         if pod.controller_kind == "DaemonSet" and pod.phase not in FINISHED:
             key = (pod.namespace, pod.controller_name or str(index))
-            each[key] = larger(each.get(key, {}), effective_requests(pod))
-    return list(each.values())
+            by_daemon_set[key] = larger(by_daemon_set.get(key, {}), effective_requests(pod))
+    return list(by_daemon_set.values())
 
 
 def total(pods: Iterable[Pod]) -> Resources:
-    """Sum the requests of Pods."""
+    """Return the sum of the resources that the scheduler reserves for the Pods."""
     return summed(map(effective_requests, pods))
 
 
 def summed(amounts: Iterable[Resources]) -> Resources:
-    """Add up, by resource; zero sums are left out."""
+    """Return the sum of the amounts for each resource, omitting resources that sum to zero."""
     result: dict[str, Quantity] = {}
-    for each in amounts:
-        result = _add(result, each)
+    for resources in amounts:
+        result = _add(result, resources)
     return {name: result[name] for name in sorted(result) if result[name] != Fraction(0)}
 
 
 def why_skipped(pod: Pod) -> Skipped | None:
-    """Return why Karpenter need not re-fit a Pod, or None when it must.
+    """Return why a Pod needs no capacity elsewhere when its node is drained, or None if it needs some.
 
-    A terminating Pod of a StatefulSet counts: it is deleted before its successor is made.
+    A terminating Pod of a StatefulSet needs capacity, because its replacement is created only after the
+    Pod is gone.
     """
     terminating = pod.deleting and pod.controller_kind != "StatefulSet"
     reasons = (
@@ -183,27 +202,28 @@ def why_skipped(pod: Pod) -> Skipped | None:
 
 
 def _is_node_pinned(pod: Pod) -> bool:
-    """Whether a Pod can run on one named node only, which is the one it runs on.
+    """Return whether the Pod's node selector or node affinity names its current node as the only choice.
 
-    A Pod with a choice (another host, a term without a host) still counts: too small a
-    placeholder would be worse than too large a one.
+    A Pod that allows a second node, or has a term that names no node, is not pinned. Such a Pod counts
+    toward the placeholder Pod's size, because reserving too little is worse than reserving too much.
     """
     if names.HOSTNAME_LABEL in pod.node_selector:
         return True
-    # A term without expressions matches no node at all.
+    # A term without expressions matches no node, so ignore it.
     terms = [_named_nodes(term) for term in pod.required_node_terms if term]
     hosts = {host for term in terms for host in term or ()}
     return None not in terms and len(hosts) == 1
 
 
 def _named_nodes(term: tuple[Requirement, ...]) -> frozenset[tuple[str, str]] | None:
-    """Return the nodes that one term names, as (key, value), or None when it names none.
+    """Return the nodes that a node affinity term selects by name, as (key, value) pairs, or None if none.
 
-    A node's name and its host label can't be compared; where a term has both, the narrower stands.
+    A node's name and its hostname label cannot be compared. If the term uses both, the one with fewer
+    values is returned.
     """
     named = [
         frozenset((requirement.key, value) for value in requirement.values)
         for requirement in term
-        if requirement.key in _NAMES_ONE_NODE and requirement.operator == "In"
+        if requirement.key in _NODE_NAME_KEYS and requirement.operator == "In"
     ]
     return min(named, key=len, default=None)

@@ -1,8 +1,11 @@
-"""Could each Pod that moves run on this host now? The scheduler's filters, for one node.
+"""Checks whether all Pods that must leave the old node could be scheduled on one given node right now.
 
-The Pods are put there one after the other. It errs towards "no": where the answer would take the
-rest of the cluster to know, only a host that is as good as a new one passes. What even a new one can't
-promise is left to :mod:`hooks.rotation.successor.caveats`.
+This reproduces the scheduler's filters for that node, placing the Pods one after another. The check is
+conservative: where the answer depends on the rest of the cluster, the node passes only if it is as
+suitable as a new node.
+
+Even a new node may leave some Pods Pending, which is reported as a warning by
+:mod:`hooks.rotation.successor.caveats`.
 """
 
 from __future__ import annotations
@@ -29,21 +32,33 @@ from hooks.rotation.successor.taints import keeping_off
 
 
 class Cause(StrEnum):
-    """Why a Node is no successor; the values of the label ``avoid``."""
+    """The reason why a Node cannot take over the old node's Pods.
+
+    The values are written to the Node's ``noderotation.io/avoid`` label, which keeps the placeholder
+    Pod off that Node.
+    """
 
     CANDIDATE = "candidate"
+    """The Node is the one being rotated."""
     DUE = "due"
+    """The Node is itself due for rotation."""
     UNPREPARED = "unprepared"
-    """A taint, a label or a driver: on a new node that may pass by itself."""
+    """The Node has an untolerated taint, or lacks a label, driver or device that a Pod needs.
+
+    On a new node, this may resolve itself as the node finishes starting.
+    """
     OCCUPIED = "occupied"
-    """Other Pods there take the room or a port, or may not be neighbours."""
+    """Other Pods on the Node use the capacity or a host port, or conflict by anti-affinity or spread."""
     SMALL = "small"
-    """Too few Pods or volumes for what no request can ask."""
+    """The Node allows too few Pods or attached volumes. A Pod's requests cannot ask for more of either."""
 
 
 @dataclass(frozen=True, slots=True)
 class Misfit:
-    """The first Pod that couldn't run there, and why."""
+    """A Pod that could not be scheduled on the proposed successor node, and the reason.
+
+    ``why`` is the reason as text that follows the Pod's name in a message.
+    """
 
     pod: Pod
     cause: Cause
@@ -52,7 +67,11 @@ class Misfit:
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """A Node with its Pods and, where its CSINode tells, how many volumes each driver attaches."""
+    """A Node that might take over the old node's Pods, together with the Pods that already run on it.
+
+    ``volume_limits`` maps each CSI driver in the Node's CSINode to the maximum number of attached
+    volumes, or to None for no limit. It is None itself if the drivers are unknown.
+    """
 
     node: Node
     pods: Sequence[Pod] = ()
@@ -60,142 +79,194 @@ class Host:
 
 
 def misfit(
-    movers: Sequence[Pod], old: Node, host: Host, shortfall: Resources | None = None
+    moving_pods: Sequence[Pod], old: Node, host: Host, shortfall: Resources | None = None
 ) -> Misfit | None:
-    """None when all ``movers``, which leave ``old``, could run on the host together.
+    """Return the first Pod from the node ``old`` that would not fit on ``host``, or None if all fit together.
 
-    ``shortfall`` is what they ask beyond any node like the old one, which the clamp has told.
+    ``shortfall`` is the amount that the Pods request beyond what a new node of the old type offers.
+    That much may be missing on the host, because it was already reported when the placeholder Pod was
+    sized.
     """
-    there = [pod for pod in host.pods if pod.phase not in FINISHED and pod.surge_for is None]
-    found = (
-        _unprepared(movers, old, host.node, there),
-        _slots(movers, host.node, there, int((shortfall or {}).get(SLOTS, 0))),
-        _volumes(movers, host.volume_limits, there),
-        _ports(movers, there),
-        _foes(movers, host.node, there),
-        _neighbours(movers, there),
-        _room(movers, host.node, there, shortfall or {}),
+    host_pods = [pod for pod in host.pods if pod.phase not in FINISHED and pod.surge_for is None]
+    checks = (
+        _check_taints_and_labels(moving_pods, old, host.node, host_pods),
+        _check_pod_slots(moving_pods, host.node, host_pods, int((shortfall or {}).get(SLOTS, 0))),
+        _check_volumes(moving_pods, host.volume_limits, host_pods),
+        _check_host_ports(moving_pods, host_pods),
+        _check_anti_affinity(moving_pods, host.node, host_pods),
+        _check_affinity_and_spread(moving_pods, host_pods),
+        _check_resources(moving_pods, host.node, host_pods, shortfall or {}),
     )
-    return next((each for kind in found for each in kind), None)
+    return next((problem for check in checks for problem in check), None)
 
 
-def _unprepared(
-    movers: Sequence[Pod], old: Node, host: Node, there: Sequence[Pod]
+def _check_taints_and_labels(
+    moving_pods: Sequence[Pod], old: Node, host: Node, host_pods: Sequence[Pod]
 ) -> Iterator[Misfit]:
-    for pod in (*movers, *there):
+    """Yield a failure for each Pod that is invalid, or that the host's taints or labels rule out."""
+    for pod in (*moving_pods, *host_pods):
         if pod.unreadable:
             yield Misfit(pod, Cause.UNPREPARED, f"can't be read: {pod.unreadable}")
-    for pod in movers:
+    for pod in moving_pods:
         taint = keeping_off(pod, host.taints)
         if taint is not None:
             yield Misfit(pod, Cause.UNPREPARED, f"doesn't tolerate the taint {taint}")
-        unmet = (need for need in needs(pod, old) if not need.is_met(host))
-        yield from (Misfit(pod, Cause.UNPREPARED, need.worded) for need in unmet)
+        unmet = (constraint for constraint in needs(pod, old) if not constraint.is_met(host))
+        yield from (Misfit(pod, Cause.UNPREPARED, constraint.worded) for constraint in unmet)
 
 
-def _slots(movers: Sequence[Pod], host: Node, there: Sequence[Pod], short: int) -> Iterator[Misfit]:
-    slots = (host.allocatable or {}).get(SLOTS)
-    free = len(movers) if slots is None else max(int(slots) - len(there), 0)
-    why = f"finds no Pod slot: {len(movers)} Pods move, {free} of {slots} slots are free"
-    return (Misfit(pod, Cause.SMALL, why) for pod in movers[free + short :])
-
-
-def _volumes(
-    movers: Sequence[Pod], limits: Mapping[str, int | None] | None, there: Sequence[Pod]
+def _check_pod_slots(
+    moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: int
 ) -> Iterator[Misfit]:
+    """Yield a failure for each Pod beyond the maximum Pod count of the host, allowing ``shortfall`` more."""
+    slots = (host.allocatable or {}).get(SLOTS)
+    free = len(moving_pods) if slots is None else max(int(slots) - len(host_pods), 0)
+    why = f"finds no Pod slot: {len(moving_pods)} Pods move, {free} of {slots} slots are free"
+    return (Misfit(pod, Cause.SMALL, why) for pod in moving_pods[free + shortfall :])
+
+
+def _check_volumes(
+    moving_pods: Sequence[Pod], limits: Mapping[str, int | None] | None, host_pods: Sequence[Pod]
+) -> Iterator[Misfit]:
+    """Yield a failure for each volume whose CSI driver is missing on the host or at its attachment limit."""
     if limits is None:
         return
-    attached = {(each.driver, pod.namespace, each.claim) for pod in there for each in pod.volumes}
-    for pod, volume in ((one, each) for one in movers for each in one.volumes if each.driver):
-        driver, most = volume.driver, limits.get(volume.driver)
+    attached = {
+        (item.driver, pod.namespace, item.claim) for pod in host_pods for item in pod.volumes
+    }
+    for pod, volume in (
+        (moving, item) for moving in moving_pods for item in moving.volumes if item.driver
+    ):
+        driver, limit = volume.driver, limits.get(volume.driver)
         attached.add((driver, pod.namespace, volume.claim))
         if driver not in limits:
             yield Misfit(pod, Cause.UNPREPARED, f"needs the CSI driver {driver}")
-        elif most is not None and sum(each[0] == driver for each in attached) > most:
-            why = f"can't have volume {volume.claim}: {driver} attaches {most} volumes at most"
+        elif limit is not None and sum(item[0] == driver for item in attached) > limit:
+            why = f"can't have volume {volume.claim}: {driver} attaches {limit} volumes at most"
             yield Misfit(pod, Cause.SMALL, why)
 
 
-def _ports(movers: Sequence[Pod], there: Sequence[Pod]) -> Iterator[Misfit]:
+def _check_host_ports(moving_pods: Sequence[Pod], host_pods: Sequence[Pod]) -> Iterator[Misfit]:
+    """Yield a failure for each host port that a moving Pod needs and another Pod would already use."""
     return (
         Misfit(pod, Cause.OCCUPIED, f"needs host port {port.port}, which Pod {other.key} has")
-        for index, pod in enumerate(movers)
+        for index, pod in enumerate(moving_pods)
         for port in pod.host_ports
-        for other in (*there, *movers[:index])
-        if any(_collide(port, taken) for taken in other.host_ports)
+        for other in (*host_pods, *moving_pods[:index])
+        if any(_ports_conflict(port, taken) for taken in other.host_ports)
     )
 
 
-def _collide(one: HostPort, other: HostPort) -> bool:
+def _ports_conflict(one: HostPort, other: HostPort) -> bool:
     same = (one.port, one.protocol) == (other.port, other.protocol)
     return same and (not one.address or other.address in {"", one.address})
 
 
-def _foes(movers: Sequence[Pod], host: Node, there: Sequence[Pod]) -> Iterator[Misfit]:
-    """Who shares a host shares its zone, too. Each term is asked once, however many Pods have it."""
+def _check_anti_affinity(
+    moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod]
+) -> Iterator[Misfit]:
+    """Yield a failure for each moving Pod that has an anti-affinity conflict with another Pod on the host.
+
+    Pods on the same node are also in the same zone, so terms with other topology keys than the hostname
+    count too. Each distinct term is evaluated once, however many Pods have it.
+    """
     owners: dict[PodTerm, list[Pod]] = {}
-    for pod in (*movers, *there):
+    for pod in (*moving_pods, *host_pods):
         for term in pod.anti_affinity:
             if term.topology_key == names.HOSTNAME_LABEL or term.topology_key in host.labels:
                 owners.setdefault(term, []).append(pod)
-    moves = {pod.key for pod in movers}
+    moving_keys = {pod.key for pod in moving_pods}
     for term, pods in owners.items():
-        meant = [pod for pod in (*movers, *there) if selects(term, pod, doubt=True)]
-        for one, other in product(pods, meant):
-            pod, foe = (one, other) if one.key in moves else (other, one)
-            # Who shares the old node with it, as DaemonSets do, has the benefit of the doubt.
-            doubt = foe.key not in moves and foe.controller_kind != "DaemonSet"
-            if pod.key in moves and pod is not foe and selects(term, other, doubt=doubt):
+        matched = [pod for pod in (*moving_pods, *host_pods) if selects(term, pod, doubt=True)]
+        for owner, other in product(pods, matched):
+            pod, conflicting = (owner, other) if owner.key in moving_keys else (other, owner)
+            # A namespace selector cannot always be evaluated. Assume no conflict with Pods that already
+            # share the old node with this Pod, as DaemonSet Pods do.
+            if_unknown = (
+                conflicting.key not in moving_keys and conflicting.controller_kind != "DaemonSet"
+            )
+            if (
+                pod.key in moving_keys
+                and pod is not conflicting
+                and selects(term, other, doubt=if_unknown)
+            ):
                 yield Misfit(
-                    pod, Cause.OCCUPIED, f"may not run beside Pod {foe.key} (anti-affinity)"
+                    pod, Cause.OCCUPIED, f"may not run beside Pod {conflicting.key} (anti-affinity)"
                 )
 
 
-def _neighbours(movers: Sequence[Pod], there: Sequence[Pod]) -> Iterator[Misfit]:
-    for term, pod in {t: p for p in movers for t in by_host(p.affinity)}.items():
-        if not any(selects(term, other, doubt=True) for other in (*there, *movers)):
+def _check_affinity_and_spread(
+    moving_pods: Sequence[Pod], host_pods: Sequence[Pod]
+) -> Iterator[Misfit]:
+    """Yield a failure for each moving Pod whose per-node affinity or topology spread the host violates."""
+    for term, pod in {t: p for p in moving_pods for t in by_host(p.affinity)}.items():
+        if not any(selects(term, other, doubt=True) for other in (*host_pods, *moving_pods)):
             yield Misfit(pod, Cause.UNPREPARED, "lacks the Pod that its affinity asks for")
-    for term, pod in {t: p for p in movers for t in by_host(p.spread)}.items():
-        # No successor is without its DaemonSets; where they skew the spread, a caveat says so.
-        staying = (p for p in there if not p.deleting and p.controller_kind != "DaemonSet")
-        alike = sum(selects(term, other) for other in staying)
-        if alike and alike + sum(selects(term, other) for other in movers) > term.max_skew:
-            why = f"is spread by host (maxSkew {term.max_skew}), and {alike} like it run there"
+    for term, pod in {t: p for p in moving_pods for t in by_host(p.spread)}.items():
+        # Every successor node runs the DaemonSets, so ignore their Pods here. If they skew the spread,
+        # a PodsMayWait Event warns about it.
+        staying = (p for p in host_pods if not p.deleting and p.controller_kind != "DaemonSet")
+        matching = sum(selects(term, other) for other in staying)
+        if (
+            matching
+            and matching + sum(selects(term, other) for other in moving_pods) > term.max_skew
+        ):
+            why = f"is spread by host (maxSkew {term.max_skew}), and {matching} like it run there"
             yield Misfit(pod, Cause.OCCUPIED, why)
 
 
 def by_host(terms: Sequence[PodTerm]) -> list[PodTerm]:
-    """The terms whose domain is one node."""
+    """Return the affinity or spread terms whose topology key is ``kubernetes.io/hostname``."""
     return [term for term in terms if term.topology_key == names.HOSTNAME_LABEL]
 
 
 def selects(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
-    """Whether the term means this Pod; ``doubt`` where that rests on its namespace's labels."""
-    spaces = term.namespace_selector
+    """Return whether an affinity or spread term matches the Pod's labels and namespace.
+
+    Only the name of the Pod's namespace is known. If the result depends on other labels of the
+    namespace, return ``doubt``.
+    """
+    namespace_selector = term.namespace_selector
     if not matches(term.selector, pod.labels):
         return False
-    if spaces is None or pod.namespace in term.namespaces:
+    if namespace_selector is None or pod.namespace in term.namespaces:
         return pod.namespace in term.namespaces
-    known = {"kubernetes.io/metadata.name": pod.namespace}
-    keys = {*dict(spaces.match_labels), *(each.key for each in spaces.match_expressions)}
-    return matches(spaces, known) if keys <= known.keys() else doubt
+    namespace_labels = {"kubernetes.io/metadata.name": pod.namespace}
+    keys = {
+        *dict(namespace_selector.match_labels),
+        *(expression.key for expression in namespace_selector.match_expressions),
+    }
+    return (
+        matches(namespace_selector, namespace_labels) if keys <= namespace_labels.keys() else doubt
+    )
 
 
-def _room(
-    movers: Sequence[Pod], host: Node, there: Sequence[Pod], shortfall: Resources
+def _check_resources(
+    moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: Resources
 ) -> Iterator[Misfit]:
-    nothing, used = Fraction(0), total(there)
-    free = {name: has - used.get(name, nothing) for name, has in (host.allocatable or {}).items()}
-    left = dict(free)
-    for pod in movers:
+    """Yield a failure for each resource request of a moving Pod that exceeds what the host has left.
+
+    The Pods together may exceed the free amount by ``shortfall``, but no single Pod may exceed the free
+    amount.
+    """
+    zero, used = Fraction(0), total(host_pods)
+    free = {
+        name: available - used.get(name, zero)
+        for name, available in (host.allocatable or {}).items()
+    }
+    remaining = dict(free)
+    for pod in moving_pods:
         for name, amount in sorted(effective_requests(pod).items()):
-            has = left.get(name, nothing)
-            left[name] = has - amount
-            if amount > max(
-                min(has + shortfall.get(name, nothing), free.get(name, nothing)), nothing
-            ):
-                asked, rest = format_quantity(amount), format_quantity(max(has, nothing))
-                # A device plugin offers its resource some time after the node has come.
+            available = remaining.get(name, zero)
+            remaining[name] = available - amount
+            if amount > max(min(available + shortfall.get(name, zero), free.get(name, zero)), zero):
+                requested_text, available_text = (
+                    format_quantity(amount),
+                    format_quantity(max(available, zero)),
+                )
+                # A device plugin advertises its resource only some time after the node has started.
                 absent = is_extended(name) and not (host.allocatable or {}).get(name)
                 cause = Cause.UNPREPARED if absent else Cause.OCCUPIED
-                yield Misfit(pod, cause, f"requests {asked} of {name}, and {rest} is left")
+                yield Misfit(
+                    pod, cause, f"requests {requested_text} of {name}, and {available_text} is left"
+                )

@@ -1,4 +1,4 @@
-"""Whether a NodePool's limits leave room for one more node."""
+"""Checks whether a NodePool's ``spec.limits`` leave enough capacity for one more node."""
 
 from __future__ import annotations
 
@@ -18,14 +18,15 @@ from hooks.rotation.successor.size import size
 from hooks.rotation.successor.template import cores
 
 _NODES: Final = "nodes"
-_CORES: Final = re.compile(r"[1-9][0-9]{0,3}")
-_MOST_TYPES: Final = 10
+_CPU_COUNT: Final = re.compile(r"[1-9][0-9]{0,3}")
+_MAX_INSTANCE_TYPES: Final = 10
 
 
 def headroom(pool: Pool, requests: Resources) -> tuple[str, ...]:
-    """Name the limited resources that have no room for ``requests``, sorted; empty means it fits.
+    """Return the sorted names of the NodePool's limits that one more node of size ``requests`` would exceed.
 
-    What the pool doesn't report as used counts as zero. A limit on ``nodes`` needs room for one.
+    An empty result means that the node fits. A resource missing from the NodePool's status counts as
+    unused. The new node also counts as one toward a limit on ``nodes``.
     """
     added = {**requests, _NODES: Fraction(1)}
     return tuple(
@@ -36,63 +37,90 @@ def headroom(pool: Pool, requests: Resources) -> tuple[str, ...]:
 
 
 def instance(claim: Claim) -> Resources:
-    """What a node like this one counts towards the limits: Karpenter counts whole instances."""
+    """Return the resources that a node like this NodeClaim's counts toward the NodePool's limits.
+
+    Karpenter counts the capacity of the whole instance, regardless of what Pods request.
+    """
     return larger(claim.capacity or {}, claim.allocatable or {})
 
 
-def as_allowed(pool: Pool, whole: Resources) -> Resources:
-    """An instance with as many processors as the template wants at least."""
-    fewest, _ = cores(pool)
-    grown = fewest is not None and fewest > ceil(whole.get("cpu", fewest))
-    return {**whole, "cpu": Fraction(fewest or 0)} if grown else whole
+def as_allowed(pool: Pool, capacity: Resources) -> Resources:
+    """Return an instance's ``capacity``, with its CPUs raised to the minimum that the NodePool requires."""
+    min_cpus, _ = cores(pool)
+    below_minimum = min_cpus is not None and min_cpus > ceil(capacity.get("cpu", min_cpus))
+    return {**capacity, "cpu": Fraction(min_cpus or 0)} if below_minimum else capacity
 
 
 def short_of(
     obs: Observation, reader: Reader, claim: Claim, *, in_its_place: bool = False
 ) -> tuple[str, ...]:
-    """Name the limited resources that have no room for a candidate's successor; () when it fits.
+    """Return the names of the NodePool's limits that a successor node for ``claim`` would exceed.
 
-    Instance types are the provider's secret. So there is room where one that the pool is known to
-    allow would take the Pods: the candidate's own, another node's, or a size that it lists.
-    One that comes ``in_its_place`` has the candidate's share as well.
-    Reads live, and only when the pool is limited at all.
+    An empty result means that a successor fits. The cloud provider's instance types cannot be listed,
+    so only known sizes are tried: the old node's, those of the NodePool's other nodes, and the CPU
+    counts in its template. It is enough that one of them fits both the Pods and the limits.
+
+    Set ``in_its_place`` if the old node is deleted first, which frees its share of the limits. This
+    function reads from the API server, but only if the NodePool has limits.
     """
     pool = obs.pool
-    live = reader.claim(claim.name) if pool.limits else None
-    node = None if live is None else reader.node(claim.node_name)
-    if live is None or node is None:
+    current = reader.claim(claim.name) if pool.limits else None
+    node = None if current is None else reader.node(claim.node_name)
+    if current is None or node is None:
         return ()
     pods = reader.pods_on(claim.node_name)
-    own = larger(instance(live), size(pool, live, node, pods).requests)
+    old_size = larger(instance(current), size(pool, current, node, pods).requests)
     if in_its_place:
-        freed = {name: -amount for name, amount in {**own, _NODES: Fraction(1)}.items()}
+        freed = {name: -amount for name, amount in {**old_size, _NODES: Fraction(1)}.items()}
         pool = replace(pool, used=summed((pool.used, freed)))
-    short = headroom(pool, as_allowed(pool, own))
-    if not short:
+    exceeded = headroom(pool, as_allowed(pool, old_size))
+    if not exceeded:
         return ()
-    room = size(pool, live, node, pods, reader.daemon_sets())
-    needed = summed((room.requests, room.daemons))
-    wishes = demands(pool, node, reschedulable(pods))
-    asked = () if isinstance(wishes, str) else (each for term in wishes.values() for each in term)
-    pool = replace(pool, requirements=(*pool.requirements, *asked))
-    for whole, usable in _smaller(obs, reader, live):
-        takes = all(amount <= usable.get(name, 0) for name, amount in needed.items())
-        if takes and not headroom(pool, as_allowed(pool, whole)):
+    sizing = size(pool, current, node, pods, reader.daemon_sets())
+    needed = summed((sizing.requests, sizing.daemons))
+    label_requirements = demands(pool, node, reschedulable(pods))
+    pod_requirements = (
+        ()
+        if isinstance(label_requirements, str)
+        else (requirement for term in label_requirements.values() for requirement in term)
+    )
+    pool = replace(pool, requirements=(*pool.requirements, *pod_requirements))
+    for capacity, allocatable in _other_instance_sizes(obs, reader, current):
+        fits_pods = all(amount <= allocatable.get(name, 0) for name, amount in needed.items())
+        if fits_pods and not headroom(pool, as_allowed(pool, capacity)):
             return ()
-    return short
+    return exceeded
 
 
-def _smaller(obs: Observation, reader: Reader, own: Claim) -> Iterator[tuple[Resources, Resources]]:
-    """Capacity and allocatable of the other instances that the pool is known to allow."""
-    whole, usable = instance(own), own.allocatable or {}
-    sizes = (r for r in obs.pool.requirements if r.key.endswith("-cpu") and r.operator == "In")
-    listed = (int(value) for each in sizes for value in each.values if _CORES.fullmatch(value))
-    _, most = cores(obs.pool)
-    for count in filter(None, (*listed, most)) if whole.get("cpu") else ():
-        share = Fraction(count, ceil(whole["cpu"]))
-        yield ({k: v * share for k, v in whole.items()}, {k: v * share for k, v in usable.items()})
-    others = {c.instance_type: c.name for c in obs.claims if c.instance_type != own.instance_type}
-    read = (reader.claim(name) for name in islice(others.values(), _MOST_TYPES))
+def _other_instance_sizes(
+    obs: Observation, reader: Reader, old: Claim
+) -> Iterator[tuple[Resources, Resources]]:
+    """Yield the capacity and allocatable of other instance sizes that the NodePool is known to allow.
+
+    The sizes are the old node scaled to each CPU count in the NodePool's template, followed by up to
+    ten instance types of the NodePool's other NodeClaims.
+    """
+    capacity, allocatable = instance(old), old.allocatable or {}
+    cpu_requirements = (
+        r for r in obs.pool.requirements if r.key.endswith("-cpu") and r.operator == "In"
+    )
+    cpu_counts = (
+        int(value)
+        for requirement in cpu_requirements
+        for value in requirement.values
+        if _CPU_COUNT.fullmatch(value)
+    )
+    _, max_cpus = cores(obs.pool)
+    for count in filter(None, (*cpu_counts, max_cpus)) if capacity.get("cpu") else ():
+        scale = Fraction(count, ceil(capacity["cpu"]))
+        yield (
+            {k: v * scale for k, v in capacity.items()},
+            {k: v * scale for k, v in allocatable.items()},
+        )
+    others = {c.instance_type: c.name for c in obs.claims if c.instance_type != old.instance_type}
+    other_claims = (reader.claim(name) for name in islice(others.values(), _MAX_INSTANCE_TYPES))
     yield from (
-        (instance(other), other.allocatable) for other in read if other and other.allocatable
+        (instance(other), other.allocatable)
+        for other in other_claims
+        if other and other.allocatable
     )

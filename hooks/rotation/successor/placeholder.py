@@ -1,7 +1,8 @@
-"""The Pod that holds a node's worth of room for the Pods of a node that is to go.
+"""Builds the placeholder Pod, which reserves capacity for the Pods of the node being rotated.
 
-Owns its names and its manifest. Leaves its size to :mod:`hooks.rotation.successor.size`, its labels to
-:mod:`hooks.rotation.successor.likeness`, and when it exists to :mod:`hooks.rotation.steps.placeholder`.
+This module produces the name and the manifest of the placeholder Pod.
+:mod:`hooks.rotation.successor.size` computes its requests, :mod:`hooks.rotation.successor.likeness`
+chooses its node affinity, and :mod:`hooks.rotation.steps.placeholder` decides when the Pod exists.
 """
 
 from __future__ import annotations
@@ -43,24 +44,26 @@ from hooks.rotation.successor.requirements import holds, same_type
 from hooks.rotation.successor.size import Size, size, unplanned
 from hooks.rotation.successor.taints import tolerated
 
-_LONGEST_NAME: Final = 253
-_LONGEST_LABEL: Final = 63
+_MAX_NAME_LENGTH: Final = 253
+_MAX_LABEL_LENGTH: Final = 63
 _HASH_DIGITS: Final = 8
-_MOST_OF_A_NODE: Final = Fraction(9, 10)
-_FEW_PODS: Final = 8
-"""So many find their slots on nearly every instance type."""
-_PLACEHOLDERS: Final = PodTerm(
+_NEW_NODE_CPU_SHARE: Final = Fraction(9, 10)
+_SAFE_POD_COUNT: Final = 8
+"""A number of Pods that is within the maximum Pod count of nearly every instance type."""
+_OTHER_PLACEHOLDERS: Final = PodTerm(
     names.HOSTNAME_LABEL, Selector((), (Requirement(names.SURGE_FOR, "Exists"),))
 )
-_NOBODY: Final = 65535
-"""The user that the pause image is built for."""
+_PAUSE_USER_ID: Final = 65535
+"""The user ID that the pause image is built to run as."""
 
 
 @dataclass(frozen=True, slots=True)
 class Placeholder:
-    """A placeholder to be, and how it came to its size.
+    """The manifest of a placeholder Pod to create, with details for logs and Events on how it was built.
 
-    ``given_up`` are the configured keys of which the pool allows nothing that the node has.
+    ``given_up`` lists the keys of ``matchNodeRequirements`` for which no new node can have the old
+    node's value. ``relaxed`` lists the required keys that are waived because such a node may be
+    unavailable.
     """
 
     manifest: Manifest
@@ -73,30 +76,37 @@ class Placeholder:
 
 @dataclass(frozen=True, slots=True)
 class Surroundings:
-    """What a placeholder rests on beside the old node."""
+    """The cluster state, apart from the old node itself, that is needed to build a placeholder Pod."""
 
     due_hosts: tuple[str, ...] = ()
-    """Hosts that are better avoided, the most important first."""
+    """The hostnames of nodes that the placeholder Pod should avoid, the most important first."""
     daemon_sets: tuple[Pod, ...] = ()
     avoided: frozenset[str] = frozenset()
-    """For which causes this attempt has ruled Nodes out."""
+    """The reasons (:class:`Cause` values) for which this rotation attempt has rejected Nodes so far."""
 
 
 def name_of(claim_name: str) -> str:
-    """Return the name of a claim's placeholder: a DNS subdomain, cut and hashed over 253."""
+    """Return the name of the placeholder Pod for a NodeClaim.
+
+    A name longer than the 253 characters allowed for a DNS subdomain is truncated and ends in a hash.
+    """
     name = names.PLACEHOLDER_PREFIX + claim_name
-    if len(name) <= _LONGEST_NAME:
+    if len(name) <= _MAX_NAME_LENGTH:
         return name
-    # A part of a DNS name may neither end with a hyphen nor be followed by one after its dot.
-    kept = name[: _LONGEST_NAME - _HASH_DIGITS - 1].rstrip("-.")
+    # A label in a DNS name must not begin or end with a hyphen, so strip trailing dots and hyphens
+    # before appending the hash.
+    kept = name[: _MAX_NAME_LENGTH - _HASH_DIGITS - 1].rstrip("-.")
     return f"{kept}-{_hash(claim_name)}"
 
 
 def label_value(claim_name: str) -> str:
-    """Return a claim's name as a label value: over 63 characters its first 54 and a hash."""
-    if len(claim_name) <= _LONGEST_LABEL:
+    """Return a NodeClaim's name in a form that is valid as a label value.
+
+    A name longer than 63 characters is shortened to its first 54 characters and a hash.
+    """
+    if len(claim_name) <= _MAX_LABEL_LENGTH:
         return claim_name
-    return f"{claim_name[: _LONGEST_LABEL - _HASH_DIGITS - 1]}-{_hash(claim_name)}"
+    return f"{claim_name[: _MAX_LABEL_LENGTH - _HASH_DIGITS - 1]}-{_hash(claim_name)}"
 
 
 def _hash(text: str) -> str:
@@ -109,45 +119,50 @@ def build(
     claim: Claim,
     node: Node,
     pods: tuple[Pod, ...],
-    around: Surroundings,
+    context: Surroundings,
     *,
     namespace: str,
     image: str,
 ) -> Placeholder | str:
-    """Size and write the placeholder for a candidate; or say why no node of the pool would do.
+    """Build the placeholder Pod that reserves capacity for the Pods of the node being rotated.
 
-    ``claim`` and ``node`` are live reads, ``pods`` all Pods of that Node.
+    If no new node of the NodePool could run those Pods, return a message that says why. ``claim`` and
+    ``node`` must have been read from the API server, and ``pods`` are all Pods on that Node.
     """
-    movers = reschedulable(pods)
-    needed = demands(pool, node, movers, turn=fruitless(claim))
-    if isinstance(needed, str):
-        return needed
-    room = size(pool, claim, node, pods, around.daemon_sets)
-    requests = room.requests
-    if _asks_for_more(pool, claim, node, around.avoided):
-        requests = larger(requests, _most_of_a_node(claim, room))
-    # Karpenter brings no node for what it doesn't know of, but the old instance type may have it.
+    moving_pods = reschedulable(pods)
+    label_requirements = demands(pool, node, moving_pods, turn=fruitless(claim))
+    if isinstance(label_requirements, str):
+        return label_requirements
+    sizing = size(pool, claim, node, pods, context.daemon_sets)
+    requests = sizing.requests
+    if _should_force_new_node(pool, claim, node, context.avoided):
+        requests = larger(requests, _requests_forcing_new_node(claim, sizing))
+    # Karpenter provisions no node for a resource that it does not know. After an attempt that got no
+    # node, ask for the old instance type instead, which may have the resource.
     unknown = unplanned(claim, requests) if fruitless(claim) > 0 else ()
-    if unknown and (same := same_type(node.labels, pool.requirements)):
+    if unknown and (old_type := same_type(node.labels, pool.requirements)):
         requests = {name: amount for name, amount in requests.items() if name not in unknown}
-        needed = {**needed, names.INSTANCE_TYPE_LABEL: same}
-    if Cause.SMALL in around.avoided and room.clamped.outcome is not ClampOutcome.REFUSED:
+        label_requirements = {**label_requirements, names.INSTANCE_TYPE_LABEL: old_type}
+    if Cause.SMALL in context.avoided and sizing.clamped.outcome is not ClampOutcome.REFUSED:
         policy = replace(policy, required=(*policy.required, names.INSTANCE_TYPE_LABEL))
-    elif _are_many_and_small(claim, room):
+    elif _is_limited_by_pod_count(claim, sizing):
         policy = replace(policy, preferred=(*policy.preferred, names.INSTANCE_TYPE_LABEL))
-    like = likeness(pool, policy, claim, node, needed)
-    hosts = (node.labels.get(names.HOSTNAME_LABEL, node.name), *around.due_hosts)
-    barred = (Requirement(names.AVOID, "DoesNotExist"),) if around.avoided else ()
-    alone = policy.parallelism == 1 and not any(each.anchor for each in pool.siblings)
+    node_rules = likeness(pool, policy, claim, node, label_requirements)
+    hosts = (node.labels.get(names.HOSTNAME_LABEL, node.name), *context.due_hosts)
+    not_rejected = (Requirement(names.AVOID, "DoesNotExist"),) if context.avoided else ()
+    only_rotation = policy.parallelism == 1 and not any(sibling.anchor for sibling in pool.siblings)
     parts = {
         "nodeAffinity": node_affinity(
-            (*like.required, *barred),
-            like.preferred,
+            (*node_rules.required, *not_rejected),
+            node_rules.preferred,
             hosts,
-            () if alone else _unless_anothers(claim),
+            () if only_rotation else _not_used_by_other_rotation(claim),
         ),
         "podAntiAffinity": anti_affinity(
-            (*(() if alone else (_PLACEHOLDERS,)), *_apart(movers, pods))
+            (
+                *(() if only_rotation else (_OTHER_PLACEHOLDERS,)),
+                *_anti_affinity_terms(moving_pods, pods),
+            )
         ),
     }
     affinity = {kind: part for kind, part in parts.items() if part}
@@ -163,55 +178,80 @@ def build(
                 names.SURGE_FOR: claim.name,
             },
         },
-        "spec": _spec(pool, affinity, tolerated(pool, node, movers), _container(image, requests)),
+        "spec": _spec(
+            pool, affinity, tolerated(pool, node, moving_pods), _container(image, requests)
+        ),
     }
-    return Placeholder(manifest, requests, room.clamped, room.census, like.given_up, like.relaxed)
+    return Placeholder(
+        manifest, requests, sizing.clamped, sizing.census, node_rules.given_up, node_rules.relaxed
+    )
 
 
-def _unless_anothers(claim: Claim) -> tuple[Requirement, ...]:
-    """A Node that no lane has marked, or this one; Karpenter goes by the first."""
+def _not_used_by_other_rotation(claim: Claim) -> tuple[Requirement, ...]:
+    """Return two alternative node requirements that keep the placeholder Pod off other rotations' nodes.
+
+    A Node must either have no ``surge-for`` label, or have this NodeClaim's. The order matters, because
+    Karpenter provisions for the first alternative.
+    """
     own = Requirement(names.SURGE_FOR, "In", (label_value(claim.name),))
     return (Requirement(names.SURGE_FOR, "DoesNotExist"), own)
 
 
-def _asks_for_more(pool: Pool, claim: Claim, node: Node, avoided: frozenset[str]) -> bool:
-    """Whether a host was ruled out, and a node as large as the old one is likely to be had."""
+def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozenset[str]) -> bool:
+    """Return whether to enlarge the placeholder Pod so that Karpenter has to provision a new node for it.
+
+    That is the case when this attempt has rejected a node other than the old one, and a node as large
+    as the old one is likely to be available.
+    """
     if not avoided - {Cause.CANDIDATE} or headroom(pool, instance(claim)):
         return False
-    allowed = all(holds(each, node.labels) for each in pool.requirements if each.key in node.labels)
+    allowed = all(holds(rule, node.labels) for rule in pool.requirements if rule.key in node.labels)
     return Cause.SMALL in avoided or (allowed and fruitless(claim) < 1)
 
 
-def _most_of_a_node(claim: Claim, room: Size) -> Resources:
-    """So much that nodes in use have no room for it: Karpenter lets no Pod ask for a new node."""
-    free = (claim.allocatable or {}).get("cpu", 0) - room.daemons.get("cpu", 0)
-    return {"cpu": Fraction(floor(free * _MOST_OF_A_NODE * 1000), 1000)} if free > 0 else {}
+def _requests_forcing_new_node(claim: Claim, sizing: Size) -> Resources:
+    """Return a CPU request for 90% of what the old node offers after its DaemonSets, or {} if that is zero.
+
+    A Pod cannot ask Karpenter for a new node explicitly. It can only request more than the nodes in use
+    have free.
+    """
+    free = (claim.allocatable or {}).get("cpu", 0) - sizing.daemons.get("cpu", 0)
+    return {"cpu": Fraction(floor(free * _NEW_NODE_CPU_SHARE * 1000), 1000)} if free > 0 else {}
 
 
-def _are_many_and_small(claim: Claim, room: Size) -> bool:
-    """Whether the Pods fill the old node's slots sooner than its processors or its memory."""
-    has, count = claim.allocatable or {}, room.census.counted
-    shares = (room.requests.get(name, 0) / has[name] for name in ("cpu", "memory") if has.get(name))
-    return count > _FEW_PODS and count > max(shares, default=0) * has.get("pods", 0)
+def _is_limited_by_pod_count(claim: Claim, sizing: Size) -> bool:
+    """Return whether the old node's Pods use a larger share of its Pod limit than of its CPU or memory.
+
+    The result is always False for eight Pods or fewer.
+    """
+    allocatable, count = claim.allocatable or {}, sizing.census.counted
+    shares = (
+        sizing.requests.get(name, 0) / allocatable[name]
+        for name in ("cpu", "memory")
+        if allocatable.get(name)
+    )
+    return count > _SAFE_POD_COUNT and count > max(shares, default=0) * allocatable.get("pods", 0)
 
 
-def _apart(movers: Sequence[Pod], pods: Sequence[Pod]) -> Iterator[PodTerm]:
-    """Whom the successor may not run.
+def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Iterator[PodTerm]:
+    """Yield anti-affinity terms that keep the placeholder Pod off nodes that the moving Pods could not use.
 
-    A spread constraint counts Pods of its own namespace, so it can't be copied: a host without any
-    of its Pods is one that they may enter. DaemonSets are on every host.
+    The terms come from the Pods' per-node anti-affinity and topology spread. A spread constraint cannot
+    be copied, because it counts only Pods in its own namespace. It becomes an anti-affinity instead,
+    since a node without any matching Pod satisfies the spread. Terms that match a DaemonSet Pod are
+    omitted, because DaemonSets run on every node.
     """
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
-    terms = (term for pod in movers for term in by_host((*pod.anti_affinity, *pod.spread)))
+    terms = (term for pod in moving_pods for term in by_host((*pod.anti_affinity, *pod.spread)))
     return (replace(t, max_skew=1) for t in terms if not any(selects(t, pod) for pod in daemons))
 
 
 def _spec(
-    pool: Pool, affinity: Manifest, borne: Sequence[Toleration], container: Manifest
+    pool: Pool, affinity: Manifest, pod_tolerations: Sequence[Toleration], container: Manifest
 ) -> Manifest:
-    tolerations = [_toleration(each) for each in borne]
-    # Neither preemptionPolicy nor priority is set: admission takes them from the class, and
-    # refuses a Pod that says otherwise.
+    tolerations = [_toleration(toleration) for toleration in pod_tolerations]
+    # Do not set preemptionPolicy or priority. Admission copies them from the PriorityClass, and rejects
+    # a Pod that specifies different values.
     return {
         "nodeSelector": {names.NODEPOOL_LABEL: pool.name},
         **({"affinity": affinity} if affinity else {}),
@@ -223,8 +263,8 @@ def _spec(
         "restartPolicy": "Always",
         "securityContext": {
             "runAsNonRoot": True,
-            "runAsUser": _NOBODY,
-            "runAsGroup": _NOBODY,
+            "runAsUser": _PAUSE_USER_ID,
+            "runAsGroup": _PAUSE_USER_ID,
             "seccompProfile": {"type": "RuntimeDefault"},
         },
         "containers": [container],
@@ -247,12 +287,13 @@ def _container(image: str, requests: Resources) -> Manifest:
 
 def _resources(requests: Resources) -> Manifest:
     amounts = {name: format_quantity(requests[name]) for name in sorted(requests)}
-    # For what can't be overcommitted the API server asks an equal limit.
+    # For resources that cannot be overcommitted, the API server requires a limit equal to the request.
     limits = {name: amount for name, amount in amounts.items() if is_extended(name)}
     if any(name.startswith("hugepages-") for name in amounts) and not {"cpu", "memory"} & {
         *amounts
     }:
-        # The API server refuses huge pages without one of them; nothing more is reserved by it.
+        # The API server rejects huge pages without a CPU or memory request. A request for zero CPU
+        # satisfies it and reserves nothing.
         amounts = {"cpu": format_quantity(Fraction(0)), **amounts}
     return {
         **({"requests": amounts} if amounts else {}),

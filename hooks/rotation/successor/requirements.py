@@ -1,8 +1,8 @@
-"""Which scheduling requirements of a node its successor has to meet.
+"""Evaluates and intersects node label requirements, to find those that the successor node must meet.
 
-Owns the intersection of where a node is with what its pool still allows. Leaves the shape of
-affinities to :mod:`hooks.rotation.successor.affinity`. The operators mean what they mean to
-Karpenter (``pkg/scheduling``).
+The successor should have the old node's label values, as far as the NodePool still allows them.
+Operators have the same meaning as in Karpenter's ``pkg/scheduling``.
+:mod:`hooks.rotation.successor.affinity` turns the results into a Pod's node affinity.
 """
 
 from __future__ import annotations
@@ -16,27 +16,29 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.objects import Claim, Requirement
 
-_LARGEST: Final = 2**63 - 1
+_MAX_INT64: Final = 2**63 - 1
 _INTEGER: Final = re.compile(r"[+-]?[0-9]{1,63}")
-_SAYS_NO_VALUE: Final = frozenset({"Exists", "DoesNotExist"})
-_MET_BY_ABSENCE: Final = frozenset({"NotIn", "DoesNotExist"})
+_OPERATORS_WITHOUT_VALUES: Final = frozenset({"Exists", "DoesNotExist"})
+_OPERATORS_MET_WITHOUT_LABEL: Final = frozenset({"NotIn", "DoesNotExist"})
 _KARPENTER_DOMAIN: Final = "karpenter.sh"
-_REPLICABLE_OF_KARPENTER: Final = frozenset({names.NODEPOOL_LABEL, names.CAPACITY_TYPE_LABEL})
-_OF_PROVIDERS: Final = (
+_ALLOWED_KARPENTER_LABELS: Final = frozenset({names.NODEPOOL_LABEL, names.CAPACITY_TYPE_LABEL})
+_PROVIDER_DOMAIN_PARTS: Final = (
     "karpenter",
     "eks.amazonaws.com",
     "k8s.aws",
     "kubernetes.azure.com",
     "cloud.google.com",
 )
-"""Parts of the domains under which Karpenter's providers label each node by its instance type."""
+"""Substrings of the label domains in which Karpenter's cloud providers describe a node's instance type."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Allowed:
-    """A set of label values: the listed ones, or any; less the barred ones; within bounds.
+class _AllowedValues:
+    """The set of values that a node label may have.
 
-    A bound also asks that the value is an integer.
+    ``listed`` holds the allowed values, or is None to allow any. Values in ``barred`` are excluded.
+    ``low`` and ``high`` are inclusive bounds, and setting either also requires the value to be an
+    integer.
     """
 
     listed: tuple[str, ...] | None = None
@@ -44,8 +46,8 @@ class _Allowed:
     low: int | None = None
     high: int | None = None
 
-    def narrowed(self, requirement: Requirement) -> _Allowed:
-        """Return what also meets a requirement; one that can't be read admits nothing."""
+    def narrowed(self, requirement: Requirement) -> _AllowedValues:
+        """Return the subset of values that also meet the requirement. An invalid requirement allows none."""
         match requirement.operator:
             case "Exists":
                 return self
@@ -60,8 +62,8 @@ class _Allowed:
             case _:
                 return replace(self, listed=())
 
-    def _bounded(self, requirement: Requirement) -> _Allowed:
-        bound = _integer(requirement.values[0]) if len(requirement.values) == 1 else None
+    def _bounded(self, requirement: Requirement) -> _AllowedValues:
+        bound = _parse_int64(requirement.values[0]) if len(requirement.values) == 1 else None
         if bound is None:
             return replace(self, listed=())
         bound += {"Gt": 1, "Lt": -1}.get(requirement.operator, 0)
@@ -70,12 +72,12 @@ class _Allowed:
         return replace(self, high=bound if self.high is None else min(self.high, bound))
 
     def admits(self, value: str) -> bool:
-        """Whether one value is within bounds and not barred."""
+        """Return whether the value is within the bounds and not excluded. ``listed`` is not checked."""
         if value in self.barred:
             return False
         if self.low is None and self.high is None:
             return True
-        number = _integer(value)
+        number = _parse_int64(value)
         return (
             number is not None
             and (self.low is None or number >= self.low)
@@ -83,88 +85,114 @@ class _Allowed:
         )
 
     def as_requirements(self, key: str) -> tuple[Requirement, ...]:
-        """Write the set in the operators that Pods may use; empty when it holds nothing."""
+        """Return this set of values as requirements on ``key``, using only operators valid in a Pod.
+
+        The result is empty if the set contains no value.
+        """
         if self.listed is not None:
             values = tuple(value for value in self.listed if self.admits(value))
             return (Requirement(key, "In", values),) if values else ()
-        # No label value is a negative integer, so zero is as good as no lower bound.
+        # A label value cannot be a negative integer, so a lower bound of zero is the same as none.
         low = max(self.low or 0, 0)
-        high = _LARGEST if self.high is None else self.high
+        high = _MAX_INT64 if self.high is None else self.high
         if low > high:
             return ()
         bounds = [Requirement(key, "Gt", (str(low - 1),))] if low > 0 else []
-        if high < _LARGEST or not bounds:
-            bounds.append(Requirement(key, "Lt", (str(min(high + 1, _LARGEST)),)))
+        if high < _MAX_INT64 or not bounds:
+            bounds.append(Requirement(key, "Lt", (str(min(high + 1, _MAX_INT64)),)))
         barred = tuple(sorted(self.barred))
         return (*bounds, *((Requirement(key, "NotIn", barred),) if barred else ()))
 
 
-def _integer(text: str) -> int | None:
+def _parse_int64(text: str) -> int | None:
     number = int(text) if _INTEGER.fullmatch(text) else None
-    return number if number is not None and abs(number) <= _LARGEST else None
+    return number if number is not None and abs(number) <= _MAX_INT64 else None
 
 
 def holds(requirement: Requirement, labels: Mapping[str, str]) -> bool:
-    """Whether a node with these labels meets a requirement."""
+    """Return whether a node with these labels meets the requirement."""
     value = labels.get(requirement.key)
     if value is None:
-        return requirement.operator in _MET_BY_ABSENCE
-    return bool(_Allowed((value,)).narrowed(requirement).as_requirements(requirement.key))
+        return requirement.operator in _OPERATORS_MET_WITHOUT_LABEL
+    return bool(_AllowedValues((value,)).narrowed(requirement).as_requirements(requirement.key))
 
 
 def bounds(requirements: Iterable[Requirement]) -> tuple[int | None, int | None]:
-    """The least and the greatest integer that meet them all; None where they set no such bound."""
-    allowed = reduce(_Allowed.narrowed, requirements, _Allowed())
-    listed = (_integer(value) for value in allowed.listed or () if allowed.admits(value))
+    """Return the smallest and the largest integer label value that meet all the requirements.
+
+    Either is None if the requirements set no such bound.
+    """
+    allowed = reduce(_AllowedValues.narrowed, requirements, _AllowedValues())
+    listed = (_parse_int64(value) for value in allowed.listed or () if allowed.admits(value))
     numbers = [number for number in listed if number is not None]
     return min(numbers, default=allowed.low), max(numbers, default=allowed.high)
 
 
 def is_of_a_provider(key: str) -> bool:
-    """Whether the label is in a domain of one of Karpenter's providers."""
-    return any(part in key.rpartition("/")[0] for part in _OF_PROVIDERS)
+    """Return whether the label key is in the domain of a Karpenter cloud provider, such as ``k8s.aws``."""
+    return any(part in key.rpartition("/")[0] for part in _PROVIDER_DOMAIN_PARTS)
 
 
 def follows_from(key: str, given: str) -> bool:
-    """Whether all nodes with one value of the label ``given`` have one value of ``key``."""
+    """Return whether a node's value for the label ``given`` determines its value for the label ``key``.
+
+    For example, the instance type determines the architecture, and the zone determines the zone ID.
+    """
     name = key.rpartition("/")[2]
     if given == names.INSTANCE_TYPE_LABEL:
-        of_its_type = is_of_a_provider(key) and name.startswith(("instance-", "sku-"))
-        return key == names.ARCH_LABEL or key.endswith("kubernetes.io/instance-type") or of_its_type
+        describes_type = is_of_a_provider(key) and name.startswith(("instance-", "sku-"))
+        return (
+            key == names.ARCH_LABEL or key.endswith("kubernetes.io/instance-type") or describes_type
+        )
     return key == given or all(
-        each == names.ZONE_LABEL or each.endswith("/zone-id") for each in (key, given)
+        label == names.ZONE_LABEL or label.endswith("/zone-id") for label in (key, given)
     )
 
 
 def ruling_out(
-    key: str, labels: Mapping[str, str], pool: Iterable[Requirement]
+    key: str, labels: Mapping[str, str], pool_requirements: Iterable[Requirement]
 ) -> Requirement | None:
-    """The requirement of the pool, under whichever key, that leaves no node with this one's ``key``."""
-    known = (each for each in pool if key in labels and each.key in labels)
-    return next((e for e in known if follows_from(e.key, key) and not holds(e, labels)), None)
+    """Return the NodePool requirement that forbids new nodes with the same value of ``key`` as in ``labels``.
+
+    The requirement may be on a different label. For example, a requirement on the architecture can rule
+    out an instance type. Return None if no requirement does.
+    """
+    relevant = (rule for rule in pool_requirements if key in labels and rule.key in labels)
+    return next((e for e in relevant if follows_from(e.key, key) and not holds(e, labels)), None)
 
 
-def same_type(labels: Mapping[str, str], pool: Iterable[Requirement]) -> tuple[Requirement, ...]:
-    """What asks for this node's instance type; nothing where the pool no longer allows that."""
+def same_type(
+    labels: Mapping[str, str], pool_requirements: Iterable[Requirement]
+) -> tuple[Requirement, ...]:
+    """Return a requirement for the instance type in a node's ``labels``, as a tuple of one.
+
+    The tuple is empty if the label is missing or the NodePool no longer allows that instance type.
+    """
     key = names.INSTANCE_TYPE_LABEL
-    allowed = key in labels and all(holds(e, labels) for e in pool if follows_from(e.key, key))
+    allowed = key in labels and all(
+        holds(e, labels) for e in pool_requirements if follows_from(e.key, key)
+    )
     return (Requirement(key, "In", (labels[key],)),) if allowed else ()
 
 
 def needs_the_label(requirement: Requirement) -> bool:
-    """Whether a node without that label fails it."""
-    return requirement.operator not in _MET_BY_ABSENCE
+    """Return whether a node must have the requirement's label in order to meet the requirement."""
+    return requirement.operator not in _OPERATORS_MET_WITHOUT_LABEL
 
 
 def intersection(
-    wanted: Sequence[Requirement], pool: Iterable[Requirement]
+    wanted: Sequence[Requirement], pool_requirements: Iterable[Requirement]
 ) -> tuple[Requirement, ...] | None:
-    """Write what meets all of ``wanted``, which are of one key, in a pool; None: no node does."""
+    """Return requirements for the label values that both ``wanted`` and the NodePool allow.
+
+    All of ``wanted`` must have the same label key. Return None if no node can meet them in this
+    NodePool.
+    """
     key = wanted[0].key
-    every = [*wanted, *(each for each in pool if each.key == key)]
-    if not any(map(needs_the_label, every)):
+    combined = [*wanted, *(rule for rule in pool_requirements if rule.key == key)]
+    if not any(map(needs_the_label, combined)):
         return tuple(dict.fromkeys(wanted))
-    allowed = reduce(_Allowed.narrowed, every, _Allowed())
+    allowed = reduce(_AllowedValues.narrowed, combined, _AllowedValues())
     if (allowed.listed, allowed.low, allowed.high) == (None, None, None):
         return tuple(dict.fromkeys(wanted))
     return allowed.as_requirements(key) or None
@@ -176,17 +204,20 @@ def resolve(
     node_labels: Mapping[str, str],
     pool_requirements: Iterable[Requirement],
 ) -> tuple[Requirement, ...]:
-    """Return what a successor must meet for ``keys``, in their order.
+    """Return requirements that make the successor node match the old node in the label ``keys``, in order.
 
-    The Node's label is where the node really is, and wins; for a key without a label the claim's
-    own In values and numeric bounds count; a key that neither knows is skipped. All of it is
-    narrowed to what the pool allows now. A key of which the pool allows nothing any more is left
-    out, since no successor could ever meet it: :func:`given_up` names it. Numeric bounds are
-    written as Gt and Lt, which is all that Pods know, and never loosened.
+    The old Node's label is used if it exists, because that is the node's actual value. Otherwise the
+    NodeClaim's ``In`` values and numeric bounds are used. A key that neither has is skipped.
+
+    The values are narrowed to what the NodePool currently allows. If none remains, the key is omitted,
+    because no successor could meet it. The omitted keys are returned by :func:`given_up`.
+
+    Numeric bounds are written with ``Gt`` and ``Lt``, the only comparisons that Pods support, and are
+    never loosened.
     """
     pool = tuple(pool_requirements)
-    found = (_resolved(key, claim, node_labels, pool) for key in dict.fromkeys(keys))
-    return tuple(requirement for each in found for requirement in each or ())
+    per_key = (_requirements_for_key(key, claim, node_labels, pool) for key in dict.fromkeys(keys))
+    return tuple(requirement for requirements in per_key for requirement in requirements or ())
 
 
 def given_up(
@@ -195,21 +226,27 @@ def given_up(
     node_labels: Mapping[str, str],
     pool_requirements: Iterable[Requirement],
 ) -> tuple[str, ...]:
-    """Name those of ``keys`` that the node has, but no successor from this pool can meet.
+    """Return the label ``keys`` in which no new node of the NodePool can be required to match the old node.
 
-    Either the pool's template changed, or the key is one that Karpenter lets no Pod ask for.
+    Either the NodePool's template no longer allows the old value, or Karpenter does not let a Pod
+    require that label. Keys for which the old node has no value are not returned.
     """
     pool = tuple(pool_requirements)
     return tuple(
-        key for key in dict.fromkeys(keys) if _resolved(key, claim, node_labels, pool) == ()
+        key
+        for key in dict.fromkeys(keys)
+        if _requirements_for_key(key, claim, node_labels, pool) == ()
     )
 
 
-def _resolved(
+def _requirements_for_key(
     key: str, claim: Claim, node_labels: Mapping[str, str], pool: tuple[Requirement, ...]
 ) -> tuple[Requirement, ...] | None:
-    """Return a key's requirements: empty when the pool leaves nothing, None when none is known."""
-    allowed = _of_the_node(key, claim, node_labels)
+    """Return the requirements that make a new node match the old node in one label.
+
+    The result is empty if no new node can match, and None if the old node's value is unknown.
+    """
+    allowed = _old_node_values(key, claim, node_labels)
     if allowed is None:
         return None
     if not is_replicable(key) or ruling_out(key, node_labels, pool):
@@ -220,23 +257,29 @@ def _resolved(
     return allowed.as_requirements(key)
 
 
-def _of_the_node(key: str, claim: Claim, node_labels: Mapping[str, str]) -> _Allowed | None:
+def _old_node_values(
+    key: str, claim: Claim, node_labels: Mapping[str, str]
+) -> _AllowedValues | None:
+    """Return the old node's value of a label, or else the values that its NodeClaim allows, or else None."""
     if key in node_labels:
-        return _Allowed(listed=(node_labels[key],))
-    allowed = _Allowed()
+        return _AllowedValues(listed=(node_labels[key],))
+    allowed = _AllowedValues()
     for requirement in claim.requirements:
-        if requirement.key == key and requirement.operator not in _SAYS_NO_VALUE:
+        if requirement.key == key and requirement.operator not in _OPERATORS_WITHOUT_VALUES:
             allowed = allowed.narrowed(requirement)
-    # What a node must not be doesn't say what it is.
+    # NotIn requirements alone do not reveal which value the node has.
     is_known = (allowed.listed, allowed.low, allowed.high) != (None, None, None)
     return allowed if is_known else None
 
 
 def is_replicable(key: str) -> bool:
-    """Whether Karpenter provisions for a Pod that requires this key.
+    """Return whether Karpenter provisions a node for a Pod that requires this label key.
 
-    It refuses the host name, which no new node shares, and most labels of its own domain.
+    Karpenter refuses the hostname label, which no new node shares, and most labels in the
+    ``karpenter.sh`` domain.
     """
     domain = key.rpartition("/")[0]
-    own = domain == _KARPENTER_DOMAIN or domain.endswith("." + _KARPENTER_DOMAIN)
-    return key != names.HOSTNAME_LABEL and (not own or key in _REPLICABLE_OF_KARPENTER)
+    in_karpenter_domain = domain == _KARPENTER_DOMAIN or domain.endswith("." + _KARPENTER_DOMAIN)
+    return key != names.HOSTNAME_LABEL and (
+        not in_karpenter_domain or key in _ALLOWED_KARPENTER_LABELS
+    )

@@ -1,4 +1,4 @@
-"""Which taints keep a Pod off a node, and which the placeholder puts up with."""
+"""Checks Pods' tolerations against taints, and chooses the tolerations of the placeholder Pod."""
 
 from __future__ import annotations
 
@@ -7,43 +7,62 @@ from typing import Final
 
 from hooks.rotation.model.objects import Node, Pod, Pool, Taint, Toleration
 
-_OF_A_STATE: Final = ("node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "karpenter.sh/")
-"""Taints that say that a node isn't there yet, is unwell, or goes: no successor, whoever bears it."""
+_NODE_STATE_TAINT_PREFIXES: Final = (
+    "node.kubernetes.io/",
+    "node.cloudprovider.kubernetes.io/",
+    "karpenter.sh/",
+)
+"""The prefixes of taints that mark a node as still starting, unhealthy or being removed.
+
+Such a node cannot replace the old node, even if the Pods tolerate the taint.
+"""
 
 
 def keeping_off(pod: Pod, taints: Iterable[Taint]) -> str | None:
-    """The first taint under which the Pod can't come, or can't stay, as kubectl writes it."""
+    """Return the first taint that would keep the Pod off a node or evict it, or None if there is none.
+
+    The taint is formatted as in kubectl: ``key=value:Effect``.
+    """
     for taint in taints:
-        if taint.effect != "PreferNoSchedule" and not _bears(pod, _of(taint)):
+        if taint.effect != "PreferNoSchedule" and not _tolerates(pod, _toleration_for(taint)):
             value = f"={taint.value}" if taint.value else ""
             return f"{taint.key}{value}:{taint.effect}"
     return None
 
 
 def tolerated(pool: Pool, node: Node, pods: Sequence[Pod]) -> tuple[Toleration, ...]:
-    """The taints of the pool's template, and what else every moving Pod puts up with."""
-    given = {taint.key for taint in pool.taints}
-    named = [*(each for pod in pods for each in pod.tolerations), *map(_of, node.taints)]
+    """Return the tolerations for the placeholder Pod.
+
+    The placeholder Pod tolerates the taints in the NodePool's template, and any other taint that all of
+    ``pods`` tolerate. Taints that mark a node as starting, unhealthy or being removed are not taken
+    over from the Pods.
+    """
+    template_keys = {taint.key for taint in pool.taints}
+    candidates = [
+        *(toleration for pod in pods for toleration in pod.tolerations),
+        *map(_toleration_for, node.taints),
+    ]
     shared = (
-        each
-        for each in dict.fromkeys(named if pods else ())
-        if each.key
-        and each.key not in given
-        and not each.key.startswith(_OF_A_STATE)
-        and all(_bears(pod, each) for pod in pods)
+        toleration
+        for toleration in dict.fromkeys(candidates if pods else ())
+        if toleration.key
+        and toleration.key not in template_keys
+        and not toleration.key.startswith(_NODE_STATE_TAINT_PREFIXES)
+        and all(_tolerates(pod, toleration) for pod in pods)
     )
-    return tuple(dict.fromkeys((*map(_of, pool.taints), *shared)))
+    return tuple(dict.fromkeys((*map(_toleration_for, pool.taints), *shared)))
 
 
-def _of(taint: Taint) -> Toleration:
+def _toleration_for(taint: Taint) -> Toleration:
     return Toleration(taint.key, taint.effect, taint.value)
 
 
-def _bears(pod: Pod, taints: Toleration) -> bool:
+def _tolerates(pod: Pod, wanted: Toleration) -> bool:
+    """Return whether the Pod tolerates, without a time limit, every taint that ``wanted`` matches."""
     return any(
-        own.key in {"", taints.key}
-        and own.effect in {"", taints.effect}
-        and own.value in {None, taints.value}
+        own.key in {"", wanted.key}
+        and own.effect in {"", wanted.effect}
+        and own.value in {None, wanted.value}
         and not own.timed
         for own in pod.tolerations
     )

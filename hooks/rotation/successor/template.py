@@ -1,6 +1,7 @@
-"""What a NodePool's template says of its next node, which may be unlike the old one.
+"""Checks that a new node from the NodePool's current template could run the old node's Pods.
 
-Instance types are the provider's secret: of a size, only the processors that it asks for are known.
+The template may have changed since the old node was created. The cloud provider's instance types cannot
+be listed, so all that is known about the new node's size is the CPU count that the template requires.
 """
 
 from __future__ import annotations
@@ -34,42 +35,65 @@ from hooks.rotation.successor.requirements import (
 )
 from hooks.rotation.successor.size import coming, unplanned
 
-_OF_CORES: Final = ("/instance-cpu", "/sku-cpu")
+_CPU_LABEL_SUFFIXES: Final = ("/instance-cpu", "/sku-cpu")
 
 
 def cores(pool: Pool) -> tuple[int | None, int | None]:
-    """The fewest and the most processors that a new node has, as far as the template says."""
-    return bounds(each for each in pool.requirements if each.key.endswith(_OF_CORES))
+    """Return the minimum and the maximum number of CPUs that the NodePool's template allows for a new node.
+
+    Either is None if the template sets no such bound.
+    """
+    return bounds(rule for rule in pool.requirements if rule.key.endswith(_CPU_LABEL_SUFFIXES))
 
 
 def unfit_template(
     pool: Pool, old: Node, pods: Sequence[Pod], mode: Mode, daemon_sets: Callable[[], Iterable[Pod]]
 ) -> str | None:
-    """Why the Pods of ``old`` would have no use for the next node, and what to change."""
-    movers = reschedulable(pods)
-    needed = demands(pool, old, movers, surging=mode is Mode.SURGE)
-    if isinstance(needed, str):
-        return needed
-    blind = pool.static and mode is Mode.RECREATE
-    why = (
-        _bound_here(pool, old, pods)
-        or _is_out(pool, old, needed)
-        or (None if mode is Mode.SURGE else _in_doubt(pool, old, needed))
-        or (_by_chance(pool, old, movers, needed) if blind else None)
+    """Return a message if a new node from the NodePool's template could not run the Pods of ``old``.
+
+    The message gives the reason and says what to change. None means that no problem was found.
+    ``daemon_sets`` is called only if the new node's CPU count has to be checked.
+    """
+    moving_pods = reschedulable(pods)
+    label_requirements = demands(pool, old, moving_pods, surging=mode is Mode.SURGE)
+    if isinstance(label_requirements, str):
+        return label_requirements
+    ignores_pods = pool.static and mode is Mode.RECREATE
+    problem = (
+        _check_immovable_pods(pool, old, pods)
+        or _check_old_values_allowed(pool, old, label_requirements)
+        or (
+            None
+            if mode is Mode.SURGE
+            else _check_other_instance_types(pool, old, label_requirements)
+        )
+        or (
+            _check_static_pool(pool, old, moving_pods, label_requirements) if ignores_pods else None
+        )
     )
-    (_, most), had = cores(pool), ceil((old.allocatable or {}).get("cpu", 0))
-    if why or most is None or most > had:
-        return why
-    room = most - daemon_overhead(pods, coming(pool, old, daemon_sets())).get("cpu", Fraction(0))
-    return _too_small(movers, room, together=most < had and (blind or mode is Mode.SURGE))
+    (_, max_cpus), old_cpus = cores(pool), ceil((old.allocatable or {}).get("cpu", 0))
+    if problem or max_cpus is None or max_cpus > old_cpus:
+        return problem
+    free_cpu = max_cpus - daemon_overhead(pods, coming(pool, old, daemon_sets())).get(
+        "cpu", Fraction(0)
+    )
+    return _check_cpu(
+        moving_pods, free_cpu, together=max_cpus < old_cpus and (ignores_pods or mode is Mode.SURGE)
+    )
 
 
-def _bound_here(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | None:
-    """Pods that don't move, or not to a successor: a local volume, a neighbour that is elsewhere."""
-    for pod in (each for each in pods if why_skipped(each) is Skipped.NODE_PINNED):
-        of_volumes = Pod(pod.name, pod.namespace, tolerations=(Toleration(),), volumes=pod.volumes)
-        if isinstance(why := demands(pool, old, [of_volumes]), str):
-            return why
+def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | None:
+    """Return a message if a Pod cannot move to a new node, or None if there is no such Pod.
+
+    A Pod can be tied to the old node by a local volume, or have a per-node affinity to a Pod that runs
+    on another node.
+    """
+    for pod in (item for item in pods if why_skipped(item) is Skipped.NODE_PINNED):
+        volumes_only = Pod(
+            pod.name, pod.namespace, tolerations=(Toleration(),), volumes=pod.volumes
+        )
+        if isinstance(problem := demands(pool, old, [volumes_only]), str):
+            return problem
     for term, pod in {t: p for p in reschedulable(pods) for t in by_host(p.affinity)}.items():
         if not any(selects(term, other, doubt=True) for other in pods):
             return (
@@ -79,11 +103,19 @@ def _bound_here(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | None:
     return None
 
 
-def _is_out(pool: Pool, old: Node, needed: Demands) -> str | None:
-    """Of one instance type and of one zone all labels are known: the old node's."""
-    for key in needed:
-        same = Requirement(key, "In", (old.labels.get(key, ""),))
-        rule = ruling_out(key, old.labels, pool.requirements) if same in needed[key] else None
+def _check_old_values_allowed(pool: Pool, old: Node, label_requirements: Demands) -> str | None:
+    """Return a message if the Pods need the old node's instance type or zone but the NodePool rules that out.
+
+    The NodePool may do so through a related label, such as the architecture. The old node shows which
+    values those labels have for its instance type and zone. Return None if there is no conflict.
+    """
+    for key in label_requirements:
+        same_as_old = Requirement(key, "In", (old.labels.get(key, ""),))
+        rule = (
+            ruling_out(key, old.labels, pool.requirements)
+            if same_as_old in label_requirements[key]
+            else None
+        )
         if rule is not None:
             return (
                 f"its Pods need {key} {old.labels[key]}, whose {rule.key} is"
@@ -92,26 +124,41 @@ def _is_out(pool: Pool, old: Node, needed: Demands) -> str | None:
     return None
 
 
-def _in_doubt(pool: Pool, old: Node, needed: Demands) -> str | None:
-    """The old instance type is out, and only a successor could show that another has a label."""
-    kind, named = names.INSTANCE_TYPE_LABEL, {each.key for each in pool.requirements}
-    for key in needed if ruling_out(kind, old.labels, pool.requirements) else ():
-        if follows_from(key, kind) and key not in named and _is_choosy(needed[key]):
+def _check_other_instance_types(pool: Pool, old: Node, label_requirements: Demands) -> str | None:
+    """Return a message if the Pods need a label that the NodePool's other instance types may lack, or None.
+
+    This applies when the NodePool no longer allows the old instance type. Only provisioning the new
+    node first could show whether another type has the label.
+    """
+    type_key, template_keys = names.INSTANCE_TYPE_LABEL, {rule.key for rule in pool.requirements}
+    for key in label_requirements if ruling_out(type_key, old.labels, pool.requirements) else ():
+        if (
+            follows_from(key, type_key)
+            and key not in template_keys
+            and _is_restrictive(label_requirements[key])
+        ):
             return (
                 f"its Pods depend on {key}, here {old.labels.get(key)}, and the NodePool allows only"
-                f" other instance types than {old.labels[kind]}: name that label in its template"
+                f" other instance types than {old.labels[type_key]}: name that label in its template"
             )
     return None
 
 
-def _is_choosy(term: Sequence[Requirement]) -> bool:
-    """Not if it only rules some values out, or takes each architecture that there is."""
-    each_arch = all(holds(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64"))
-    return any(map(needs_the_label, term)) and not each_arch
+def _is_restrictive(term: Sequence[Requirement]) -> bool:
+    """Return whether the requirements need particular label values that a new node might not have.
+
+    They do not if they only exclude values, or if they accept both the amd64 and arm64 architectures.
+    """
+    any_arch = all(holds(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64"))
+    return any(map(needs_the_label, term)) and not any_arch
 
 
 def unknown_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:
-    """A Pod for which Karpenter would bring no node; ``claim`` is asked only if one has a device."""
+    """Return a message if a Pod requests a device, such as a GPU, that the NodeClaim does not list, or None.
+
+    Karpenter would provision no node for that Pod. Huge pages count as a device. ``claim`` is called
+    only if some Pod requests one.
+    """
     for pod in reschedulable(pods):
         requests = total((pod,))
         for name in unplanned(claim(), requests) if any(map(is_extended, requests)) else ():
@@ -122,28 +169,42 @@ def unknown_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | Non
     return None
 
 
-def _too_small(pods: Sequence[Pod], room: Fraction, *, together: bool) -> str | None:
+def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction, *, together: bool) -> str | None:
+    """Return a message if a Pod requests at least the ``free_cpu`` of a new node, or None if all fit.
+
+    With ``together``, the sum of all the Pods' requests must fit as well.
+    """
     wanted = {f"Pod {p.key} needs": effective_requests(p).get("cpu", Fraction(0)) for p in pods}
     if together:
         wanted["its Pods need"] = sum(wanted.values(), Fraction(0))
-    for who, cpu in wanted.items():
-        # The kubelet keeps some of each node for itself.
-        if cpu >= room:
+    for subject, cpu in wanted.items():
+        # An exact fit is not enough, because the kubelet reserves some CPU on each node.
+        if cpu >= free_cpu:
             return (
-                f"{who} {format_quantity(cpu)} cpu, and a new node has less than"
-                f" {format_quantity(max(room, Fraction(0)))} beside its DaemonSets: allow larger ones"
+                f"{subject} {format_quantity(cpu)} cpu, and a new node has less than"
+                f" {format_quantity(max(free_cpu, Fraction(0)))} beside its DaemonSets: allow larger ones"
                 " in the NodePool's template"
             )
     return None
 
 
-def _by_chance(pool: Pool, old: Node, pods: Sequence[Pod], needed: Demands) -> str | None:
-    """A static pool makes its node without a look at the Pods that wait."""
-    draws = [(label, value) for label in needed for value in _possible(pool, label)]
-    for key, value in draws:
-        drawn = replace(pool, requirements=(*pool.requirements, Requirement(key, "In", (value,))))
+def _check_static_pool(
+    pool: Pool, old: Node, pods: Sequence[Pod], label_requirements: Demands
+) -> str | None:
+    """Return a message if a static NodePool could create a node that one of the Pods cannot use, or None.
+
+    A static NodePool creates nodes without considering pending Pods, so every label value that its
+    template allows must suit the Pods.
+    """
+    possibilities = [
+        (label, value) for label in label_requirements for value in _possible_values(pool, label)
+    ]
+    for key, value in possibilities:
+        narrowed_pool = replace(
+            pool, requirements=(*pool.requirements, Requirement(key, "In", (value,)))
+        )
         for pod in pods:
-            if isinstance(demands(drawn, old, [pod]), str):
+            if isinstance(demands(narrowed_pool, old, [pod]), str):
                 return (
                     f"Pod {pod.key} depends on {key}, here {old.labels.get(key)}, and a static"
                     f" NodePool may bring {value}: allow in its template only what the Pod can use"
@@ -151,9 +212,13 @@ def _by_chance(pool: Pool, old: Node, pods: Sequence[Pod], needed: Demands) -> s
     return None
 
 
-def _possible(pool: Pool, key: str) -> list[str]:
-    """A label that the template leaves open comes as it came before, but for the zone."""
-    rules = [each for each in pool.requirements if each.key == key]
+def _possible_values(pool: Pool, key: str) -> list[str]:
+    """Return the values of the label ``key`` that a static NodePool might choose for a new node.
+
+    If the template lists no values, the label is assumed to stay as it is and the result is empty. The
+    zone is the exception: it can change, so the stand-in value "another" is returned.
+    """
+    rules = [rule for rule in pool.requirements if rule.key == key]
     unlisted = ("another",) if key == names.ZONE_LABEL else ()
-    listed = next((each.values for each in rules if each.operator == "In"), unlisted)
-    return [value for value in listed if all(holds(each, {key: value}) for each in rules)]
+    listed = next((rule.values for rule in rules if rule.operator == "In"), unlisted)
+    return [value for value in listed if all(holds(rule, {key: value}) for rule in rules)]
