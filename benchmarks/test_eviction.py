@@ -24,9 +24,9 @@ from uuid import uuid4
 
 import pytest
 
-from benchmarks.attempts import BUILDING, holds
 from benchmarks.load import Latencies, Timed, run
 from benchmarks.plane import BarePlane
+from benchmarks.runs import BUILDING, median_of_runs
 from benchmarks.singletons import NAMESPACE, NODE, PODS, Singleton, create
 from hooks import names
 from hooks.cluster.connection import Connection
@@ -133,14 +133,13 @@ class Measured:
         """The same of all but one in a hundred."""
         return Latencies.of(self.reviews).p99 / Latencies.of(self.reads).p99
 
-    @property
-    def is_within_bounds(self) -> bool:
-        """Whether all three are held."""
-        return (
-            self.times_the_p50 < TIMES_THE_BASELINE
-            and (self.times_the_p99 < TIMES_THE_BASELINE or len(self.patches) < DEPLOYMENTS)
-            and Latencies.of(self.evictions).p99 < MILLISECONDS
-        )
+    def figures(self) -> dict[str, float]:
+        """Return the three figures that have bounds."""
+        return {
+            "p50 / reads": self.times_the_p50,
+            "p99 / reads": self.times_the_p99,
+            "p99 of evictions (ms)": Latencies.of(self.evictions).p99,
+        }
 
     def report(self) -> str:
         """A table for people."""
@@ -216,4 +215,7 @@ def run_once(deployments: int) -> Measured:
 @pytest.mark.timeout(BUILDING)
 def test_evictions_in_their_time(*, brief: bool) -> None:
     """Prints the quantiles; fails above the bounds."""
-    assert holds(lambda: run_once(BRIEFLY if brief else DEPLOYMENTS).is_within_bounds)
+    medians = median_of_runs(lambda: run_once(BRIEFLY if brief else DEPLOYMENTS).figures())
+    assert medians["p50 / reads"] < TIMES_THE_BASELINE
+    assert brief or medians["p99 / reads"] < TIMES_THE_BASELINE
+    assert medians["p99 of evictions (ms)"] < MILLISECONDS

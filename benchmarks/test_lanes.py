@@ -11,8 +11,8 @@ from typing import Final
 
 import pytest
 
-from benchmarks.attempts import BUILDING, holds
 from benchmarks.plane import processor_seconds_of
+from benchmarks.runs import BUILDING, median_of_runs
 from simulator.verdict.rotations import most_at_once
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
@@ -54,7 +54,7 @@ def renew(
     return took, cpu
 
 
-def is_within_bounds() -> bool:
+def measure() -> dict[str, float]:
     """Measure both on a plane of their own."""
     with ControlPlane(programs()) as plane:
         installation = Installation(plane)
@@ -67,9 +67,11 @@ def is_within_bounds() -> bool:
             serial, parallel = (renew(plane, installation, history, others, n) for n in (1, LANES))
     took, cpu = (one / other for one, other in zip(parallel, serial, strict=True))
     print(f"{LANES} lanes take {took:.2f} of the time and {cpu:.2f} of the CPU")
-    return took < OF_THE_TIME and cpu <= OF_THE_CPU
+    return {"time": took, "cpu": cpu}
 
 
 @pytest.mark.timeout(BUILDING)
 def test_six_lanes_take_less_than_a_quarter_of_the_time() -> None:
-    assert holds(is_within_bounds)
+    ratios = median_of_runs(measure)
+    assert ratios["time"] < OF_THE_TIME
+    assert ratios["cpu"] <= OF_THE_CPU

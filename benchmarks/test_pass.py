@@ -22,7 +22,7 @@ from typing import Any
 import pytest
 import structlog
 
-from benchmarks.attempts import holds
+from benchmarks.runs import median_of_runs
 from hooks import names
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.settings import read_settings
@@ -147,10 +147,12 @@ def test_a_pass_costs_less_than_reading_the_request_with_json(name: str) -> None
     assert sorted(json.loads(made.pass_over(made.request))) == [*members, "resyncAfterSeconds"]
     exchanges.cache_clear()
     lines.cache_clear()
-    assert holds(lambda: is_within_bounds(name, made))
+    ratios = median_of_runs(lambda: measure(name, made))
+    assert ratios["parse / json.loads"] <= PARSE_BOUND
+    assert ratios["sync / json.loads"] <= PASS_BOUND
 
 
-def is_within_bounds(name: str, made: Scene) -> bool:
+def measure(name: str, made: Scene) -> dict[str, float]:
     """Measure once."""
     rounds = [
         (
@@ -168,4 +170,4 @@ def is_within_bounds(name: str, made: Scene) -> bool:
         f" parse {median(one for _, one, _ in rounds):.0f} ms ({parse:.2f} of it),"
         f" pass {median(one for _, _, one in rounds):.0f} ms ({whole:.2f} of it)"
     )
-    return parse <= PARSE_BOUND and whole <= PASS_BOUND
+    return {"parse / json.loads": parse, "sync / json.loads": whole}

@@ -9,7 +9,7 @@ from subprocess import run
 
 import pytest
 
-from benchmarks.attempts import holds, leeway
+from benchmarks.runs import leeway, median_of_runs
 from tests.forecast.dumps import Object, at, budget, dump, fleet, pod
 
 # A process inherits the peak memory of the one that starts it, so a small one stands in between.
@@ -22,7 +22,7 @@ print(used.ru_utime + used.ru_stime, used.ru_maxrss * unit / 1e6, file=sys.stder
 """
 
 
-def measured(folder: Path, objects: list[Object], span: str) -> tuple[float, float]:
+def measured(folder: Path, objects: list[Object], span: str) -> dict[str, float]:
     """Seconds of processor time, and megabytes."""
     file = folder / "dump.json"
     file.write_text(dump(*objects))
@@ -34,23 +34,20 @@ def measured(folder: Path, objects: list[Object], span: str) -> tuple[float, flo
         f"\n{file.stat().st_size / 1e6:.1f} MB for {span}: {seconds:.2f} s, {megabytes:.0f} MB; {summary}"
     )
     assert summary["rotations"] > 0
-    return seconds, megabytes
+    return {"seconds": seconds, "megabytes": megabytes}
 
 
 @pytest.mark.parametrize("spread", [0.95, 0], ids=["of all ages", "born together"])
 def test_a_year_of_1000_nodes(tmp_path: Path, spread: float) -> None:
-    def is_within_bounds() -> bool:
-        seconds, megabytes = measured(tmp_path, fleet(1000, 60, spread=spread), "365d")
-        return seconds < 10 and megabytes < 500
-
-    assert holds(is_within_bounds)
+    used = median_of_runs(lambda: measured(tmp_path, fleet(1000, 60, spread=spread), "365d"))
+    assert used["seconds"] < 10
+    assert used["megabytes"] < 500
 
 
 @pytest.mark.parametrize("spread", [0.95, 0], ids=["of all ages", "born together"])
 def test_a_month_of_100_nodes(tmp_path: Path, spread: float, *, brief: bool) -> None:
-    assert holds(
-        lambda: measured(tmp_path, fleet(100, 14, spread=spread), "30d")[0] < leeway(brief=brief)
-    )
+    used = median_of_runs(lambda: measured(tmp_path, fleet(100, 14, spread=spread), "30d"))
+    assert used["seconds"] < leeway(brief=brief)
 
 
 def test_a_dump_of_100_megabytes(tmp_path: Path, *, brief: bool) -> None:
@@ -58,4 +55,5 @@ def test_a_dump_of_100_megabytes(tmp_path: Path, *, brief: bool) -> None:
     ballast = {f"example.com/key-{n}": "x" * 65 for n in range(50)}
     pods = [pod(f"app{n % 499}", f"api-{n // 20:04}", ballast) for n in range(size * 20)]
     budgets = [budget(f"app{n}", 1) for n in range(200)]
-    assert measured(tmp_path, [*fleet(size, 60), *pods, *budgets], "30d")[0] < 30
+    objects = [*fleet(size, 60), *pods, *budgets]
+    assert median_of_runs(lambda: measured(tmp_path, objects, "30d"))["seconds"] < 30

@@ -9,7 +9,7 @@ from typing import Final
 
 import pytest
 
-from benchmarks.attempts import BUILDING, holds, leeway
+from benchmarks.runs import BUILDING, leeway, median_of_runs
 from simulator.verdict.rotations import medians, rotations
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
@@ -41,4 +41,5 @@ def our_share(nodes: int) -> float:
 
 @pytest.mark.timeout(BUILDING)
 def test_little_of_a_rotation_is_ours(*, brief: bool) -> None:
-    assert holds(lambda: our_share(2 if brief else 5) < OUR_SHARE * leeway(brief=brief))
+    share = median_of_runs(lambda: {"seconds": our_share(2 if brief else 5)})
+    assert share["seconds"] < OUR_SHARE * leeway(brief=brief)
