@@ -11,6 +11,7 @@ from contextlib import AbstractContextManager
 from typing import TypeAlias
 
 from simulator.verdict.history import Change
+from tests.e2e.invariants import checked_on_timeout
 from tests.e2e.played import keep
 from tests.e2e.stage import RealStage
 from tests.scenarios.registry import Beside, Scenario
@@ -29,7 +30,8 @@ def play(on_stage: OnStage, scenario: Scenario) -> None:
     begun, outcome = time.monotonic(), "passed"
     with on_stage(scenario, scenario.name) as stage:
         try:
-            scenario.play(stage)
+            with checked_on_timeout(lambda: stage.changes):
+                scenario.play(stage)
         except BaseException as error:
             outcome = f"failed ({error!r})"
             raise

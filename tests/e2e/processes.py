@@ -30,6 +30,10 @@ class ProcessError(RuntimeError):
     """A program ended, or didn't become healthy in time; the message ends with its log's tail."""
 
 
+class ProcessTimeout(ProcessError, TimeoutError):
+    """A program is running, but did not become healthy in time."""
+
+
 def free_ports(count: int) -> list[int]:
     """``count`` loopback ports that nothing listens on at the moment; no port is given twice.
 
@@ -95,7 +99,7 @@ class Child:
         while not healthy():
             self.require_running()
             if time.monotonic() > end:
-                raise ProcessError(self._report(f"is not healthy after {seconds:.0f} s"))
+                raise ProcessTimeout(self._report(f"is not healthy after {seconds:.0f} s"))
             time.sleep(0.1)
 
     def require_running(self) -> None:

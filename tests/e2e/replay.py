@@ -1,8 +1,9 @@
-"""A test that fails on a real control plane is played once more, alone; only then is it red.
+"""Replays a test that timed out on a real control plane. Every other failure is red at once.
 
-A real cluster has its chances, the more the busier its machine is; a fault shows every time. The second
-play comes after all other tests, in a pytest of its own, so on a new control plane where nothing is left
-of the first. What needs no control plane, and what goes wrong in clearing up, gets no second play.
+A busy machine can make a control plane miss a time-out. A failed assertion is different: a race that
+breaks an invariant once is a bug, even if the next run passes. The replay runs after all other tests, in
+its own pytest process and on a new control plane. Tests without a control plane, and failures during
+teardown, are never replayed.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from typing import Final
 
 import pytest
 
+TIMEOUTS: Final = (TimeoutError, subprocess.TimeoutExpired)
 ONCE: Final = "once"
 WITH: Final = "replayed_with"
 AT_MOST: Final = 5
@@ -83,6 +85,7 @@ class Replay:
         if (
             report.failed
             and call.excinfo is not None
+            and call.excinfo.errisinstance(TIMEOUTS)
             and call.when != "teardown"
             and self._fixture in getattr(item, "fixturenames", ())
             and item.get_closest_marker(ONCE) is None

@@ -14,6 +14,7 @@ from functools import partial
 from simulator.verdict.history import Change
 from simulator.verdict.queries import ANCHOR, POOL_LABEL, STATE, annotation, is_leaving, label
 from tests.e2e.history import Recorder
+from tests.e2e.invariants import checked_on_timeout
 from tests.e2e.world import World
 from tests.support.waiting import wait_until
 
@@ -82,7 +83,10 @@ class Story:
             return not left and annotation(pool, ANCHOR) is None and self.world.is_settled()
 
         # Seldom: what is measured meanwhile shares the processors with this.
-        wait_until("all rotations are over", is_over, LONGEST_ROTATION * len(originals), every=2)
+        with checked_on_timeout(lambda: self.history.of(self.world.name)):
+            wait_until(
+                "all rotations are over", is_over, LONGEST_ROTATION * len(originals), every=2
+            )
         time.sleep(AFTERMATH)
         self.history.wait_for(
             "the end", lambda c: c.kind == "NodePool" and c.revision >= last[-1], 10

@@ -8,7 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.e2e.invariants import checked_on_timeout
 from tests.e2e.replay import AT_MOST
+from tests.simulator.verdict import breaches, histories
 
 CONFTEST = f"""
 import pathlib, sys, pytest
@@ -28,7 +30,7 @@ def play(request):
         print(request.node.name, file=plays)
     return book.read_text().split().count(request.node.name)
 """
-BY_CHANCE = "def test_a(plane, play): assert play > 1, 'a race was lost'\n"
+BY_CHANCE = "def test_a(plane, play):\n if play == 1: raise TimeoutError('too slow')\n"
 GOOD = "def test_b(plane): ...\n"
 
 
@@ -50,20 +52,20 @@ def run(folder: Path, tests: str) -> tuple[int, list[str], str]:
 def test_what_passes_alone_is_green_and_named_with_its_reason(tmp_path: Path) -> None:
     status, plays, report = run(tmp_path, BY_CHANCE + GOOD)
     assert (status, plays) == (0, ["test_a", "test_b", "test_a"])
-    assert "passed alone: test_it.py::test_a\n    AssertionError: a race was lost\n" in report
+    assert "passed alone: test_it.py::test_a\n    TimeoutError: too slow\n" in report
     assert "= 2 passed in" in report
 
 
 def test_what_fails_again_is_red_and_both_plays_are_shown(tmp_path: Path) -> None:
-    fault = "def test_b(plane, play): raise OSError(f'in play {play}')"
+    fault = "def test_b(plane, play): raise TimeoutError(f'in play {play}')"
     status, plays, report = run(tmp_path, BY_CHANCE + fault)
     assert (status, plays) == (1, ["test_a", "test_b"] * 2)
-    assert "failed again: test_it.py::test_b\n    OSError: in play 1\n" in report
-    assert "OSError: in play 2" in report
+    assert "failed again: test_it.py::test_b\n    TimeoutError: in play 1\n" in report
+    assert "TimeoutError: in play 2" in report
 
 
 def test_a_stage_that_could_not_be_set_gets_a_second_play(tmp_path: Path) -> None:
-    tests = f"@pytest.fixture\ndef plane(play): assert play > 1\n{GOOD}"
+    tests = f"@pytest.fixture\ndef plane(play):\n if play == 1: raise TimeoutError\n{GOOD}"
     assert run(tmp_path, tests)[:2] == (0, ["test_b"] * 2)
 
 
@@ -71,11 +73,20 @@ def test_a_stage_that_could_not_be_set_gets_a_second_play(tmp_path: Path) -> Non
     "tests",
     [
         f"@pytest.mark.once\n{BY_CHANCE}",
-        "def test_a(play): assert play > 1",
-        f"@pytest.fixture\ndef plane(play):\n yield\n assert play > 1\n{GOOD}",
+        "def test_a(plane, play): assert play > 1, 'an invariant was violated'",
+        "def test_a(plane, play):\n if play == 1: raise RuntimeError('a server crashed')",
+        BY_CHANCE.replace("plane, ", ""),
+        f"@pytest.fixture\ndef plane(play):\n yield\n if play == 1: raise TimeoutError\n{GOOD}",
         f"@pytest.mark.parametrize('plane', range({AT_MOST + 1}))\n{BY_CHANCE}",
     ],
-    ids=["marked so", "without a cluster", "in clearing up", "too many"],
+    ids=[
+        "marked so",
+        "a failed assertion",
+        "another error",
+        "without a cluster",
+        "in clearing up",
+        "too many",
+    ],
 )
 def test_what_is_no_chance_is_red_at_once(tmp_path: Path, tests: str) -> None:
     status, plays, _ = run(tmp_path, tests)
@@ -94,3 +105,14 @@ def test_a_second_play_is_judged_by_those_that_come_with_it(tmp_path: Path) -> N
         "def test_b(plane, play): assert play == 1"
     )
     assert run(tmp_path, tests)[:2] == (1, ["test_a[x]", "test_b[x]"] * 2)
+
+
+def test_a_timeout_after_a_safety_violation_is_a_failed_assertion() -> None:
+    unfinished = histories.GOOD[: histories.GOOD.index(histories.drained)]
+    with pytest.raises(TimeoutError), checked_on_timeout(lambda: histories.history_of(*unfinished)):
+        raise TimeoutError
+    unsafe = histories.history_of(
+        *histories.also(breaches.host_not_ready, before=histories.deleted)
+    )
+    with pytest.raises(AssertionError, match="successor_first"), checked_on_timeout(lambda: unsafe):
+        raise TimeoutError
