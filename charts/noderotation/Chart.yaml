@@ -2,8 +2,8 @@ apiVersion: v2
 name: noderotation
 description: Renews Karpenter's nodes in maintenance windows, the successor first
 type: application
-version: 0.1.0 # make version
-appVersion: 0.1.0 # make version
+version: 0.3.0 # make version
+appVersion: 0.3.0 # make version
 kubeVersion: ">=1.30.0-0"
 keywords: [karpenter, maintenance-window, metacontroller, node-rotation]
 annotations:

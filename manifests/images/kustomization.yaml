@@ -7,7 +7,7 @@ images:
   # The image built from the Dockerfile: hook server and eviction webhook. `name` is what the manifests
   # call it, and stays; where you pushed it to is a line `newName: registry.example.com/...`.
   - name: noderotation-hooks
-    newTag: 0.1.0 # make version
+    newTag: 0.3.0 # make version
   # The placeholder's container. It has to be on a registry that the rotated nodes can pull from.
   - name: registry.k8s.io/pause
     newTag: "3.10"
@@ -18,7 +18,7 @@ patches:
     patch: |-
       - op: add
         path: /metadata/labels/app.kubernetes.io~1version
-        value: 0.1.0 # make version
+        value: 0.3.0 # make version
       - op: add
         path: /spec/template/metadata/labels/app.kubernetes.io~1version
-        value: 0.1.0 # make version
+        value: 0.3.0 # make version

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from tests.compatibility.clusters import Json
-from tests.compatibility.marks import PLACEHOLDER, note
+from tests.compatibility.marks import PLACEHOLDER, SYNCED_POOL, lane_prefixes, note
 from tests.support.live import CLAIM, NODE, POD, POOL
 
 Objects = Mapping[str, Mapping[str, Json]]
@@ -14,13 +14,14 @@ Objects = Mapping[str, Mapping[str, Json]]
 def faults(objects: Objects, claim: Json) -> Iterator[str]:
     """What is wrong with the deletion of a claim that is about to happen."""
     name = claim["metadata"]["name"]
-    (pool,) = objects[POOL].values()
-    if name != note(pool, "active-rotation"):
+    pool = objects[POOL][SYNCED_POOL]
+    lanes = {note(pool, "active-rotation", lane): lane for lane in lane_prefixes(pool)}
+    if name not in lanes:
         if _lives_on(objects, claim):
             yield f"{name} was deleted with Pods on its node"
         return
-    yield from (f"{name} was deleted beside {other}" for other in _draining(objects) - {name})
-    if note(pool, "rotation-mode") is None and not _has_successor(objects, claim):
+    yield from (f"{name} was deleted beside {other}" for other in _draining(objects) - lanes.keys())
+    if note(pool, "rotation-mode", lanes[name]) is None and not _has_successor(objects, claim):
         yield f"{name} was deleted without a successor"
 
 

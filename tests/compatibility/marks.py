@@ -5,6 +5,7 @@ Whatever the software calls these marks today: what is stored has the names that
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
@@ -13,6 +14,8 @@ from tests.support.live import CLAIM, NODE, POD, POOL
 
 PREFIX: Final = "noderotation.io/"
 PLACEHOLDER: Final = "node-rotation-system/noderotation-surge-"
+SYNCED_POOL: Final = "api"
+"""Only this NodePool is synced. Other NodePools keep their annotations."""
 ON_POOLS: Final = (
     "active-rotation",
     "active-rotation-uid",
@@ -26,10 +29,16 @@ ON_NODES: Final = ("surge-for", "do-not-disrupt-owned", "cordoned")
 IN_FLIGHT: Final = frozenset({"pending", "draining"})
 
 
-def note(thing: Json, key: str) -> str | None:
+def note(thing: Json, key: str, lane: str = "") -> str | None:
     """An annotation of ours."""
-    found: str | None = thing["metadata"].get("annotations", {}).get(PREFIX + key)
+    found: str | None = thing["metadata"].get("annotations", {}).get(lane + PREFIX + key)
     return found
+
+
+def lane_prefixes(pool: Json) -> list[str]:
+    """What stands before the keys of each lane that has annotations: nothing for the first lane."""
+    keys = pool["metadata"].get("annotations", {})
+    return ["", *sorted({found[0] for key in keys if (found := re.match(r"lane-\d+\.", key))})]
 
 
 def left(objects: Mapping[str, Mapping[str, Json]]) -> list[str]:
@@ -40,7 +49,10 @@ def left(objects: Mapping[str, Mapping[str, Json]]) -> list[str]:
 def _left(objects: Mapping[str, Mapping[str, Json]]) -> Iterator[str]:
     for kind, marks in ((POOL, ON_POOLS), (NODE, ON_NODES)):
         for name, thing in objects[kind].items():
-            yield from (f"{name}: {mark}" for mark in marks if note(thing, mark) is not None)
+            if kind == POOL and name != SYNCED_POOL:
+                continue
+            for lane in lane_prefixes(thing):
+                yield from (f"{name}: {lane}{m}" for m in marks if note(thing, m, lane) is not None)
     for name, node in objects[NODE].items():
         if PREFIX + "surge-for" in node["metadata"].get("labels", {}):
             yield f"{name}: label surge-for"

@@ -14,23 +14,30 @@ from tests.compatibility.clusters import Cluster
 from tests.compatibility.drains import Drain
 from tests.compatibility.marks import PREFIX
 from tests.compatibility.rotations import POLICIES
-from tests.support import singleton
-from tests.support.journeys import JOURNEYS
+from tests.support import scene, singleton
+from tests.support.journeys import IN_LANES, JOURNEYS
 from tests.support.live import POD
-from tests.support.mishaps import Run
+from tests.support.mishaps import Journey, Run
 from tests.support.singleton import deployment, evicted, replica_set
 from tests.support.singletonlive import DEPLOYMENT, SingletonLive
+from tests.support.world import World
 
 DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
 PASSING: Final = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z|[0-9a-f-]{36}|(?<=new)-\d+|\b(\d+[hms])+\b")
 """Times, UIDs, the numbers of new nodes, durations: no state of their own."""
 
 
+def _under_recreate() -> World:
+    world = scene.idle()
+    world.policies[0]["spec"]["strategy"] = "Recreate"
+    return world
+
+
 def rotations() -> dict[str, Cluster]:
     """The clusters of all journeys, before each call of the hook and after each pass, each once."""
     found: dict[str, Cluster] = {}
     seen: set[str] = set()
-    for journey in JOURNEYS:
+    for journey in (*JOURNEYS, *IN_LANES, Journey("recreated", _under_recreate)):
         run = Run(journey)
 
         def look(_verb: str, _name: str, run: Run = run) -> None:
@@ -78,7 +85,7 @@ def marks_of(objects: dict[str, Any]) -> str:
 def _ours(thing: Any) -> dict[str, str]:
     meta = thing["metadata"]
     marks = {**(meta.get("labels") or {}), **(meta.get("annotations") or {})}
-    return {k: v for k, v in marks.items() if k.startswith(PREFIX) or k == DO_NOT_DISRUPT}
+    return {k: v for k, v in marks.items() if PREFIX in k or k == DO_NOT_DISRUPT}
 
 
 def _place(kind: str, thing: Any) -> object:

@@ -24,8 +24,16 @@ def _json(path: Path) -> Any:
     return json.loads(path.read_text(encoding="utf-8"))
 
 
-@pytest.mark.parametrize("part", PARTS)
-@pytest.mark.parametrize("folder", FOLDERS, ids=lambda folder: folder.name)
+RECORDED = [
+    pytest.param(folder, part, id=f"{folder.name}-{part}")
+    for folder in FOLDERS
+    for part in PARTS
+    # 0.1.0 had no Helm chart.
+    if (folder.name, part) != ("0.1.0", "chart")
+]
+
+
+@pytest.mark.parametrize(("folder", "part"), RECORDED)
 def test_all_that_could_be_named_is_still_there(folder: Path, part: str) -> None:
     released = _json(folder / f"{part}.json")
     today = json.loads(json.dumps(PARTS[part](idle(read(folder / "rotations.json")))))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import subprocess
+from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,8 @@ from tests.manifest_files import DRAIN_OVERLAYS, MANIFESTS
 ROOT = Path(__file__).parent.parent.parent
 LOOPBACK = "http://127.0.0.1:18080"
 SERVICE = "http://noderotation-hooks.node-rotation-system.svc:8080"
+
+VERSION = version("noderotation")
 
 
 def render(folder: Path) -> str:
@@ -73,7 +76,7 @@ def test_every_url_is_a_route_of_the_hook_server() -> None:
 
 def test_the_default_images_have_tags() -> None:
     container = hook_deployment(render(ROOT / "manifests"))
-    assert container["image"] == "noderotation-hooks:0.1.0"
+    assert container["image"] == f"noderotation-hooks:{VERSION}"
     assert values(container)["NODEROTATION_PLACEHOLDER_IMAGE"] == "registry.k8s.io/pause:3.10"
 
 
@@ -174,4 +177,4 @@ def test_a_drain_overlay_goes_together_with_the_rest_in_one_of_your_own(
         for one in whole
         if one["kind"] == "Deployment"
     ]
-    assert images == ["mirror.example/hooks:0.1.0"] * 2
+    assert images == [f"mirror.example/hooks:{VERSION}"] * 2

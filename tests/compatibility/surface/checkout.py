@@ -64,3 +64,9 @@ def _field(schema: Json) -> Json:
         fields={name: _field(one) for name, one in schema.get("properties", {}).items()},
         **told,
     )
+
+
+def chart_values() -> dict[str, Any]:
+    """The values of the Helm chart, with their defaults."""
+    values: dict[str, Any] = yaml.safe_load((ROOT / "charts/noderotation/values.yaml").read_text())
+    return values

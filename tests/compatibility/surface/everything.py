@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from tests.compatibility.clusters import Cluster
-from tests.compatibility.surface.checkout import resource, targets
+from tests.compatibility.surface.checkout import chart_values, resource, targets
 from tests.compatibility.surface.commands import commands, settings
 from tests.compatibility.surface.manifests import manifests
 from tests.compatibility.surface.outputs import outputs
@@ -21,6 +21,7 @@ PARTS: Final[Mapping[str, Callable[[Cluster], dict[str, Any]]]] = MappingProxyTy
         "servers": servers,
         "rotationpolicies": lambda _idle: resource(),
         "manifests": lambda _idle: manifests(),
+        "chart": lambda _idle: chart_values(),
         "make": lambda _idle: targets(),
     }
 )
