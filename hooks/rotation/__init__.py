@@ -1,4 +1,5 @@
-"""The pure core: windows, schedule, gates, candidates, sizing, and the pass table.
+"""The decision logic of node rotation: windows, schedules, start checks, node selection, sizing and steps.
 
-Nothing here knows a clock, a network, the environment, Flask, pydantic or a client.
+The code in this package takes values and returns values. It does not use the clock, the network,
+environment variables, Flask, pydantic or the Kubernetes client.
 """

@@ -1,7 +1,8 @@
-"""Orphaned markers: annotations and labels for a NodeClaim that no lane is rotating.
+"""Cleans up orphaned markers: noderotation's annotations and labels for a rotation that no longer exists.
 
-Every sync removes them. Markers on Nodes are removed silently. A NodeClaim that is marked as failed
-for this reason is logged, because no crash leads to that state.
+Every NodePool sync does this cleanup. Markers on Nodes are removed silently. A NodeClaim that still
+appears to be in rotation is marked as failed. That is logged, because even a crash cannot lead to that
+state.
 """
 
 from __future__ import annotations
@@ -20,51 +21,58 @@ from hooks.rotation.state.node_marks import marked_for
 
 
 def is_forgotten(claim: Claim, pools: Sequence[Pool]) -> bool:
-    """Whether a claim looks in flight although no anchor names it.
+    """Return whether the NodeClaim's state is pending or draining although no NodePool is rotating it.
 
-    A failed or expired one keeps its annotations, and one that is being deleted is Karpenter's.
+    A failed or expired NodeClaim is meant to keep its annotations, so it does not count. Neither does a
+    NodeClaim that is being deleted, which is left to Karpenter.
     """
-    in_flight = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
-    if not in_flight or claim.deleting:
+    in_progress = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
+    if not in_progress or claim.deleting:
         return False
     return not any(names_claim(pool, claim.name, claim.uid) for pool in pools)
 
 
 @dataclass(frozen=True, slots=True)
 class Strays:
-    """What undoes the marks of dead rotations, and the lines that tell of it."""
+    """The writes that clean up after rotations that no longer exist, and the log lines that report them."""
 
     writes: tuple[Write, ...] = ()
     reports: tuple[Report, ...] = ()
 
 
 def find_strays(obs: Observation, reader: Reader) -> Strays:
-    """Look for them in the request, and judge them by the anchor as it is live."""
-    nodes = [node for node in obs.nodes if _is_stray(obs.pool, node)]
+    """Return the writes that clean up Nodes and NodeClaims marked for a rotation that no longer exists.
+
+    The objects are found in Metacontroller's request. The request may be stale, so the NodePool is read
+    from the API server to confirm that the rotation no longer exists.
+    """
+    nodes = [node for node in obs.nodes if _has_orphaned_markers(obs.pool, node)]
     claims = [
         claim for claim in obs.claims if claim.state and is_forgotten(claim, lanes_of(obs.pool))
     ]
     if not nodes and not claims:
         return Strays()
-    live = reader.pool(obs.pool.name)
-    if live is None:
+    current_pool = reader.pool(obs.pool.name)
+    if current_pool is None:
         return Strays()
     writes: list[Write] = [
-        Unprotect(node.name, node.surge_for or "") for node in nodes if _is_stray(live, node)
+        Unprotect(node.name, node.surge_for or "")
+        for node in nodes
+        if _has_orphaned_markers(current_pool, node)
     ]
-    forgotten = [claim for claim in claims if is_forgotten(claim, lanes_of(live))]
-    over = attempt_over(ClaimState.FAILED, obs.now)
-    writes += [PatchClaim.of(obs.pool, claim, over, anchored=False) for claim in forgotten]
-    return Strays(tuple(writes), tuple(_told(claim) for claim in forgotten))
+    orphaned = [claim for claim in claims if is_forgotten(claim, lanes_of(current_pool))]
+    failed = attempt_over(ClaimState.FAILED, obs.now)
+    writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
+    return Strays(tuple(writes), tuple(_orphaned_claim_report(claim) for claim in orphaned))
 
 
-def _is_stray(pool: Pool, node: Node) -> bool:
+def _has_orphaned_markers(pool: Pool, node: Node) -> bool:
     return node.marked and not any(
-        e.anchor and marked_for(node, e.anchor) for e in (pool, *pool.siblings)
+        lane.anchor and marked_for(node, lane.anchor) for lane in (pool, *pool.siblings)
     )
 
 
-def _told(claim: Claim) -> Report:
+def _orphaned_claim_report(claim: Claim) -> Report:
     fields = (
         ("nodeclaim", claim.name),
         ("reason", Reason.ANCHOR_ELSEWHERE.value),

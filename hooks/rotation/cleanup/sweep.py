@@ -1,4 +1,7 @@
-"""Which annotations and markers a sweep may remove, at the start of the hook server or at uninstall."""
+"""Decides which of noderotation's annotations, labels and placeholder Pods a cluster-wide cleanup may remove.
+
+This cleanup, called a sweep, runs when the hook server starts and when noderotation is uninstalled.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ POOL_KEYS: Final = (
     names.AWAITED,
     *names.LANE_KEYS,
 )
-"""All that this software writes on NodePools. A freeze is the operator's own word and stays."""
+"""The annotations that noderotation writes on NodePools. ``freeze`` belongs to the user and is not listed."""
 
 
 CLAIM_KEYS: Final = (
@@ -33,15 +36,19 @@ CLAIM_KEYS: Final = (
     names.SURGE_CLAIM,
     names.DUE,
 )
-"""All that this software writes on NodeClaims: once it is gone there is no backoff to keep."""
+"""The annotations that noderotation writes on NodeClaims.
+
+The retry backoff state is included, because it has no use after noderotation is uninstalled.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Mark:
-    """What a marked Node or placeholder says of the rotation that it belongs to.
+    """Identifies the rotation that a Node or a placeholder Pod belongs to, from its annotations and labels.
 
-    ``claim`` is the full name from the annotation, ``label`` the value of the label (cut and hashed
-    when long), ``pool`` the NodePool; each is None where it says nothing.
+    ``claim`` is the full name of the NodeClaim being rotated, from the ``surge-for`` annotation.
+    ``label`` is the value of the ``surge-for`` label, in which a long name is truncated and hashed.
+    ``pool`` is the name of the NodePool. A field is None if the object does not have that information.
     """
 
     claim: str | None
@@ -50,21 +57,24 @@ class Mark:
 
 
 def mark_of(node: Node) -> Mark:
-    """Give the mark of a Node."""
+    """Return the annotation and label values that identify which rotation a Node belongs to."""
     return Mark(node.surge_for, node.surge_for_label, node.labels.get(names.NODEPOOL_LABEL))
 
 
 def is_stale(mark: Mark, pools: Sequence[Pool]) -> bool:
-    """Whether no anchor of ``pools``, which must be read after the artifact, refers to it.
+    """Return whether the rotation that a Node or placeholder Pod is marked for is no longer in progress.
 
-    What names no claim belongs to whatever its pool rotates; what doesn't even name a pool is
-    stale only while nothing rotates at all: in doubt it stays.
+    ``pools`` must be read after the marked object, so that a rotation that starts in between is seen.
+
+    When in doubt, the object is not stale. A mark that names no NodeClaim is stale only if its NodePool
+    has no rotation in progress. A mark that names no NodePool either is stale only if no NodePool has
+    one.
     """
-    anchors = [pool.anchor for pool in pools if pool.anchor is not None]
+    rotating = [pool.anchor for pool in pools if pool.anchor is not None]
     if mark.claim is not None:
-        return mark.claim not in anchors
+        return mark.claim not in rotating
     if mark.label is not None:
-        return mark.label not in {label_value(anchor) for anchor in anchors}
+        return mark.label not in {label_value(name) for name in rotating}
     if mark.pool is None:
-        return not anchors
+        return not rotating
     return not any(pool.anchor is not None for pool in pools if pool.name == mark.pool)

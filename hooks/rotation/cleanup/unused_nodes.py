@@ -1,4 +1,7 @@
-"""The nodes that came for an attempt go with it, if nothing runs there. In doubt they stay."""
+"""Decides which new nodes to delete when the rotation attempt that provisioned them is rolled back.
+
+A node is deleted only if no workload runs on it. When in doubt, the node is kept.
+"""
 
 from __future__ import annotations
 
@@ -13,35 +16,51 @@ from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.lanes import is_anothers, lane_of, names_claim
 from hooks.rotation.successor import placeholder
 
-_MOST_SUSPECTS: Final = 5
+_MAX_EXTRA_NODES: Final = 5
 
 
 def reaps(obs: Observation, claim: Claim, policy: Policy | None) -> tuple[Reap, ...]:
-    """The writes for the attempt's successor, and for nodes that came and were of no use."""
-    coming = tuple(c.name for c in obs.claims if _is_coming(c) and c != claim)
-    own = Reap(obs.pool.name, claim.name, claim.uid, policy, coming, obs.now)
-    young = (c for c in obs.claims if came_for(c, claim) and c.registered and not c.deleting)
-    others = sorted((c.created, c.name) for c in young if c.name != claim.surge_claim)
-    return (own, *(replace(own, suspect=name) for _, name in others[:_MOST_SUSPECTS]))
+    """Return the requests to delete the nodes that were provisioned for a failed rotation of ``claim``.
+
+    The first request is for the intended replacement node. The others are for up to five more nodes that
+    registered during the attempt, oldest first. Each request is checked again before anything is deleted.
+    """
+    starting = tuple(c.name for c in obs.claims if _is_starting(c) and c != claim)
+    for_successor = Reap(obs.pool.name, claim.name, claim.uid, policy, starting, obs.now)
+    new_claims = (c for c in obs.claims if came_for(c, claim) and c.registered and not c.deleting)
+    others = sorted((c.created, c.name) for c in new_claims if c.name != claim.surge_claim)
+    return (
+        for_successor,
+        *(replace(for_successor, suspect=name) for _, name in others[:_MAX_EXTRA_NODES]),
+    )
 
 
 def is_contested(obs: Observation, claim: Claim) -> bool:
-    """Whether a node on its way may be this attempt's as well as that of a lane that still waits."""
-    wanted = any(not pod.node_name and not pod.deleting for pod in obs.placeholders)
-    unnamed = wanted and claim.surge_claim is None
-    return unnamed and any(_is_coming(c) and came_for(c, claim) for c in obs.claims)
+    """Return whether a node that is starting could belong to this rotation or to a concurrent one.
+
+    That is the case if the rotation of ``claim`` has not recorded its replacement node, a placeholder Pod
+    is still unscheduled, and a NodeClaim that was created during the attempt is not initialized yet.
+    """
+    unscheduled = any(not pod.node_name and not pod.deleting for pod in obs.placeholders)
+    successor_unknown = unscheduled and claim.surge_claim is None
+    return successor_unknown and any(_is_starting(c) and came_for(c, claim) for c in obs.claims)
 
 
-def _is_coming(claim: Claim) -> bool:
+def _is_starting(claim: Claim) -> bool:
     return not claim.registered or not claim.initialized
 
 
 def reap_victim(reader: Reader, write: Reap) -> Claim | None:
-    """The live NodeClaim that may be reaped with this write, or None: in doubt, don't."""
+    """Return the unused NodeClaim that may be deleted after a failed rotation attempt, or None.
+
+    All objects are read from the API server. The attempt must have timed out, been aborted or lost its
+    policy, its placeholder Pod must be gone or terminating, and the unused node must be empty. When in
+    doubt, return None.
+    """
     pool = lane_of(reader.pool(write.pool), write.claim)
     if pool is None or pool.delete_decided or not names_claim(pool, write.claim, write.uid):
         return None
-    if _still_wanted(reader, write):
+    if _placeholder_exists(reader, write):
         return None
     candidate = reader.claim(write.claim)
     if candidate is None or candidate.uid != write.uid or candidate.state is not ClaimState.PENDING:
@@ -49,64 +68,80 @@ def reap_victim(reader: Reader, write: Reap) -> Claim | None:
     overdue = write.policy is None or is_overdue(write.policy, candidate.started_at, write.now)
     if not overdue and pool.abort != candidate.name:
         return None
-    victim = _victim(reader, write, pool, candidate)
-    if victim is None or victim.pool != write.pool or victim.deleting:
+    unused = _find_unused_claim(reader, write, pool, candidate)
+    if unused is None or unused.pool != write.pool or unused.deleting:
         return None
-    return victim if _is_empty(reader, victim, candidate) else None
+    return unused if _is_empty(reader, unused, candidate) else None
 
 
-def _still_wanted(reader: Reader, write: Reap) -> bool:
-    """Whether the placeholder is still there: then no answer of ours has withdrawn it.
+def _placeholder_exists(reader: Reader, write: Reap) -> bool:
+    """Return whether the rotation's placeholder Pod still exists and is not terminating.
 
-    A request body says how long to be patient, and could lie; only an answer that Metacontroller
-    applied makes the placeholder go.
+    The timeout comes from the hook request, which could be forged. The Pod is deleted only when
+    Metacontroller applies a hook response, so its absence shows that the rotation is really being rolled
+    back.
     """
     pod = reader.placeholder(placeholder.name_of(write.claim))
     return pod is not None and not pod.deleting
 
 
-def _victim(reader: Reader, write: Reap, pool: Pool, candidate: Claim) -> Claim | None:
+def _find_unused_claim(reader: Reader, write: Reap, pool: Pool, candidate: Claim) -> Claim | None:
     named = write.suspect or candidate.surge_claim
-    live = (reader.claim(name) for name in ((named,) if named else write.coming))
-    young = [c for c in live if c and c.name != candidate.name and came_for(c, candidate)]
-    if young and (write.suspect or not named):
-        return _guess(reader, write, pool, young)
-    node = reader.node(young[0].node_name) if young and pool.siblings else None
-    return None if not young or (node is not None and is_anothers(pool, node)) else young[0]
+    current = (reader.claim(name) for name in ((named,) if named else write.coming))
+    new_claims = [c for c in current if c and c.name != candidate.name and came_for(c, candidate)]
+    if new_claims and (write.suspect or not named):
+        return _infer_unused_claim(reader, write, pool, new_claims)
+    node = reader.node(new_claims[0].node_name) if new_claims and pool.siblings else None
+    return (
+        None if not new_claims or (node is not None and is_anothers(pool, node)) else new_claims[0]
+    )
 
 
-def _guess(reader: Reader, write: Reap, pool: Pool, young: list[Claim]) -> Claim | None:
-    """Of nodes that nobody has named: none while another lane may count on one, else one a lane."""
-    waiting = (each.anchor for each in pool.siblings if each.anchor and not each.delete_decided)
-    pods = [reader.placeholder(placeholder.name_of(anchor)) for anchor in waiting]
+def _infer_unused_claim(
+    reader: Reader, write: Reap, pool: Pool, new_claims: list[Claim]
+) -> Claim | None:
+    """Return the NodeClaim in ``new_claims`` that a failed rotation most likely left unused, or None.
+
+    This is needed for nodes that the rotation did not record as its replacement. Return None while a
+    concurrent rotation has an unscheduled placeholder Pod, because that rotation may need the node. Also
+    return None if there are more unused nodes than the rotations explain, at one node each.
+    """
+    waiting = (lane.anchor for lane in pool.siblings if lane.anchor and not lane.delete_decided)
+    pods = [reader.placeholder(placeholder.name_of(name)) for name in waiting]
     if any(pod is not None and not pod.node_name for pod in pods):
         return None
-    young = [
+    new_claims = [
         c
-        for c in young
+        for c in new_claims
         if not c.deleting and c.node_name not in {pod.node_name for pod in pods if pod}
     ]
     if write.suspect:
-        young = [c for c in young if _is_useless(reader, write, pool, c)]
+        new_claims = [c for c in new_claims if _is_unusable(reader, write, pool, c)]
     else:
-        young = [c for c in young if _is_coming(c) and not _is_kept(reader, c)]
-    explained = len(young) <= 1 + pods.count(None)
-    return min(young, key=lambda c: (c.created, c.name), default=None) if explained else None
+        new_claims = [
+            c for c in new_claims if _is_starting(c) and not _is_opted_out_or_cordoned(reader, c)
+        ]
+    accounted_for = len(new_claims) <= 1 + pods.count(None)
+    return (
+        min(new_claims, key=lambda c: (c.created, c.name), default=None) if accounted_for else None
+    )
 
 
-def _is_kept(reader: Reader, claim: Claim) -> bool:
-    """Whether somebody has protected or cordoned its Node."""
+def _is_opted_out_or_cordoned(reader: Reader, claim: Claim) -> bool:
+    """Return whether the NodeClaim's Node is cordoned or has a user's ``karpenter.sh/do-not-disrupt``."""
     node = reader.node(claim.node_name) if claim.node_name else None
     return node is not None and (node.opted_out or node.unschedulable)
 
 
-def _is_useless(reader: Reader, write: Reap, pool: Pool, claim: Claim) -> bool:
-    """Whether this attempt ruled it out, or it has taken no Pods for half of readyTimeout.
+def _is_unusable(reader: Reader, write: Reap, pool: Pool, claim: Claim) -> bool:
+    """Return whether a new node was rejected by this rotation, or has been unable to accept Pods too long.
 
-    Karpenter never consolidates a node that isn't initialized.
+    A node is unable to accept Pods if it is not initialized or has a taint that is not in the NodePool's
+    template. The limit is half of ``readyTimeout``. Karpenter never consolidates an uninitialized node,
+    so such a node would otherwise remain.
     """
     node = reader.node(claim.node_name)
-    if node is None or _is_kept(reader, claim):
+    if node is None or _is_opted_out_or_cordoned(reader, claim):
         return False
     if node.marked:
         return node.avoided is not None and node.surge_for == write.claim
@@ -115,14 +150,16 @@ def _is_useless(reader: Reader, write: Reap, pool: Pool, claim: Claim) -> bool:
     return waited and (tainted or not claim.initialized)
 
 
-def _is_empty(reader: Reader, victim: Claim, candidate: Claim) -> bool:
-    if not victim.node_name:
+def _is_empty(reader: Reader, unused: Claim, candidate: Claim) -> bool:
+    if not unused.node_name:
         return True
-    pods = reader.pods_on(victim.node_name)
-    return all(_goes_with_the_node(pod, candidate) for pod in pods)
+    pods = reader.pods_on(unused.node_name)
+    return all(_is_disposable(pod, candidate) for pod in pods)
 
 
-def _goes_with_the_node(pod: Pod, candidate: Claim) -> bool:
+def _is_disposable(pod: Pod, candidate: Claim) -> bool:
     finished = pod.phase in {"Succeeded", "Failed"}
-    ours = pod.name == placeholder.name_of(candidate.name) and pod.surge_for == candidate.name
-    return finished or pod.mirror or pod.controller_kind == "DaemonSet" or ours
+    is_placeholder = (
+        pod.name == placeholder.name_of(candidate.name) and pod.surge_for == candidate.name
+    )
+    return finished or pod.mirror or pod.controller_kind == "DaemonSet" or is_placeholder

@@ -1,1 +1,1 @@
-"""The values that every other part of the rotation core uses: objects, decisions, writes and reasons."""
+"""The data types that the rotation logic shares: Kubernetes objects, decisions, writes and reasons."""

@@ -1,7 +1,7 @@
-"""What a finding is, and which ones there are. People filter by the codes, so they never change.
+"""Defines findings, which are problems in the configuration of a RotationPolicy or a NodePool.
 
-Owns the vocabulary, for every module that finds something. Leaves which checks apply when to
-:mod:`hooks.rotation.policy.findings`.
+Users filter findings by code, so the codes must never change. :mod:`hooks.rotation.policy.findings`
+decides which checks run in which situation.
 """
 
 from __future__ import annotations
@@ -14,7 +14,10 @@ Severity: TypeAlias = Literal["fatal", "warning"]
 
 
 class ObjectCode(StrEnum):
-    """What is wrong with a policy or a NodePool as such. None of these is told by an Event."""
+    """The codes for problems with a RotationPolicy or a NodePool as an object, apart from its schedule.
+
+    These findings are not reported as Events.
+    """
 
     POLICY_INVALID = "PolicyInvalid"
     POLICY_CONFLICT = "PolicyConflict"
@@ -29,9 +32,10 @@ class ObjectCode(StrEnum):
 
 
 class Code(StrEnum):
-    """What a policy means for a NodePool, the fatal ones first, in the order of telling.
+    """The codes for problems that arise when a RotationPolicy is applied to a NodePool.
 
-    Each warning is the reason of an Event, too.
+    Findings are reported in the order of this list, which has the fatal ones first. The code of a warning
+    is also used as the reason of an Event.
     """
 
     NO_WINDOWS = "NoWindows"
@@ -58,22 +62,25 @@ class Code(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing that is wrong with the settings, with its figures and what to change."""
+    """One problem in the configuration of a RotationPolicy or a NodePool.
+
+    ``message`` gives the values that cause the problem, and says what to change.
+    """
 
     severity: Severity
     code: str
     message: str
     field: str = ""
-    """Path of the field that it is about, as ``spec.minRotationChances``; empty for several."""
+    """The path of the field at fault, such as ``spec.minRotationChances``. Empty if there are several."""
 
 
 def fatal(code: Code | ObjectCode, message: str, field: str = "") -> Finding:
-    """A finding that blocks every start."""
+    """Return a fatal finding, which is a configuration problem that prevents rotations from starting."""
     return Finding("fatal", code.value, message, field)
 
 
 def warning(code: Code | ObjectCode, message: str, field: str = "") -> Finding:
-    """A finding that blocks nothing."""
+    """Return a warning, which is a configuration problem that does not prevent rotations from starting."""
     return Finding("warning", code.value, message, field)
 
 
@@ -81,5 +88,5 @@ _ORDER: Final = {code.value: place for place, code in enumerate(Code)}
 
 
 def place(finding: Finding) -> int:
-    """What findings are sorted by."""
+    """Return the sort key of a finding, which is the position of its code in :class:`Code`."""
     return _ORDER[finding.code]

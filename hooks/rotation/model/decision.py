@@ -1,7 +1,7 @@
-"""What a pass decides for a lane: one value, which others apply, answer with, and tell of.
+"""Defines :class:`Decision`, which describes everything that a NodePool sync does for one rotation.
 
-Owns the shape, and the words for the steps that a pass can take. :mod:`hooks.rotation.reconcile` says
-which one it is.
+:mod:`hooks.rotation.reconcile` chooses the step and builds the decision. Other packages then send its
+writes to the API server, return the hook response to Metacontroller, and emit its log lines and Events.
 """
 
 from __future__ import annotations
@@ -19,15 +19,15 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Announce, Write
 
 RESYNC: Final = timedelta(seconds=60)
-"""The longest time to the next look."""
+"""The maximum time between two syncs of a NodePool."""
 POLL: Final = timedelta(seconds=10)
-"""How often to look at what no event tells of: Pods, and other pools."""
+"""The time between syncs while waiting on Pods or other NodePools, whose changes do not trigger a sync."""
 SOON: Final = timedelta(seconds=2)
-"""How soon a pass that stopped, or that is only the first part of something, is followed by another."""
+"""The delay before the next sync, if this sync was stopped early or did only the first part of a step."""
 
 
 class Step(StrEnum):
-    """What one pass does, in the order of a rotation's life."""
+    """The actions that a NodePool sync can take, listed in the order in which a rotation reaches them."""
 
     IDLE = "idle"
     START = "start"
@@ -57,44 +57,55 @@ class Step(StrEnum):
 
 
 Census: TypeAlias = tuple[tuple[str, int], ...]
-"""(why a claim was passed over, how many), sorted by name."""
+"""Pairs of a reason for skipping NodeClaims and the number of NodeClaims skipped, sorted by reason."""
 Value: TypeAlias = str | int | Mapping[str, int]
 Manifest: TypeAlias = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """One log line, written only after all writes of the pass have landed.
-
-    ``once``: the name of the Event that makes it count; the line, also one that is written on change,
-    is left out when that Event was there already. ``on_change``: the line depends on a level, and is
-    written when it differs from the last one of this event and pool. ``about``: of which thing in the
-    pool the level is, where one pass may tell of several; such a line stands for itself, whatever the
-    pass decided. Fields named ``nodeclaim`` or ``reason`` go before those of the decision. ``level``:
-    what is compared on change, where the fields also hold a text that others reword all the time.
-    ``warning``: something for people to look at, which stays in the log when it is set to warnings
-    alone.
-    """
+    """A log line that is written only after all API writes of the sync have succeeded."""
 
     event: str
     fields: tuple[tuple[str, Value], ...] = ()
+    """The fields of the line. ``nodeclaim`` and ``reason`` override the values from the decision."""
     once: str | None = None
+    """The name of the Event that deduplicates this line, or None.
+
+    If that Event already existed, the line is not written, even if ``on_change`` is set.
+    """
     on_change: bool = False
+    """Whether the line describes an ongoing condition and is therefore written only when it changes.
+
+    The line is compared with the last one that had the same ``event`` and NodePool.
+    """
     about: str = ""
+    """Identifies the subject of an ``on_change`` line, if one sync can log several lines of this kind.
+
+    Changes are tracked separately for each subject, regardless of what the sync decided.
+    """
     level: str = ""
+    """The value that ``on_change`` compares in place of ``fields``. If empty, ``fields`` is compared.
+
+    This is useful when a field quotes a message that another component keeps rewording.
+    """
     warning: bool = False
+    """Whether the line needs an administrator's attention and is logged at the warning level."""
 
 
 @dataclass(frozen=True, slots=True)
 class Figures:
-    """What the gauges of a pool show; all zero where there is nothing to tell."""
+    """The values of a NodePool's Prometheus gauges. A value that does not apply is zero."""
 
     candidates: int = 0
-    """Due and fit by what the NodeClaims tell, less those whose Nodes are known to be opted out."""
+    """The number of NodeClaims that are due for rotation and eligible, judged by the NodeClaims alone.
+
+    NodeClaims whose Nodes are known to have opted out are not counted.
+    """
     in_progress: int = 0
     window_active: bool = False
     conflict: bool = False
-    """Policies tie, or the governing one is invalid."""
+    """Whether several RotationPolicies tie for the NodePool, or the one that governs it is invalid."""
     freeze_until: Stamp = None
     age_threshold: timedelta = ZERO
     chances: int = 0
@@ -105,20 +116,25 @@ class Figures:
     short_lead: int = 0
     drain_stuck: bool = False
     retry_count: int = 0
-    """The highest of the pool's claims."""
+    """The highest number of failed rotation attempts among the NodePool's NodeClaims."""
     next_window: datetime | None = None
     slack: timedelta = ZERO
-    """Until the nearest deadline; negative when that is over, zero when there is none."""
+    """The time until the next NodeClaim expires. Negative if that is overdue, and zero if none expires."""
 
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """The step that a pass takes, why, and everything that follows from it.
+    """The step that a NodePool sync takes for one rotation, with its reason and all of its effects.
 
-    ``writes`` go out first, in their order. ``annotations`` (of the NodePool; None removes one) and
-    ``placeholder`` are the answer: the Pod that Metacontroller is to create or, told by its name
-    alone, to keep; None has it removed. ``announcements`` are Events that tell of the pass once its
-    writes have landed, the most important ones first; no write waits for them.
+    ``writes`` are sent to the API server first, in order.
+
+    ``annotations`` and ``placeholder`` form the hook response to Metacontroller. ``annotations`` are set
+    on the NodePool, and a value of None removes the annotation. ``placeholder`` is the manifest of the
+    placeholder Pod to create, or only the Pod's name if an existing Pod is to be kept. None makes
+    Metacontroller delete the Pod.
+
+    ``announcements`` are the Events to emit after the writes have succeeded, with the most important
+    first. No write waits for these Events.
     """
 
     step: Step
@@ -133,18 +149,22 @@ class Decision:
     announcements: tuple[Announce, ...] = ()
     census: Census = ()
     examined: Mapping[str, Examined] = field(default_factory=dict)
-    """What to keep in mind for a minute, by the claim's UID."""
+    """The results of the Node checks, by NodeClaim UID. The hook server caches them for a minute."""
     eligible: int | None = None
-    """How many claims could be rotated, where that has been counted to choose one."""
+    """The number of NodeClaims that could be rotated, or None if this sync did not count them."""
     awaited: str | None = None
-    """See :mod:`hooks.rotation.state.workloads`."""
+    """The value for the NodePool's ``awaited`` annotation. See :mod:`hooks.rotation.state.workloads`."""
     findings: tuple[Finding, ...] = ()
     figures: Figures = Figures()
     lane: int = 1
 
 
-def look_again(now: datetime, *edges: datetime | None) -> timedelta:
-    """The time to the nearest edge that matters, at least a second and at most RESYNC."""
-    ahead = [edge - now for edge in edges if edge is not None and edge > now]
-    nearest = min(ahead, default=RESYNC)
+def look_again(now: datetime, *times: datetime | None) -> timedelta:
+    """Return the delay until the next sync, which is the time until the earliest future time given.
+
+    Times that are None or have passed are ignored. The result is at least one second and at most
+    :data:`RESYNC`.
+    """
+    delays = [time - now for time in times if time is not None and time > now]
+    nearest = min(delays, default=RESYNC)
     return min(max(nearest, timedelta(seconds=1)), RESYNC)

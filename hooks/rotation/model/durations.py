@@ -1,7 +1,8 @@
-"""Durations and instants: read from text, written as text, and added without overflow.
+"""Parses and formats durations and timestamps, and adds them without overflow.
 
-Owns the grammars: Go's ``time.ParseDuration`` for whatever lives in Kubernetes, the same plus days
-for command line flags, and strict RFC 3339. Leaves to the callers what an unreadable value means.
+Durations in Kubernetes objects use the syntax of Go's ``time.ParseDuration``. Durations in command line
+flags may also use days. Timestamps must be strict RFC 3339. The caller decides what an invalid value
+means.
 """
 
 from __future__ import annotations
@@ -20,9 +21,9 @@ if TYPE_CHECKING:
     from hooks.rotation.model.objects import Span, Stamp
 
 ZERO: Final = timedelta(0)
-_LONGEST_TEXT: Final = 64
-_LARGEST: Final = 2**63 - 1
-"""Go keeps a duration in a signed 64-bit count of nanoseconds, about 292 years."""
+_MAX_TEXT_LENGTH: Final = 64
+_MAX_NANOSECONDS: Final = 2**63 - 1
+"""The longest duration, about 292 years. Go stores a duration as a signed 64-bit count of nanoseconds."""
 
 _SECOND: Final = 10**9
 _GO_UNITS: Final[Mapping[str, int]] = MappingProxyType(
@@ -39,11 +40,11 @@ _GO_UNITS: Final[Mapping[str, int]] = MappingProxyType(
 )
 _FLAG_UNITS: Final[Mapping[str, int]] = MappingProxyType({**_GO_UNITS, "d": 86_400 * _SECOND})
 
-_FIRST: Final = datetime.min.replace(tzinfo=UTC)
-_LAST: Final = datetime.max.replace(tzinfo=UTC)
+_MIN_TIME: Final = datetime.min.replace(tzinfo=UTC)
+_MAX_TIME: Final = datetime.max.replace(tzinfo=UTC)
 
-_PART: Final = re.compile(r"([0-9]*)(?:\.([0-9]*))?([^0-9.]*)")
-_ZEROS: Final = re.compile(r"(?<=[hm])0[ms]")
+_COMPONENT: Final = re.compile(r"([0-9]*)(?:\.([0-9]*))?([^0-9.]*)")
+_ZERO_COMPONENTS: Final = re.compile(r"(?<=[hm])0[ms]")
 _RFC3339: Final = re.compile(
     r"([0-9]{4}-[0-9]{2}-[0-9]{2})[Tt]([0-9]{2}:[0-9]{2}:[0-9]{2})(?:\.([0-9]+))?"
     r"([Zz]|[+-](?:[01][0-9]|2[0-3]):[0-5][0-9])",
@@ -51,28 +52,29 @@ _RFC3339: Final = re.compile(
 
 
 def parse_duration(text: str) -> timedelta:
-    """Read a Go duration such as ``1h17m`` or ``1.5s``, cut to whole microseconds.
+    """Parse a Go duration such as ``1h17m`` or ``1.5s``, truncated to whole microseconds.
 
-    Raises :class:`ValueError`, with a message for people, on anything that Go's
-    ``time.ParseDuration`` refuses, on more than 64 characters, and beyond 292 years.
+    Raise :class:`ValueError` with a message for the user if Go's ``time.ParseDuration`` would reject the
+    text, if the text is longer than 64 characters, or if the duration exceeds 292 years.
     """
     _check_length(text)
     return _parse_go(text)
 
 
 def parse_flag_duration(text: str) -> timedelta:
-    """Read a duration from the command line: Go's grammar and days, as in ``30d`` or ``1d12h``.
+    """Parse a duration from a command line flag: a Go duration that may include days, such as ``1d12h``.
 
-    Raises :class:`ValueError` like :func:`parse_duration`.
+    Raise :class:`ValueError` in the same cases as :func:`parse_duration`.
     """
     _check_length(text)
     return _parse(text, _FLAG_UNITS)
 
 
 def parse_span(text: str | None) -> Span:
-    """Read Karpenter's ``expireAfter`` or ``terminationGracePeriod``.
+    """Parse the value of Karpenter's ``expireAfter`` or ``terminationGracePeriod`` field.
 
-    Absent and ``Never`` are None; unreadable and negative ones are :class:`Malformed`.
+    Return None if the field is missing or ``Never``. Return :class:`Malformed` if the value is invalid or
+    negative.
     """
     if text is None or text == "Never":
         return None
@@ -84,46 +86,49 @@ def parse_span(text: str | None) -> Span:
 
 
 def parse_stamp(text: str | None) -> Stamp:
-    """Read an RFC 3339 time with its zone, as an aware UTC datetime of microseconds at best.
+    """Parse an RFC 3339 timestamp into a UTC datetime, truncated to microseconds.
 
-    Absent is None; everything else that isn't such a time, the empty string included, is
-    :class:`Malformed`.
+    Return None if ``text`` is None. Return :class:`Malformed` for any other invalid text, including an
+    empty string and a timestamp without a time zone.
     """
     if text is None:
         return None
-    if len(text) > _LONGEST_TEXT:
+    if len(text) > _MAX_TEXT_LENGTH:
         return Malformed(text)
     return _parse_stamp(text)
 
 
 def format_go(span: timedelta) -> str:
-    """Write a duration exactly as Go's ``Duration.String`` does: ``1h17m0s``, ``25s``, ``0s``."""
-    sign, micros = _split(span)
+    """Format a duration exactly as Go's ``Duration.String`` does, such as ``1h17m0s``, ``25s`` or ``0s``."""
+    sign, micros = _sign_and_micros(span)
     if micros == 0:
         return "0s"
     if micros < 10**3:
         return f"{sign}{micros}\u00b5s"
     if micros < 10**6:
-        return f"{sign}{_decimal(micros, 3)}ms"
+        return f"{sign}{_format_decimal(micros, 3)}ms"
     minutes, rest = divmod(micros, 60 * 10**6)
     hours, minutes = divmod(minutes, 60)
-    seconds = f"{_decimal(rest, 6)}s"
+    seconds = f"{_format_decimal(rest, 6)}s"
     if hours:
         return f"{sign}{hours}h{minutes}m{seconds}"
     return f"{sign}{minutes}m{seconds}" if minutes else f"{sign}{seconds}"
 
 
 def format_setting(span: timedelta) -> str:
-    """Write a duration as somebody would type it into a field, zeros left out: ``337h17m``, ``336h``."""
-    return _ZEROS.sub("", format_go(span))
+    """Format a duration as a user would write it in a manifest, such as ``337h17m`` or ``336h``.
+
+    This is Go's format without components that are zero.
+    """
+    return _ZERO_COMPONENTS.sub("", format_go(span))
 
 
 def format_people(span: timedelta) -> str:
-    """Write a duration for people, days included and zeros left out: ``5d22h43m``, ``-1h17m``.
+    """Format a duration for display, with days and without zero components, such as ``5d22h43m``.
 
-    Fractions of a second are dropped, except from durations below one second.
+    Fractions of a second are dropped, unless the duration is shorter than one second.
     """
-    sign, micros = _split(span)
+    sign, micros = _sign_and_micros(span)
     seconds = micros // 10**6
     if seconds == 0:
         return format_go(span)
@@ -135,26 +140,29 @@ def format_people(span: timedelta) -> str:
 
 
 def format_stamp(at: datetime) -> str:
-    """Write an aware time as RFC 3339 in UTC, whole seconds, with Z: ``2026-11-29T22:00:00Z``."""
+    """Format a timezone-aware datetime as RFC 3339 in UTC, in whole seconds: ``2026-11-29T22:00:00Z``."""
     return at.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="seconds") + "Z"
 
 
 def shifted(at: datetime, by: timedelta) -> datetime:
-    """Add to an aware UTC time, stopping at the ends of the calendar instead of overflowing."""
+    """Return the UTC time ``at`` plus ``by``, clamped to the range of ``datetime`` instead of overflowing."""
     try:
         return at + by
     except OverflowError:
-        return _LAST if by > ZERO else _FIRST
+        return _MAX_TIME if by > ZERO else _MIN_TIME
 
 
 def elapsed(since: datetime, now: datetime) -> timedelta:
-    """The time since a stamp, in whole seconds: stamps have no finer part, so neither has this."""
+    """Return the time from ``since`` to ``now`` in whole seconds, or zero if ``since`` is in the future.
+
+    Fractions of a second are dropped because the timestamps in annotations have none.
+    """
     return timedelta(seconds=max(int((now - since).total_seconds()), 0))
 
 
 def _check_length(text: str) -> None:
-    # Before anything else is done with it: a hostile text may be megabytes long.
-    if len(text) > _LONGEST_TEXT:
+    # The length is checked before parsing, because malicious input may be megabytes long.
+    if len(text) > _MAX_TEXT_LENGTH:
         message = f"a duration of {len(text)} characters is too long"
         raise ValueError(message)
 
@@ -171,33 +179,40 @@ def _parse(text: str, units: Mapping[str, int]) -> timedelta:
     if not body:
         message = f"{text!r} is not a duration such as 15m or 1h30m"
         raise ValueError(message)
-    nanos, at = 0, 0
-    while at < len(body):
-        amount, at = _part(text, body, at, units)
+    nanos, position = 0, 0
+    while position < len(body):
+        amount, position = _parse_component(text, body, position, units)
         nanos += amount
-    if nanos > _LARGEST:
+    if nanos > _MAX_NANOSECONDS:
         message = f"duration {text!r} is out of range"
         raise ValueError(message)
     return timedelta(microseconds=nanos // 1000) * (-1 if sign == "-" else 1)
 
 
-def _part(text: str, body: str, at: int, units: Mapping[str, int]) -> tuple[int, int]:
-    """Read one number with its unit at ``at``: nanoseconds, and where the next one begins."""
-    match = _PART.match(body, at)
+def _parse_component(
+    text: str, body: str, position: int, units: Mapping[str, int]
+) -> tuple[int, int]:
+    """Parse one component of a duration, such as ``17m``, that starts at ``position`` in ``body``.
+
+    Return the component's value in nanoseconds and the position of the next component.
+    """
+    match = _COMPONENT.match(body, position)
     whole, fraction, unit = match.groups() if match else ("", "", "")
     if not whole and not fraction:
         message = f"{text!r} is not a duration such as 15m or 1h30m"
         raise ValueError(message)
     if unit not in units:
         problem = f"has the unknown unit {unit!r}" if unit else "lacks a unit"
-        message = f"duration {text!r} {problem} (known: {', '.join(_names(units))})"
+        message = f"duration {text!r} {problem} (known: {', '.join(_unit_names(units))})"
         raise ValueError(message)
-    size = units[unit]
-    parts = int(fraction) * size // 10 ** len(fraction) if fraction else 0
-    return int(whole or "0") * size + parts, at + len(match.group()) if match else at
+    unit_nanos = units[unit]
+    fraction_nanos = int(fraction) * unit_nanos // 10 ** len(fraction) if fraction else 0
+    return int(whole or "0") * unit_nanos + fraction_nanos, position + len(
+        match.group()
+    ) if match else position
 
 
-def _names(units: Mapping[str, int]) -> list[str]:
+def _unit_names(units: Mapping[str, int]) -> list[str]:
     return sorted((name for name in units if name.isascii()), key=units.__getitem__, reverse=True)
 
 
@@ -212,19 +227,19 @@ def _parse_stamp(text: str) -> datetime | Malformed:
     try:
         return datetime.fromisoformat(f"{date}T{clock}{micros}{offset}").astimezone(UTC)
     except OverflowError:
-        # "For ever" in a zone west of UTC lies some hours beyond the end of the calendar.
-        return _LAST if zone.startswith("-") else _FIRST
+        # For example, the last second of year 9999 in a zone west of UTC is in year 10000 in UTC.
+        return _MAX_TIME if zone.startswith("-") else _MIN_TIME
     except ValueError:
         return Malformed(text)
 
 
-def _split(span: timedelta) -> tuple[str, int]:
-    """Take a duration apart into its sign and its size in microseconds."""
+def _sign_and_micros(span: timedelta) -> tuple[str, int]:
+    """Return the sign of a duration ("-" or "") and its absolute value in microseconds."""
     micros = span // timedelta(microseconds=1)
     return ("-", -micros) if micros < 0 else ("", micros)
 
 
-def _decimal(amount: int, places: int) -> str:
-    """Write ``amount / 10**places`` without needless zeros."""
+def _format_decimal(amount: int, places: int) -> str:
+    """Format ``amount / 10**places`` as a decimal number without trailing zeros."""
     whole, rest = divmod(amount, 10**places)
     return f"{whole}.{rest:0{places}d}".rstrip("0") if rest else str(whole)

@@ -1,9 +1,8 @@
-"""What one pass sees of the cluster: small frozen values, every string already parsed.
+"""The Kubernetes objects as the rotation logic sees them: small immutable values, already parsed.
 
-Owns the vocabulary of the core. Leaves the wire shapes to :mod:`hooks.protocol` and all decisions
-to the other modules here. Of each annotation, *missing* (None), *unreadable* (:class:`Malformed`)
-and *zero* are three different things. It passes 300 lines because a vocabulary is read, and searched,
-in one place.
+:mod:`hooks.protocol` builds these values from JSON, and the other modules of :mod:`hooks.rotation` make
+decisions from them. For an annotation, a missing value (None), an invalid value (:class:`Malformed`) and
+a value of zero are three different cases.
 """
 
 from __future__ import annotations
@@ -22,23 +21,26 @@ from hooks.rotation.model.reasons import Reason, SkipReason
 
 @dataclass(frozen=True, slots=True)
 class Malformed:
-    """A value that is there and can't be read; ``text`` is what stood there."""
+    """A field or annotation value that is present but cannot be parsed. ``text`` is the original value."""
 
     text: str
 
 
 Stamp: TypeAlias = datetime | Malformed | None
-"""A time (aware, UTC), an unreadable one, or none."""
+"""A parsed timestamp: a UTC datetime, :class:`Malformed` if it is invalid, or None if it is missing."""
 Span: TypeAlias = timedelta | Malformed | None
-"""A duration, an unreadable one, or none ("Never" and absent are both none)."""
+"""A parsed duration: a timedelta, :class:`Malformed` if invalid, or None if missing or ``Never``."""
 Quantity: TypeAlias = Fraction
-"""An exact amount of a resource in its base unit (cores, bytes, pieces)."""
+"""An exact amount of a resource in its base unit, such as cores, bytes or a number of devices."""
 Resources: TypeAlias = Mapping[str, Quantity]
-"""Resource name to amount."""
+"""A mapping from a resource name, such as ``cpu``, to a quantity."""
 
 
 class ClaimState(StrEnum):
-    """Where a NodeClaim's rotation is (annotation ``state``); none is ``None``."""
+    """The progress of a NodeClaim's rotation, as stored in the NodeClaim's ``state`` annotation.
+
+    A NodeClaim without the annotation has the state None.
+    """
 
     PENDING = "pending"
     DRAINING = "draining"
@@ -47,7 +49,11 @@ class ClaimState(StrEnum):
 
 
 class Mode(StrEnum):
-    """How a rotation replaces its node."""
+    """How a rotation replaces the old node.
+
+    ``SURGE`` provisions the new node before the old node is deleted. ``FALLBACK`` and ``RECREATE`` delete
+    the old node without waiting for a new one.
+    """
 
     SURGE = "surge"
     FALLBACK = "forceful-fallback"
@@ -56,18 +62,21 @@ class Mode(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Requirement:
-    """One scheduling requirement: ``operator`` is In, NotIn, Exists, DoesNotExist, Gt, Lt, Gte or Lte."""
+    """A requirement on a label, as used in node affinity, label selectors and Karpenter's requirements.
+
+    ``operator`` is In, NotIn, Exists, DoesNotExist, Gt, Lt, Gte or Lte.
+    """
 
     key: str
     operator: str
     values: tuple[str, ...] = ()
     min_values: int = 1
-    """Karpenter's minValues: among how many values a new NodeClaim must still have the choice."""
+    """Karpenter's ``minValues``: the number of values that a new NodeClaim must be able to choose from."""
 
 
 @dataclass(frozen=True, slots=True)
 class Taint:
-    """A taint of a Node or of a NodePool's template; ``value`` may be empty."""
+    """A taint on a Node or in a NodePool's template. ``value`` may be empty."""
 
     key: str
     effect: str
@@ -76,7 +85,11 @@ class Taint:
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """A NodeClaim. All from ``requirements`` on is filled by live reads only."""
+    """A Karpenter NodeClaim, with the rotation state from its annotations.
+
+    ``requirements`` and the fields after it are set only if the NodeClaim was read from the API server.
+    They are empty if the NodeClaim came from Metacontroller's request.
+    """
 
     name: str
     uid: str
@@ -88,9 +101,9 @@ class Claim:
     drifted: bool = False
     node_name: str = ""
     hostname: str = ""
-    """Label kubernetes.io/hostname of the claim, else its Node's name."""
+    """The NodeClaim's ``kubernetes.io/hostname`` label, or the name of its Node if the label is missing."""
     pool: str = ""
-    """Label karpenter.sh/nodepool."""
+    """The name of the NodePool, from the ``karpenter.sh/nodepool`` label."""
     instance_type: str = ""
     expire_after: Span = None
     termination_grace_period: Span = None
@@ -109,30 +122,36 @@ class Claim:
 
     @property
     def initialized(self) -> bool:
-        """Whether Karpenter has seen its startup taints go and its devices come; Ready includes it."""
-        told = (status == "True" for kind, status, _ in self.conditions if kind == "Initialized")
-        return next(told, self.ready)
+        """Whether Karpenter has seen the node's startup taints removed and its devices registered.
+
+        If the ``Initialized`` condition is not available, ``ready`` is used, because Ready implies
+        Initialized.
+        """
+        statuses = (
+            status == "True" for kind, status, _ in self.conditions if kind == "Initialized"
+        )
+        return next(statuses, self.ready)
 
     @property
     def was_frozen(self) -> bool:
-        """Whether a freeze, which may be lifted by now, has held this very attempt."""
+        """Whether a freeze of the NodePool delayed the current rotation attempt, even if it has ended."""
         return self.frozen_attempt is not None and self.frozen_attempt == self.started_at
 
     @property
     def deleting(self) -> bool:
-        """Whether somebody has asked for its deletion."""
+        """Whether the NodeClaim has a ``deletionTimestamp``."""
         return self.deleting_since is not None
 
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """A Node, with our marks on it read apart from an operator's."""
+    """A Kubernetes Node, with fields that distinguish noderotation's changes from an administrator's."""
 
     name: str
     uid: str = ""
     resource_version: str = ""
     owner_claim: str | None = None
-    """Name in the ownerReference of kind NodeClaim, which Karpenter sets at registration."""
+    """The name of the NodeClaim in the Node's ownerReferences, which Karpenter sets at registration."""
     labels: Mapping[str, str] = field(default_factory=dict)
     surge_for: str | None = None
     surge_for_label: str | None = None
@@ -147,17 +166,17 @@ class Node:
 
     @property
     def opted_out(self) -> bool:
-        """Whether an operator's own do-not-disrupt keeps it from proactive rotation."""
+        """Whether a user has excluded the Node from rotation with ``karpenter.sh/do-not-disrupt``."""
         return self.do_not_disrupt == "true" and not self.do_not_disrupt_owned
 
     @property
     def avoided(self) -> str | None:
-        """Why placeholders are kept off it, if they are."""
+        """The reason why placeholder Pods must not run on this Node (its ``avoid`` label), or None."""
         return self.labels.get(names.AVOID)
 
     @property
     def marked(self) -> bool:
-        """Whether it carries any mark of ours."""
+        """Whether the Node has any of the annotations or labels that noderotation sets during a rotation."""
         return (
             self.surge_for is not None
             or self.surge_for_label is not None
@@ -169,18 +188,24 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class Container:
-    """A container's requests and limits; ``restartable`` marks a sidecar among the init containers."""
+    """A container's resource requests and limits. ``restartable`` is true for a sidecar init container."""
 
     requests: Resources = field(default_factory=dict)
     limits: Resources = field(default_factory=dict)
     restartable: bool = False
     granted: Resources | None = None
-    """The larger of what the kubelet has allocated and what runs; not the spec's during a resize."""
+    """The larger of the resources that the kubelet has allocated and those that the container runs with.
+
+    This differs from the spec during an in-place resize.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Toleration:
-    """Taints that a Pod puts up with: an empty key or effect, and a value of None, mean each."""
+    """A toleration of a Pod. An empty ``key``, an empty ``effect`` or a ``value`` of None matches any.
+
+    ``timed`` is true if the toleration sets ``tolerationSeconds``.
+    """
 
     key: str = ""
     effect: str = ""
@@ -190,7 +215,7 @@ class Toleration:
 
 @dataclass(frozen=True, slots=True)
 class PodTerm:
-    """Pods that a Pod must be with, apart from, or spread with, in the domains of a label."""
+    """A Pod affinity term, a Pod anti-affinity term or a topology spread constraint."""
 
     topology_key: str
     selector: Selector
@@ -204,7 +229,7 @@ class PodTerm:
 
 @dataclass(frozen=True, slots=True)
 class HostPort:
-    """A port of the node that a Pod takes; an empty address means each."""
+    """A host port that a Pod uses on its node. An empty ``address`` means all addresses of the node."""
 
     port: int
     protocol: str = "TCP"
@@ -213,18 +238,28 @@ class HostPort:
 
 @dataclass(frozen=True, slots=True)
 class Volume:
-    """A Pod's PersistentVolumeClaim; an ``ephemeral`` one is made anew with each Pod."""
+    """A Pod's volume that is backed by the PersistentVolumeClaim named ``claim``.
+
+    An ``ephemeral`` volume is created again for each new Pod.
+    """
 
     claim: str
     ephemeral: bool = False
     driver: str = ""
     node_terms: tuple[tuple[Requirement, ...], ...] | None = None
-    """Where it can be used, as alternatives; none: everywhere. None: that isn't known."""
+    """The node selector terms of the PersistentVolume, of which a node must match at least one.
+
+    An empty tuple means that any node can use the volume. None means that the terms are unknown.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Pod:
-    """A Pod, as far as sizing, readiness and the reap guards need it."""
+    """A Kubernetes Pod, reduced to the fields that rotation needs.
+
+    The fields are used to size the placeholder Pod, to check readiness, and to check that an unused node
+    is safe to delete.
+    """
 
     name: str
     namespace: str = ""
@@ -232,10 +267,10 @@ class Pod:
     labels: Mapping[str, str] = field(default_factory=dict)
     phase: str = ""
     started: Stamp = None
-    """When the kubelet took it up (status.startTime)."""
+    """The time at which the kubelet accepted the Pod (``status.startTime``)."""
     deleting: bool = False
     ends_by: Stamp = None
-    """Of a deleting one: when its grace is over, which is what its deletionTimestamp says."""
+    """The end of the grace period of a terminating Pod, which is the Pod's ``deletionTimestamp``."""
     node_name: str = ""
     controller_kind: str = ""
     mirror: bool = False
@@ -249,40 +284,44 @@ class Pod:
     required_node_terms: tuple[tuple[Requirement, ...], ...] = ()
     do_not_disrupt: str | None = None
     outlives_drain: bool = False
-    """It tolerates Karpenter's taint karpenter.sh/disrupted, so a drain doesn't wait for it."""
+    """Whether the Pod tolerates the ``karpenter.sh/disrupted`` taint, so a drain does not wait for it."""
     conditions: tuple[tuple[str, str, str], ...] = ()
-    """(type, status, message) of each condition."""
+    """The type, status and message of each of the Pod's conditions."""
     created: Stamp = None
     controller_name: str = ""
     resize_infeasible: bool = False
     pod_granted: Resources | None = None
-    """As :attr:`Container.granted`, of the requests of the Pod as a whole."""
+    """The Pod-level resources that the kubelet has allocated or applied. See :attr:`Container.granted`."""
     tolerations: tuple[Toleration, ...] = ()
     affinity: tuple[PodTerm, ...] = ()
     anti_affinity: tuple[PodTerm, ...] = ()
     spread: tuple[PodTerm, ...] = ()
-    """Of these three only what is required."""
+    """The topology spread constraints. Like ``affinity`` and ``anti_affinity``, this omits preferences."""
     host_ports: tuple[HostPort, ...] = ()
     volumes: tuple[Volume, ...] = ()
     claims_devices: bool = False
-    """It has ResourceClaims, which no request stands for."""
+    """Whether the Pod uses ResourceClaims, whose devices do not appear in its resource requests."""
     unreadable: str = ""
-    """What of it can't be read; nothing but its name is known then."""
+    """A description of what could not be parsed, or empty. If this is set, only the Pod's name is known."""
 
     @property
     def key(self) -> str:
-        """Its namespace and name."""
+        """The Pod's namespace and name, as ``namespace/name``."""
         return f"{self.namespace}/{self.name}"
 
     @property
     def unready(self) -> bool:
-        """Whether its condition Ready says that it doesn't serve."""
+        """Whether the Pod has a ``Ready`` condition whose status is not ``True``."""
         return any(kind == "Ready" and status != "True" for kind, status, _ in self.conditions)
 
 
 @dataclass(frozen=True, slots=True)
 class Pool:
-    """A NodePool: its rotation state, and what of its spec and status rotation needs."""
+    """A Karpenter NodePool: the rotation state from its annotations, and parts of its spec and status.
+
+    A NodePool can run several rotations concurrently, each in its own lane. One ``Pool`` has the rotation
+    state of one lane, and lists the other lanes in ``siblings``.
+    """
 
     name: str
     uid: str = ""
@@ -290,8 +329,10 @@ class Pool:
     labels: Mapping[str, str] = field(default_factory=dict)
     deleting: bool = False
     anchor: str | None = None
+    """The name of the NodeClaim being rotated (the ``active-rotation`` annotation), or None."""
     anchor_uid: str | None = None
     delete_decided: bool = False
+    """Whether the decision to delete that NodeClaim is recorded (``active-rotation-state: draining``)."""
     draining_at: Stamp = None
     surge_wait: str | None = None
     mode: Mode = Mode.SURGE
@@ -305,40 +346,48 @@ class Pool:
     awaited: str | None = None
     renewed_before: str | None = None
     leftovers: frozenset[str] = frozenset()
-    """Which of the rotation-scoped annotation keys (names.CLEARED_AT_THE_END) are present at all."""
+    """The keys from ``names.CLEARED_AT_THE_END`` that are present on the NodePool, whatever their values.
+
+    These annotations belong to a single rotation and are removed when it ends.
+    """
     static: bool = False
     replicas: int = 0
     auto_mode: bool = False
-    """Its nodes are those of EKS Auto Mode."""
+    """Whether the NodePool provisions EKS Auto Mode nodes."""
     built_in: bool = False
-    """EKS made it and lets nobody change it."""
+    """Whether this is a built-in NodePool of EKS Auto Mode, which users cannot modify."""
     nodes_opt_out: bool = False
-    """Its template gives each node karpenter.sh/do-not-disrupt."""
+    """Whether the NodePool's template sets ``karpenter.sh/do-not-disrupt`` on every node."""
     expire_after: Span = None
     termination_grace_period: Span = None
     requirements: tuple[Requirement, ...] = ()
-    """Of the template, its labels included as ``In`` requirements."""
+    """The requirements of the NodePool's template, plus an ``In`` requirement for each template label."""
     taints: tuple[Taint, ...] = ()
     limits: Resources = field(default_factory=dict)
     used: Resources = field(default_factory=dict)
-    """status.resources, with the count of nodes under ``nodes``."""
+    """The resources in use (``status.resources``), with the number of nodes under the key ``nodes``."""
     not_ready: str | None = None
-    """What its condition Ready says against it; None when Karpenter makes nodes for it."""
+    """Why the NodePool is not ready, from its ``Ready`` condition. None if Karpenter can provision nodes."""
     not_registering: str | None = None
-    """That its last new nodes didn't join. A surge may try: it risks no Pod, and its node ends this."""
+    """A message if the NodePool's latest nodes failed to join the cluster, and otherwise None.
+
+    A rotation that provisions the new node first may still start. Such a rotation puts no Pod at risk,
+    and the condition clears if the new node joins.
+    """
     drift_is_held: bool = False
-    """Its disruption budgets never let Karpenter replace a drifted node."""
+    """Whether the NodePool's disruption budgets never allow Karpenter to replace a drifted node."""
     lane: int = 1
-    """Whose rotation state this is: see :mod:`hooks.rotation.state.lanes`."""
+    """The number of the lane whose rotation state this object has. See :mod:`hooks.rotation.state.lanes`."""
     siblings: tuple[Pool, ...] = ()
-    """The same NodePool as each other lane sees it that has any state."""
+    """One view of this NodePool for each other lane (concurrent rotation) that has any stored state."""
 
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """One entry of maintenanceWindows: minutes are since local midnight; ``end`` may be up to 1440.
+    """One entry of a RotationPolicy's ``maintenanceWindows``.
 
-    ``end <= start`` means that it closes on the next day; ``days`` are 0 (Monday) to 6 (Sunday).
+    ``start`` and ``end`` are minutes since local midnight, and ``end`` may be up to 1440. If ``end <=
+    start``, the window closes on the next day. ``days`` range from 0 (Monday) to 6 (Sunday).
     """
 
     timezone: str
@@ -349,7 +398,7 @@ class Window:
 
 @dataclass(frozen=True, slots=True)
 class Exclusion:
-    """A span of time in which nothing starts: ``[start, end)``."""
+    """A period in which no rotation may start. The period includes ``start`` and excludes ``end``."""
 
     start: datetime
     end: datetime
@@ -358,7 +407,7 @@ class Exclusion:
 
 @dataclass(frozen=True, slots=True)
 class Selector:
-    """A label selector; its specificity is the number of its constraints."""
+    """A Kubernetes label selector. The more constraints a selector has, the more specific it is."""
 
     match_labels: tuple[tuple[str, str], ...] = ()
     match_expressions: tuple[Requirement, ...] = ()
@@ -366,26 +415,29 @@ class Selector:
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """A PodDisruptionBudget, as far as it decides on an eviction; no selector selects no Pod."""
+    """A PodDisruptionBudget (PDB), reduced to the fields that decide whether a Pod can be evicted.
+
+    A PDB whose ``selector`` is None matches no Pod.
+    """
 
     name: str
     namespace: str = ""
     selector: Selector | None = None
     allowed: int = 0
-    """status.disruptionsAllowed."""
+    """The number of evictions that the PDB currently allows (``status.disruptionsAllowed``)."""
     enough_healthy: bool = False
-    """At least as many Pods are healthy as it wants, and it wants some."""
+    """Whether ``status.currentHealthy`` is at least ``status.desiredHealthy``, and the latter is not 0."""
     always_evicts_unhealthy: bool = False
-    """spec.unhealthyPodEvictionPolicy is AlwaysAllow."""
+    """Whether ``spec.unhealthyPodEvictionPolicy`` is ``AlwaysAllow``."""
     never_allows: bool = False
-    """Not even with all of its Pods healthy."""
+    """Whether the PDB would allow no eviction even if all of its Pods were healthy."""
     expected: int = 0
-    """status.expectedPods."""
+    """The total number of Pods that the PDB counts (``status.expectedPods``)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """A readable RotationPolicy, defaults applied. ``age_threshold`` None means ``auto``."""
+    """A valid RotationPolicy, with defaults applied. An ``age_threshold`` of None means ``auto``."""
 
     name: str
     selector: Selector
@@ -417,15 +469,16 @@ class Policy:
 
     @property
     def may_forgo_successor(self) -> bool:
-        """Whether any node may go before its successor is up."""
+        """Whether the policy ever allows a node to be deleted before its replacement is ready."""
         return self.fallback or self.recreate
 
 
 @dataclass(frozen=True, slots=True)
 class BrokenPolicy:
-    """A RotationPolicy that can't be read, with every problem.
+    """An invalid RotationPolicy, with all the problems that were found in it.
 
-    ``selector`` is None when not even that can be read; otherwise it still wins by its selector.
+    ``selector`` is None if the NodePool selector is invalid too. Otherwise the selector still competes
+    with those of other policies, so an invalid policy can be the one that is chosen for a NodePool.
     """
 
     name: str
@@ -470,23 +523,32 @@ class Examined:
 
 @dataclass(frozen=True, slots=True)
 class Observation:
-    """Everything that one pass rests on, the policy and the clock included."""
+    """The inputs of one NodePool sync: the objects from the request, the settings and the current time."""
 
     now: datetime
     pool: Pool
     policies: tuple[Policy | BrokenPolicy, ...] = ()
     claims: tuple[Claim, ...] = ()
     nodes: tuple[Node, ...] = ()
-    """The related Nodes: those with our label."""
+    """The Nodes that Metacontroller sent, which are those with noderotation's ``surge-for`` label."""
     placeholders: tuple[Pod, ...] = ()
     suspended: bool = False
-    """The setting NODEROTATION_SUSPEND."""
+    """Whether the ``NODEROTATION_SUSPEND`` setting prevents new rotations from starting."""
     namespace: str = "node-rotation-system"
     image: str = "registry.k8s.io/pause:3.10"
     examined: Mapping[str, Examined] = field(default_factory=dict)
-    """By UID, claims that were passed over within the last minute. It never lets one start."""
+    """The cached check results of NodeClaims that were skipped within the last minute, by UID.
+
+    A cached result can only make the sync skip a NodeClaim. It never allows a rotation to start.
+    """
     none_missing_at: datetime | None = None
-    """When this lane last had a placeholder, or was answered without one, as far as this process
-    remembers."""
+    """The last time at which this rotation's placeholder Pod either existed or was not requested.
+
+    This measures how long a requested Pod has been missing. The time is kept in the hook server's memory,
+    and is None if this process has not recorded one.
+    """
     last_turn: bool = True
-    """Of the lanes of a pass the last one also does what is the whole pool's."""
+    """Whether this is the last lane (concurrent rotation) that the sync processes.
+
+    The last lane also does the work that concerns the whole NodePool.
+    """

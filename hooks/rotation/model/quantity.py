@@ -1,7 +1,7 @@
-"""Amounts of resources, exact, as Kubernetes writes them.
+"""Parses and formats Kubernetes resource quantities, such as ``500m`` or ``1.5Gi``, as exact fractions.
 
-Owns the grammar of ``resource.Quantity``. Leaves to the callers what an amount means. The
-rules are those of Kubernetes' API machinery (``pkg/api/resource``).
+The rules are those of ``resource.Quantity`` in Kubernetes' API machinery (``pkg/api/resource``). The
+caller decides what a quantity measures.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from typing import Final
 
 from hooks.rotation.model.objects import Quantity
 
-_LONGEST_TEXT: Final = 256
-_LARGEST_EXPONENT: Final = 300
-"""Far beyond any machine, and small enough that no hostile text makes a huge integer."""
+_MAX_TEXT_LENGTH: Final = 256
+_MAX_EXPONENT: Final = 300
+"""The largest exponent accepted. It is far above real quantities, yet prevents huge integers."""
 
-_LARGEST_BINARY: Final = Fraction(2**63 - 1)
-"""Kubernetes caps amounts with a binary suffix here, and no others."""
+_MAX_BINARY_QUANTITY: Final = Fraction(2**63 - 1)
+"""The value at which Kubernetes caps a quantity with a binary suffix such as ``Gi``. Others have no cap."""
 
 _NANO: Final = 10**9
 
@@ -34,18 +34,20 @@ _DECIMAL: Final = {"n": -9, "u": -6, "m": -3, "k": 3, "M": 6, "G": 9, "T": 12, "
 
 
 def parse_quantity(text: object) -> Quantity:
-    """Read an amount from a string, or from a JSON number, which counts like its text.
+    """Parse a Kubernetes resource quantity from a string or a JSON number.
 
-    Anything finer than nano is rounded up, away from zero, and a binary amount is capped at
-    2^63 - 1, as Kubernetes does. Raises ValueError for everything else, quickly whatever the input:
-    at most 256 characters, and an exponent of at most 300 in magnitude.
+    A number is treated like its text. As in Kubernetes, precision finer than nano is rounded away from
+    zero, and a quantity with a binary suffix is capped at 2^63 - 1.
+
+    Raise ValueError if the value is invalid. So that any input is handled quickly, the text may have at
+    most 256 characters, and the exponent must be between -300 and 300.
     """
     match text:
-        case str() if len(text) <= _LONGEST_TEXT:
+        case str() if len(text) <= _MAX_TEXT_LENGTH:
             return _parse(text)
         case bool():
             raise ValueError("a quantity is a string or a number, not a boolean")
-        case int() if text.bit_length() <= _LARGEST_EXPONENT:
+        case int() if text.bit_length() <= _MAX_EXPONENT:
             return Fraction(text)
         case float():
             return _parse(repr(text))
@@ -62,30 +64,30 @@ def _parse(text: str) -> Quantity:
         raise ValueError(f"{text!r} is not a quantity such as 500m, 2, 1.5Gi or 1e3")
     part = match["part"] or match["only_part"] or ""
     digits = (match["whole"] or "") + part
-    amount = Fraction(int(digits), 10 ** len(part)) * _scale(match)
+    amount = Fraction(int(digits), 10 ** len(part)) * _suffix_multiplier(match)
     if match["binary"]:
-        amount = min(amount, _LARGEST_BINARY)
+        amount = min(amount, _MAX_BINARY_QUANTITY)
     nanos = ceil(amount * _NANO)
     return Fraction(-nanos if match["sign"] == "-" else nanos, _NANO)
 
 
-def _scale(match: re.Match[str]) -> Fraction:
-    """Return what the suffix multiplies by."""
+def _suffix_multiplier(match: re.Match[str]) -> Fraction:
+    """Return the factor that the quantity's suffix or exponent stands for, such as 1024 for ``Ki``."""
     if match["binary"]:
         return Fraction(1 << _BINARY[match["binary"]])
     if match["decimal"]:
         return Fraction(10) ** _DECIMAL[match["decimal"]]
     exponent = int(match["exponent"] or 0)
-    if abs(exponent) > _LARGEST_EXPONENT:
+    if abs(exponent) > _MAX_EXPONENT:
         raise ValueError(f"the exponent of {match.string!r} is out of bounds")
     return Fraction(10) ** exponent
 
 
 def format_quantity(amount: Quantity) -> str:
-    """Write an amount in the one form that we emit.
+    """Format a resource quantity as a Kubernetes quantity string, such as ``2`` or ``1500m``.
 
-    Whole amounts are plain; others are a whole number of the largest of m, u and n that fits.
-    Anything finer than nano is rounded up, away from zero.
+    A whole number has no suffix. Any other value gets the largest of the suffixes ``m``, ``u`` and ``n``
+    that makes it a whole number. Precision finer than nano is rounded away from zero.
     """
     if amount.denominator == 1:
         return str(amount.numerator)

@@ -1,6 +1,6 @@
-"""The one door of the core to what is so now: live reads that a decision may ask for.
+"""Defines the interface through which the rotation logic reads current objects from the API server.
 
-Owns the port. :mod:`hooks.cluster.reader` answers it on a real API server.
+:mod:`hooks.cluster.reader` implements the interface for a real cluster.
 """
 
 from __future__ import annotations
@@ -16,107 +16,118 @@ Answer = TypeVar("Answer")
 
 
 class Unanswered(Exception):
-    """A live read gave no answer: what it asked for is unknown."""
+    """Raised when a read from the API server fails, so that the state of the object is unknown."""
 
 
 class TooMany(Unanswered):
-    """A list is too long to be read; to ask again doesn't help."""
+    """Raised when a list has too many objects to be read. Retrying does not help."""
 
 
 class Reader(Protocol):
-    """Live reads for which a decision may ask. None means: not there (404).
+    """The reads from the API server that the rotation logic may make.
 
-    Each raises :class:`Unanswered` when it gets no answer.
+    A method returns None if the object does not exist (404), and raises :class:`Unanswered` if the read
+    fails.
     """
 
     def briefly(self) -> Reader:
-        """The same reads, given up after a moment: for what the pass can do without."""
+        """Return a reader with a short timeout, for optional reads that the sync can do without."""
 
     def pool(self, name: str) -> Pool | None:
-        """The NodePool as it is now."""
+        """Return the named NodePool from the API server, or None if it does not exist."""
 
     def claim(self, name: str) -> Claim | None:
-        """The NodeClaim as it is now."""
+        """Return the named NodeClaim from the API server, or None if it does not exist."""
 
     def node(self, name: str) -> Node | None:
-        """The Node as it is now."""
+        """Return the named Node from the API server, or None if it does not exist."""
 
     def pods_on(self, node: str) -> tuple[Pod, ...]:
-        """All Pods bound to one Node, of every namespace."""
+        """Return the Pods of all namespaces that are bound to the named Node."""
 
     def placeholder(self, name: str) -> Pod | None:
-        """The placeholder Pod of that name in our namespace."""
+        """Return the named placeholder Pod from noderotation's namespace, or None if it does not exist."""
 
     def budgets(self) -> tuple[Budget, ...]:
-        """All PodDisruptionBudgets, of every namespace."""
+        """Return the PodDisruptionBudgets of all namespaces."""
 
     def pools(self) -> tuple[Pool, ...]:
-        """All NodePools."""
+        """Return all NodePools in the cluster."""
 
     def all_nodes(self) -> tuple[Node, ...]:
-        """All Nodes; may raise :class:`TooMany`."""
+        """Return all Nodes in the cluster. Raise :class:`TooMany` if the list is too long to read."""
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """All Pods of one namespace; may raise :class:`TooMany`."""
+        """Return all Pods in a namespace. Raise :class:`TooMany` if the list is too long to read."""
 
     def pending_pods(self) -> tuple[Pod, ...]:
-        """All Pods that don't run yet, of every namespace."""
+        """Return the Pods of all namespaces that are in the Pending phase."""
 
     def daemon_sets(self) -> tuple[Pod, ...]:
-        """Of each DaemonSet the Pod that it would put on a node."""
+        """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node."""
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
-        """A Pod's volume with what its PersistentVolume says, as far as that can be had."""
+        """Return a Pod's volume with the details from its PersistentVolume filled in, if available."""
 
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
-        """The Node's CSI drivers, each with how many volumes it attaches; None: nothing tells."""
+        """Return the maximum number of volumes that each CSI driver can attach to the Node.
+
+        Return None if that information is not available.
+        """
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Whether the graceful drain is installed, and would give this Deployment's Pod a successor."""
+        """Return whether the eviction webhook would start a new Pod before this Deployment's Pod is evicted.
+
+        Return False if the webhook (the graceful drain) is not installed.
+        """
 
 
 class Once:
-    """The same reads, each made once: what one judgement rests on doesn't change under it."""
+    """A :class:`Reader` that caches its results, so that one decision sees each object in only one state."""
 
     def __init__(self, reader: Reader) -> None:
         self._reader = reader
         self.volume = reader.volume
-        self.pool = _once(reader.pool)
-        self.claim = _once(reader.claim)
-        self.node = _once(reader.node)
-        self.pods_on = _once(reader.pods_on)
-        self.placeholder = _once(reader.placeholder)
-        self.budgets = _once(reader.budgets)
-        self.pools = _once(reader.pools)
-        self.all_nodes = _once(reader.all_nodes)
-        self.pods_in = _once(reader.pods_in)
-        self.pending_pods = _once(reader.pending_pods)
-        self.daemon_sets = _once(reader.daemon_sets)
-        self.volume_limits = _once(reader.volume_limits)
-        self.is_rolled = _once(reader.is_rolled)
+        self.pool = _cached(reader.pool)
+        self.claim = _cached(reader.claim)
+        self.node = _cached(reader.node)
+        self.pods_on = _cached(reader.pods_on)
+        self.placeholder = _cached(reader.placeholder)
+        self.budgets = _cached(reader.budgets)
+        self.pools = _cached(reader.pools)
+        self.all_nodes = _cached(reader.all_nodes)
+        self.pods_in = _cached(reader.pods_in)
+        self.pending_pods = _cached(reader.pending_pods)
+        self.daemon_sets = _cached(reader.daemon_sets)
+        self.volume_limits = _cached(reader.volume_limits)
+        self.is_rolled = _cached(reader.is_rolled)
 
     def briefly(self) -> Reader:
-        """See :meth:`Reader.briefly`."""
+        """Return a new caching reader with a short timeout, for optional reads."""
         return Once(self._reader.briefly())
 
 
-def _once(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:
-    """Like ``functools.cache``, whose making would be a sixth of a small pass."""
-    known: dict[object, Answer] = {}
+def _cached(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:
+    """Return a wrapper around ``read`` that caches the result for each set of arguments.
 
-    def remembered(*args: Asked.args, **named: Asked.kwargs) -> Answer:
-        key = (args, *named.items())
-        if key not in known:
-            known[key] = read(*args, **named)
-        return known[key]
+    ``functools.cache`` is not used because creating its wrappers would take a sixth of the time of a
+    small sync.
+    """
+    cache: dict[object, Answer] = {}
 
-    return remembered
+    def cached_read(*args: Asked.args, **kwargs: Asked.kwargs) -> Answer:
+        key = (args, *kwargs.items())
+        if key not in cache:
+            cache[key] = read(*args, **kwargs)
+        return cache[key]
+
+    return cached_read
 
 
 def pods_with_volumes(reader: Reader, node: str) -> tuple[Pod, ...]:
-    """The Pods of a Node, by namespace and name, with all that is known of their volumes."""
+    """Return the Pods on a Node, sorted by namespace and name, with their PersistentVolume details."""
     return tuple(
-        replace(pod, volumes=tuple(reader.volume(pod, each) for each in pod.volumes))
+        replace(pod, volumes=tuple(reader.volume(pod, volume) for volume in pod.volumes))
         if pod.volumes
         else pod
         for pod in sorted(reader.pods_on(node), key=lambda pod: pod.key)

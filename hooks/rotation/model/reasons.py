@@ -1,6 +1,6 @@
-"""Why a pass did, or did not do, what it did: the one enumeration behind logs, Events and metrics.
+"""Defines the reasons why a NodePool sync did or did not act, as shown in logs, Events and metrics.
 
-Its strings are a contract with users and pinned by a test.
+Users depend on these strings, so a test verifies that they do not change.
 """
 
 from __future__ import annotations
@@ -9,9 +9,9 @@ from enum import StrEnum
 
 
 class Reason(StrEnum):
-    """One outcome of one decision; the comment groups say who gives it."""
+    """The reason for the decision of a NodePool sync. The members are grouped by the stage of a rotation."""
 
-    # Nothing starts (gates, in their order).
+    # Why no rotation starts, in the order of the start checks.
     POOL_DELETING = "PoolDeleting"
     NO_POLICY = "NoPolicy"
     POLICY_CONFLICT = "PolicyConflict"
@@ -36,7 +36,7 @@ class Reason(StrEnum):
     DRAIN_CANNOT_END = "DrainCannotEnd"
     WORKLOAD_BUSY = "WorkloadBusy"
     AWAITING_REPLACEMENT = "AwaitingReplacement"
-    # A rotation in flight.
+    # The state of a rotation that is in progress.
     ROTATION_STARTED = "RotationStarted"
     FORCEFUL_FALLBACK = "ForcefulFallback"
     SURGE_PENDING = "SurgePending"
@@ -51,13 +51,13 @@ class Reason(StrEnum):
     DECISION_RESTORED = "MirrorRestored"
     RETRYING = "Retrying"
     WITHDRAWING = "Withdrawing"
-    # The ends of a rotation.
+    # How a rotation ended.
     ROTATION_COMPLETED = "RotationCompleted"
     ROTATION_EXPIRED = "RotationExpired"
     ROTATION_FAILED = "RotationFailed"
     FALLBACK_WITHDRAWN = "FallbackWithdrawn"
     GOVERNANCE_LOST = "GovernanceLost"
-    # Why a guard refused, or a surge is not ready.
+    # Why the check before a write failed, or why the successor node is not ready.
     POOL_GONE = "PoolGone"
     ANCHOR_ELSEWHERE = "AnchorElsewhere"
     MODE_CHANGED = "ModeChanged"

@@ -1,4 +1,4 @@
-"""Label selectors, matched the way Kubernetes matches them."""
+"""Matches label selectors against labels, following the rules of Kubernetes."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from hooks.rotation.model.objects import Budget, Pod, Requirement, Selector
 
 
-def _holds(expression: Requirement, labels: Mapping[str, str]) -> bool:
+def _expression_matches(expression: Requirement, labels: Mapping[str, str]) -> bool:
     value = labels.get(expression.key)
     match expression.operator:
         case "In":
@@ -19,19 +19,19 @@ def _holds(expression: Requirement, labels: Mapping[str, str]) -> bool:
         case "DoesNotExist":
             return value is None
         case _:
-            # Not a label selector's operator: what can't be understood selects nothing.
+            # An operator that is not valid in a label selector matches nothing.
             return False
 
 
 def matches(selector: Selector, labels: Mapping[str, str]) -> bool:
-    """Whether a selector matches labels, as Kubernetes does it."""
+    """Return whether ``labels`` satisfy all ``matchLabels`` and ``matchExpressions`` of the selector."""
     return all(labels.get(key) == value for key, value in selector.match_labels) and all(
-        _holds(expression, labels) for expression in selector.match_expressions
+        _expression_matches(expression, labels) for expression in selector.match_expressions
     )
 
 
 def covers(budget: Budget, pod: Pod) -> bool:
-    """Whether the budget counts for this Pod."""
+    """Return whether the PodDisruptionBudget is in the Pod's namespace and selects the Pod."""
     if budget.selector is None or budget.namespace != pod.namespace:
         return False
     return matches(budget.selector, pod.labels)

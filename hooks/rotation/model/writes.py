@@ -1,7 +1,7 @@
-"""The writes of a pass, as values: what to change, and what must hold when it is sent.
+"""The API writes that a NodePool sync can request, as values that include their preconditions.
 
-Owns the shapes only; :mod:`hooks.rotation.checks.guards` says when each may go ahead and
-:mod:`hooks.cluster.apply` sends it. A write whose guard refuses ends the pass (*stop*).
+:mod:`hooks.rotation.checks.guards` checks the preconditions, and :mod:`hooks.cluster.apply` sends the
+writes. If a precondition no longer holds, the sync stops and sends no further writes.
 """
 
 from __future__ import annotations
@@ -25,9 +25,11 @@ from hooks.rotation.model.objects import (
 
 @dataclass(frozen=True, slots=True)
 class ClaimGuard:
-    """What a patch of a claim rested on; it is read live again before the patch goes out.
+    """The preconditions of a NodeClaim patch, which are checked against the API server before it is sent.
 
-    ``anchored`` True: the live NodePool's anchor must name the claim; False: it must not (``undo-strays``).
+    ``state``, ``started_at`` and ``deleting`` must still be as the sync saw them. If ``anchored`` is
+    true, the NodePool's ``active-rotation`` annotation must name the NodeClaim. If ``anchored`` is false,
+    the annotation must not name the NodeClaim, which is the case when orphaned markers are cleaned up.
     """
 
     pool: str
@@ -39,7 +41,10 @@ class ClaimGuard:
 
 @dataclass(frozen=True, slots=True)
 class PatchClaim:
-    """Sets (or with None removes) annotations of one NodeClaim. *Take*: loses on a conflict."""
+    """A request to set annotations on a NodeClaim. A value of None removes the annotation.
+
+    The patch is abandoned if a concurrent update has invalidated the preconditions in ``guard``.
+    """
 
     claim: str
     uid: str
@@ -50,25 +55,32 @@ class PatchClaim:
     def of(
         cls, pool: Pool, claim: Claim, changes: Mapping[str, str | None], *, anchored: bool = True
     ) -> PatchClaim:
-        """A patch that rests on the claim as this pass saw it."""
+        """Return a patch that applies only while the NodeClaim's rotation state is still as in ``claim``."""
         guard = ClaimGuard(pool.name, anchored, claim.state, claim.started_at, claim.deleting)
         return cls(claim.name, claim.uid, tuple(changes.items()), guard)
 
 
 @dataclass(frozen=True, slots=True)
 class Protect:
-    """Puts our marks on a Node for ``claim``, and cordons it when asked. *Assert*: idempotent."""
+    """A request to protect a Node from Karpenter's disruption during the rotation of NodeClaim ``claim``.
+
+    The write sets ``karpenter.sh/do-not-disrupt`` and noderotation's own annotations and labels. It also
+    cordons the Node if ``cordon`` is true. The write is idempotent.
+    """
 
     node: str
     claim: str
     cordon: bool
     avoid: str | None = None
-    """Why placeholders are to keep off it."""
+    """The reason why placeholder Pods must not run on the Node, which becomes its ``avoid`` label."""
 
 
 @dataclass(frozen=True, slots=True)
 class Unprotect:
-    """Removes from a Node the marks that we put there for ``claim``, and only ours. *Assert*."""
+    """A request to remove the annotations, labels and cordon that the rotation of ``claim`` put on a Node.
+
+    Anything that an administrator set is kept. The write is idempotent.
+    """
 
     node: str
     claim: str
@@ -76,10 +88,11 @@ class Unprotect:
 
 @dataclass(frozen=True, slots=True)
 class DeleteCandidate:
-    """Deletes the anchored NodeClaim, if the delete guard, read live, lets it.
+    """A request to delete the NodeClaim being rotated, if a final check against the API server passes.
 
-    ``successor`` is the NodeClaim that the request shows for the placeholder's host, and
-    ``still_drains`` another one that we deleted. ``policies`` say how long other pools cool down.
+    ``successor`` names the NodeClaim on whose node the placeholder Pod runs, according to
+    Metacontroller's request. ``still_drains`` names another NodeClaim that noderotation deleted and that
+    is still draining. ``policies`` are needed to compute the cooldowns of other NodePools.
     """
 
     pool: str
@@ -96,11 +109,15 @@ class DeleteCandidate:
 
 @dataclass(frozen=True, slots=True)
 class Reap:
-    """Deletes the NodeClaim that a failed surge brought, if the reap guards let it; else nothing.
+    """A request to delete the unused node that was provisioned for a failed rotation of NodeClaim ``claim``.
 
-    That is the ``suspect``, else the candidate's surge-claim, else the only young one of ``coming``,
-    the claims in the request that aren't initialized. Without a ``policy`` nobody waits for a successor
-    any more. Never ends the pass: in doubt, don't reap.
+    The NodeClaim to delete is ``suspect`` if that is set, or else the one named in the ``surge-claim``
+    annotation of ``claim``. Without either, it is the only NodeClaim in ``coming`` that was created
+    during the attempt. ``coming`` lists the NodeClaims in Metacontroller's request that are not
+    initialized. If ``policy`` is None, no policy governs the NodePool, so the attempt does not need to
+    time out first.
+
+    If the safety checks leave any doubt, nothing is deleted. This write never stops the sync.
     """
 
     pool: str
@@ -114,10 +131,14 @@ class Reap:
 
 @dataclass(frozen=True, slots=True)
 class Announce:
-    """Creates one Event with a deterministic ``name``; who creates it first counts what it stands for.
+    """A request to create a Kubernetes Event, and to update the metrics for what the Event reports.
 
-    That is one ``outcome`` (empty: nothing is counted) and the ``durations`` by phase. As a write of
-    its own it has its place among them; those of a decision's ``announcements`` follow all writes.
+    ``name`` is deterministic, and only the sync that first creates the Event updates the metrics. That
+    sync counts ``outcome``, unless it is empty, and records ``durations``, which has one entry for each
+    phase of the rotation.
+
+    An Event in a decision's ``writes`` is created in order with the other writes. An Event in a
+    decision's ``announcements`` is created after all writes.
     """
 
     name: str

@@ -1,6 +1,7 @@
-"""What a rotation writes into annotations when it begins, decides, steps back and ends.
+"""Builds the annotation changes that record the progress of a rotation on the NodePool and the NodeClaim.
 
-Each function gives one update: keys to set, or to remove where the value is None.
+Each function returns a mapping from annotation keys to new values. A value of None removes the
+annotation.
 """
 
 from __future__ import annotations
@@ -16,11 +17,15 @@ from hooks.rotation.state.workloads import held_until
 
 Changes: TypeAlias = dict[str, str | None]
 
-_DECISION: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, names.SURGE_WAIT)
+_DELETE_DECISION_KEYS: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, names.SURGE_WAIT)
 
 
 def anchor(pool: Pool, claim: Claim, mode: Mode, now: datetime) -> Changes:
-    """The NodePool's beginning; without a successor the delete is decided at once."""
+    """Return the NodePool annotations that record the start of the rotation of ``claim``.
+
+    If ``mode`` does not wait for a replacement node, the annotations also record the decision to delete
+    the NodeClaim.
+    """
     changes = clear(pool) | {
         names.ACTIVE_ROTATION: claim.name,
         names.ACTIVE_ROTATION_UID: claim.uid,
@@ -35,52 +40,77 @@ def anchor(pool: Pool, claim: Claim, mode: Mode, now: datetime) -> Changes:
 
 
 def holding(pool: Pool, workloads: frozenset[str]) -> Changes:
-    """The NodePool's word of what its rotation takes from, where that isn't said yet."""
-    said = pool.workloads if pool.anchor is not None else frozenset()
-    return {} if workloads <= said else {names.WORKLOADS: ",".join(sorted(workloads | said))}
+    """Return the NodePool annotation change that reserves ``workloads`` for the current rotation.
+
+    Other rotations do not disrupt a reserved workload. The result is empty if all the workloads are
+    already reserved.
+    """
+    recorded = pool.workloads if pool.anchor is not None else frozenset()
+    return (
+        {} if workloads <= recorded else {names.WORKLOADS: ",".join(sorted(workloads | recorded))}
+    )
 
 
 def cooling(pool: Pool, policy: Policy | None, now: datetime) -> Changes:
-    """The NodePool's after a success; its workloads are kept where somebody will ask for them."""
+    """Return the NodePool annotations to write after a successful rotation.
+
+    They clear the rotation's state and record the time, which starts the cooldown. The rotation's
+    workloads are kept in ``last-workloads`` only if later start checks need them: if the policy has a
+    cooldown, or may delete a node before its replacement is ready.
+    """
     changes = clear(pool) | {names.LAST_ROTATION_AT: format_stamp(now)}
-    asked = policy is not None and (policy.may_forgo_successor or bool(policy.cooldown_after))
-    kept = pool.workloads if asked else frozenset()
+    still_needed = policy is not None and (
+        policy.may_forgo_successor or bool(policy.cooldown_after)
+    )
+    kept = pool.workloads if still_needed else frozenset()
     if kept != pool.last_workloads:
         changes[names.LAST_WORKLOADS] = ",".join(sorted(kept)) or None
     return changes
 
 
 def rested(lanes: Sequence[Pool], policy: Policy | None, now: datetime) -> Changes:
-    """What nobody will ask for any more goes, of all ``lanes`` at rest; the keys are theirs already.
+    """Return the NodePool annotation changes that remove state which finished rotations no longer need.
 
-    The first lane keeps when the pool's last rotation ended.
+    Only idle lanes (slots for concurrent rotations) are cleaned up. The returned keys already have each
+    lane's prefix. The first lane keeps ``last-rotation-at``, and takes over the latest such time that is
+    removed from another lane.
     """
     changes: Changes = {}
-    ends = []
-    for lane in (each for each in lanes if each.anchor is None):
-        gone = clear(lane)
-        asked = (
+    end_times = []
+    for lane in (other for other in lanes if other.anchor is None):
+        removals = clear(lane)
+        still_needed = (
             policy is not None and policy.may_forgo_successor and lane.lane <= policy.parallelism
         )
-        if not asked and held_until(lane, policy, now) is None:
-            gone |= {names.LAST_WORKLOADS: None} if lane.last_workloads else {}
+        if not still_needed and held_until(lane, policy, now) is None:
+            removals |= {names.LAST_WORKLOADS: None} if lane.last_workloads else {}
             if lane.lane > 1 and isinstance(lane.last_rotation_at, datetime):
-                gone[names.LAST_ROTATION_AT] = None
-                ends.append(lane.last_rotation_at)
-        changes |= keyed(lane, gone)
-    kept = lanes[0].last_rotation_at
-    if ends and (kept is None or (isinstance(kept, datetime) and kept < max(ends))):
-        changes[names.LAST_ROTATION_AT] = format_stamp(max(ends))
+                removals[names.LAST_ROTATION_AT] = None
+                end_times.append(lane.last_rotation_at)
+        changes |= keyed(lane, removals)
+    first_lane_end = lanes[0].last_rotation_at
+    if end_times and (
+        first_lane_end is None
+        or (isinstance(first_lane_end, datetime) and first_lane_end < max(end_times))
+    ):
+        changes[names.LAST_ROTATION_AT] = format_stamp(max(end_times))
     return changes
 
 
 def keyed(lane: Pool, changes: Mapping[str, str | None]) -> Changes:
-    """An update of the NodePool under the keys of one lane."""
+    """Return ``changes`` with each annotation key replaced by the key that this lane uses on the NodePool.
+
+    A lane is one of a NodePool's concurrent rotations. Lane N, from 2 on, stores its state under the
+    prefix ``lane-N.noderotation.io/``.
+    """
     return {names.lane_key(lane.lane, key): value for key, value in changes.items()}
 
 
 def merged(updates: Iterable[Mapping[str, str | None]]) -> Changes:
-    """The updates of all lanes as one; they share only stamps, of which the latest wins."""
+    """Combine the annotation changes of a NodePool's concurrent rotations into one mapping.
+
+    The only keys that the rotations share are timestamps. For those, the latest value wins.
+    """
     changes: Changes = {}
     for update in updates:
         for key, value in update.items():
@@ -89,9 +119,11 @@ def merged(updates: Iterable[Mapping[str, str | None]]) -> Changes:
 
 
 def decide_delete(pool: Pool, started: datetime | None, now: datetime) -> Changes:
-    """The NodePool's when the delete is decided, or when that word of it has been lost.
+    """Return the NodePool annotations that record the decision to delete the NodeClaim being rotated.
 
-    ``started`` is when the surge that waited began; a fallback has waited for nobody.
+    This also restores the record if it was lost. Times that are already recorded are kept. ``started`` is
+    when the rotation began to wait for the replacement node. That wait is recorded only in surge mode,
+    because the other modes do not wait.
     """
     changes: Changes = {names.ACTIVE_ROTATION_STATE: names.DRAINING}
     if names.DRAINING_AT not in pool.leftovers:
@@ -102,17 +134,23 @@ def decide_delete(pool: Pool, started: datetime | None, now: datetime) -> Change
 
 
 def undecide(pool: Pool) -> Changes:
-    """The NodePool's when the delete is off again: the anchor stays."""
-    return {key: None for key in _DECISION if key in pool.leftovers}
+    """Return the NodePool annotation changes that cancel the decision to delete the old NodeClaim.
+
+    The ``active-rotation`` annotation is kept, so the rotation continues.
+    """
+    return {key: None for key in _DELETE_DECISION_KEYS if key in pool.leftovers}
 
 
 def clear(pool: Pool) -> Changes:
-    """The NodePool's end of a rotation: every rotation-scoped annotation that is there goes."""
+    """Return the NodePool annotation changes that end a rotation by removing all of its annotations."""
     return {key: None for key in names.CLEARED_AT_THE_END if key in pool.leftovers}
 
 
 def attempt_over(state: ClaimState | None, now: datetime) -> Changes:
-    """The claim's when an attempt ends in this state."""
+    """Return the NodeClaim annotation changes that end a rotation attempt and leave it in ``state``.
+
+    A ``state`` of None removes the ``state`` annotation.
+    """
     changes: Changes = {names.STATE: state}
     if state is ClaimState.FAILED:
         changes[names.FAILED_AT] = format_stamp(now)

@@ -1,7 +1,8 @@
-"""Several rotations of one pool: each *lane* is the one rotation that all other modules know.
+"""Supports concurrent rotations in one NodePool by giving each rotation its own slot, called a lane.
 
-A lane sees the NodePool as a :class:`Pool` with its own anchor and cooldown, and the other lanes as
-``siblings``. Owns these views, and whose turn it is in a pass.
+The other modules handle one rotation at a time. This module gives them a :class:`Pool` for each lane,
+with that lane's own ``active-rotation`` annotation and cooldown, and with the other lanes in
+``siblings``. This module also decides in which order a sync processes the lanes.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from hooks.rotation.model.writes import DeleteCandidate
 from hooks.rotation.policy.governance import govern
 from hooks.rotation.successor.placeholder import name_of
 
-_OWN: Final = (
+_LANE_FIELDS: Final = (
     "anchor",
     "anchor_uid",
     "delete_decided",
@@ -34,91 +35,119 @@ _OWN: Final = (
     "last_rotation_at",
     "leftovers",
 )
-_UNUSED: Final = {member: getattr(Pool(""), member) for member in _OWN}
+_EMPTY_LANE: Final = {field_name: getattr(Pool(""), field_name) for field_name in _LANE_FIELDS}
 
 
 def lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Each lane that has any state, and the first, by their numbers."""
+    """Return one view of the NodePool for each lane (slot for a concurrent rotation), by lane number.
+
+    The first lane is always included. Other lanes are included only if they have any stored state.
+    """
     if not pool.siblings:
         return (pool,)
-    return tuple(sorted((replace(pool, siblings=()), *pool.siblings), key=lambda each: each.lane))
+    return tuple(sorted((replace(pool, siblings=()), *pool.siblings), key=lambda lane: lane.lane))
 
 
 def in_flight(pool: Pool) -> tuple[Pool, ...]:
-    """The lanes that have an anchor."""
-    return tuple(each for each in lanes_of(pool) if each.anchor is not None)
+    """Return one view of the NodePool for each of its rotations that is in progress."""
+    return tuple(lane for lane in lanes_of(pool) if lane.anchor is not None)
 
 
 def in_lane(pool: Pool, number: int) -> Pool:
-    """The NodePool as one lane sees it."""
+    """Return the NodePool with the rotation state of lane ``number``, one of its concurrent rotations.
+
+    If that lane has no stored state, the rotation state is empty.
+    """
     if number == pool.lane:
         return pool
-    lanes = {each.lane: each for each in lanes_of(pool)}
-    own = lanes.pop(number, None) or replace(pool, lane=number, **_UNUSED)
+    lanes = {lane.lane: lane for lane in lanes_of(pool)}
+    own = lanes.pop(number, None) or replace(pool, lane=number, **_EMPTY_LANE)
     return replace(own, siblings=tuple(lanes.values()))
 
 
 def lane_of(pool: Pool | None, claim: str) -> Pool | None:
-    """The NodePool as the lane sees it whose anchor has this name; as it is when none has."""
+    """Return the NodePool with the state of the rotation that is replacing the NodeClaim named ``claim``.
+
+    Return ``pool`` unchanged if it is None or if none of its lanes is rotating that NodeClaim.
+    """
     if pool is None:
         return None
-    return next((in_lane(pool, e.lane) for e in lanes_of(pool) if e.anchor == claim), pool)
+    return next((in_lane(pool, lane.lane) for lane in lanes_of(pool) if lane.anchor == claim), pool)
 
 
 def other_anchors(pool: Pool) -> frozenset[str]:
-    """The candidates of the other lanes."""
-    return frozenset(each.anchor for each in pool.siblings if each.anchor) - {pool.anchor}
+    """Return the names of the NodeClaims that the NodePool's other concurrent rotations are replacing."""
+    return frozenset(lane.anchor for lane in pool.siblings if lane.anchor) - {pool.anchor}
 
 
 def is_anothers(pool: Pool, node: Node) -> bool:
-    """Whether the Node is the candidate or the successor of another lane: a node has one role."""
+    """Return whether the Node is the old node or the new node of another rotation in the same NodePool.
+
+    A node may take part in only one rotation at a time.
+    """
     others = other_anchors(pool)
     return node.owner_claim in others or (node.surge_for in others and not node.avoided)
 
 
 def seeking(obs: Observation) -> list[Claim]:
-    """The other lanes' candidates whose successors have no node yet."""
-    waiting = {e.anchor for e in obs.pool.siblings if e.anchor and not e.delete_decided}
+    """Return the old NodeClaims of the NodePool's other rotations that still need a replacement node."""
+    waiting = {lane.anchor for lane in obs.pool.siblings if lane.anchor and not lane.delete_decided}
     return [c for c in obs.claims if c.name in waiting and not c.surge_claim] if waiting else []
 
 
 def turns(obs: Observation) -> list[Observation]:
-    """Every lane in flight, first those about to delete; then the free one that has rested longest."""
+    """Return one observation for each lane (concurrent rotation) that this sync processes, in order.
+
+    The lanes with a rotation in progress come first, beginning with those that are about to delete their
+    old node. If the policy allows another rotation, the free lane that has been idle longest comes last.
+    """
     pool = obs.pool
     policy = govern(obs.policies, pool.labels).policy
-    most = 1 if policy is None else policy.parallelism
-    numbers = [each.lane for each in sorted(in_flight(pool), key=lambda e: not _hands_over(obs, e))]
-    if len(numbers) < most:
-        ends = {each.lane: each.last_rotation_at for each in lanes_of(pool)}
-        free = (number for number in range(1, most + 1) if number not in numbers)
-        numbers.append(min(free, key=lambda number: rested_since(ends.get(number))))
+    max_lanes = 1 if policy is None else policy.parallelism
+    numbers = [
+        lane.lane
+        for lane in sorted(in_flight(pool), key=lambda view: not _is_ready_to_delete(obs, view))
+    ]
+    if len(numbers) < max_lanes:
+        last_ended = {lane.lane: lane.last_rotation_at for lane in lanes_of(pool)}
+        free = (number for number in range(1, max_lanes + 1) if number not in numbers)
+        numbers.append(min(free, key=lambda number: rested_since(last_ended.get(number))))
     return [replace(obs, pool=in_lane(pool, n), last_turn=n == numbers[-1]) for n in numbers]
 
 
-def _hands_over(obs: Observation, lane: Pool) -> bool:
-    """Whether its delete is decided, and its placeholder still takes the room."""
+def _is_ready_to_delete(obs: Observation, lane: Pool) -> bool:
+    """Return whether a rotation has decided to delete its old node and still has its placeholder Pod."""
     name = name_of(lane.anchor or "")
     return lane.delete_decided and any(p.name == name and not p.deleting for p in obs.placeholders)
 
 
 def ends_the_pass(turn: Observation, decision: Decision) -> bool:
-    """Whether the lane has deleted its node, and the later lanes leave their turn to the next pass.
+    """Return whether the sync must end after this decision, leaving other rotations to the next sync.
 
-    Only the answer removes its placeholder. Pods that are evicted before that find no room, preempt the
-    placeholder of any lane, and make Karpenter bring a node too many.
+    That is the case if the decision deletes the old node while the placeholder Pod still reserves
+    capacity on the new node. Metacontroller deletes the placeholder Pod only after it receives the hook
+    response. Pods that are evicted before then find no capacity, preempt the placeholder Pod of any
+    rotation, and make Karpenter provision an extra node.
     """
-    return _hands_over(turn, turn.pool) and any(
+    return _is_ready_to_delete(turn, turn.pool) and any(
         isinstance(write, DeleteCandidate) for write in decision.writes
     )
 
 
 def rested_since(since: object) -> float:
-    """What free lanes are sorted by, given the end of their last rotation."""
+    """Return a sort key that puts the longest-idle lane (slot for a concurrent rotation) first.
+
+    ``since`` is the time at which the lane's last rotation ended. None sorts first, and an invalid time
+    sorts last.
+    """
     if isinstance(since, datetime):
         return since.timestamp()
     return float("-inf" if since is None else "inf")
 
 
 def names_claim(pool: Pool, claim: str, uid: str) -> bool:
-    """Whether the pool's anchor names this claim, and not a namesake."""
+    """Return whether the NodePool's ``active-rotation`` annotation refers to this NodeClaim.
+
+    If a UID is recorded, the UID must match too, which rules out another NodeClaim with the same name.
+    """
     return pool.anchor == claim and pool.anchor_uid in {None, uid}

@@ -1,7 +1,8 @@
-"""Our marks on Nodes: what freezing and unfreezing changes, and what is never touched.
+"""Computes the changes that protect a Node from Karpenter's disruption during a rotation, and undo that.
 
-An operator's own do-not-disrupt or cordon is neither adopted nor undone; each of ours carries a
-marker beside it.
+When noderotation sets ``karpenter.sh/do-not-disrupt`` or cordons a Node, it adds an annotation to record
+that it did so. A ``do-not-disrupt`` annotation or a cordon without that record belongs to an
+administrator, and noderotation neither takes it over nor removes it.
 """
 
 from __future__ import annotations
@@ -16,7 +17,10 @@ from hooks.rotation.successor.placeholder import label_value
 
 @dataclass(frozen=True, slots=True)
 class NodeChange:
-    """Differences to apply to one Node: keys to set, or to remove where the value is None."""
+    """The changes to apply to one Node. An annotation or label whose value is None is removed.
+
+    If ``unschedulable`` is None, ``spec.unschedulable`` is left as it is.
+    """
 
     annotations: Mapping[str, str | None] = field(default_factory=dict)
     labels: Mapping[str, str | None] = field(default_factory=dict)
@@ -24,7 +28,10 @@ class NodeChange:
 
 
 def marked_for(node: Node, claim: str) -> bool:
-    """Whether the Node carries our marks for this claim (by annotation, else by label)."""
+    """Return whether the Node is marked as part of the rotation of the NodeClaim named ``claim``.
+
+    The ``surge-for`` annotation decides. The label of the same name is used if the annotation is missing.
+    """
     if node.surge_for is not None:
         return node.surge_for == claim
     return node.surge_for_label == label_value(claim)
@@ -33,11 +40,13 @@ def marked_for(node: Node, claim: str) -> bool:
 def protect_change(
     node: Node, claim: str, *, cordon: bool, avoid: str | None = None
 ) -> NodeChange | None:
-    """What freezing the Node for ``claim`` would change; None when nothing is left to do.
+    """Return the changes that protect a Node from disruption while NodeClaim ``claim`` is rotated.
 
-    A do-not-disrupt of "true" without our marker is the operator's: it stays unowned. Any other
-    value is no protection and is overwritten and owned. A Node that is unschedulable without our
-    marker was cordoned by the operator: not adopted.
+    Return None if the Node needs no change.
+
+    If an administrator has already set ``karpenter.sh/do-not-disrupt`` to "true" or cordoned the Node,
+    noderotation does not record that as its own. Any other value of ``do-not-disrupt`` gives no
+    protection, so it is overwritten and recorded as noderotation's.
     """
     annotations: dict[str, str | None] = {}
     labels: dict[str, str | None] = {}
@@ -51,18 +60,19 @@ def protect_change(
         annotations[names.DO_NOT_DISRUPT] = names.TRUE
         if not node.do_not_disrupt_owned:
             annotations[names.DO_NOT_DISRUPT_OWNED] = names.TRUE
-    flip = cordon and not node.unschedulable
-    if flip and not node.cordoned_by_us:
+    needs_cordon = cordon and not node.unschedulable
+    if needs_cordon and not node.cordoned_by_us:
         annotations[names.CORDONED] = names.TRUE
-    if not annotations and not labels and not flip:
+    if not annotations and not labels and not needs_cordon:
         return None
-    return NodeChange(annotations, labels, unschedulable=True if flip else None)
+    return NodeChange(annotations, labels, unschedulable=True if needs_cordon else None)
 
 
 def unprotect_change(node: Node) -> NodeChange | None:
-    """What removing all our marks from the Node would change; None when it carries none.
+    """Return the changes that remove noderotation's annotations, labels and cordon from a Node.
 
-    A do-not-disrupt that somebody has changed since to another value than ours is left to them.
+    Return None if the Node has none of them. ``karpenter.sh/do-not-disrupt`` is kept if a user has since
+    changed it to a value other than "true".
     """
     if not node.marked:
         return None

@@ -1,7 +1,14 @@
-"""Two rotations never take from one workload at once: who holds which, in all pools.
+"""Prevents two rotations from disrupting the same workload at once, even in different NodePools.
 
-A rotation writes its candidate's workloads beside its anchor, and holds them until its cooldown is
-over. A workload is a controller (a Deployment, whatever its ReplicaSets) or a PodDisruptionBudget.
+A workload is a Pod's controller or a PodDisruptionBudget (PDB). All ReplicaSets of a Deployment count as
+one workload. A rotation reserves the workloads on its old node by listing their hashes in an annotation
+on the NodePool. The reservation lasts until the cooldown after the rotation ends.
+
+If two NodePools need the same workload, the node that expires first has priority. A sync cannot see the
+NodeClaims of other NodePools. So when a NodePool's next node is waiting for another NodePool, the sync
+publishes that node's expiry time and workloads in the ``awaited`` annotation. The annotation delays only
+nodes that expire later, so two NodePools never wait for each other. It is ignored once its expiry time
+has passed.
 """
 
 from __future__ import annotations
@@ -21,59 +28,72 @@ from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.successor.effective import Skipped, why_skipped
 
-_DIGITS: Final = 8
-"""Two workloads with the same hash only wait for each other."""
-_REVISIONS: Final = ("pod-template-hash", "rollouts-pod-template-hash")
+_HASH_LENGTH: Final = 8
+"""The number of hex digits in a workload's hash. A collision only makes one rotation wait for another."""
+_REVISION_LABELS: Final = ("pod-template-hash", "rollouts-pod-template-hash")
 
 
 @dataclass(frozen=True, slots=True)
 class WorkloadReservation:
-    """The workloads of a rotation: one in flight, or one that cools down ``until`` then."""
+    """The workloads that one rotation has reserved, so that no other rotation disrupts them.
+
+    ``until`` is None while the rotation is in progress. After the rotation, it is the end of the
+    cooldown.
+    """
 
     pool: Pool
     workloads: frozenset[str]
     until: datetime | None = None
 
     def keeps_from_deleting(self, other: Pool) -> bool:
-        """Whether its Pods have gone or may go at any moment; of two that could decide, it is first."""
-        first = (self.pool.name, self.pool.lane) < (other.name, other.lane)
+        """Return whether this reservation stops the rotation in ``other`` from deleting its old node.
+
+        It does if the reserving rotation is in its cooldown or has decided to delete its node, because
+        its Pods have been evicted or may be at any moment. If neither rotation has decided yet, the one
+        that sorts first by NodePool name and lane number has priority. The caller checks whether the
+        workloads overlap.
+        """
+        has_priority = (self.pool.name, self.pool.lane) < (other.name, other.lane)
         return (
             self.until is not None
             or self.pool.delete_decided
-            or (first and not other.delete_decided)
+            or (has_priority and not other.delete_decided)
         )
 
     @property
     def worded(self) -> str:
-        """Why another node waits."""
+        """A message that explains why another node has to wait for this reservation."""
         whose = f"NodeClaim {self.pool.anchor}" if self.until is None else "the node last rotated"
         return f"it shares a workload with {whose} in NodePool {self.pool.name}"
 
 
 def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[str]:
-    """Short hashes of the workloads that lose a Pod when these go."""
-    found: set[str] = set()
+    """Return short hashes of the controllers and PDBs that would lose a Pod if ``pods`` were evicted."""
+    workloads: set[str] = set()
     for pod in pods:
         if why_skipped(pod) in {None, Skipped.NODE_PINNED}:
-            found |= {f"{pod.namespace}/budget/{b.name}" for b in budgets if covers(b, pod)}
-            found |= {_controller(pod)} if pod.controller_kind else set()
-    return frozenset(sha256(name.encode()).hexdigest()[:_DIGITS] for name in found)
+            workloads |= {f"{pod.namespace}/budget/{b.name}" for b in budgets if covers(b, pod)}
+            workloads |= {_controller(pod)} if pod.controller_kind else set()
+    return frozenset(sha256(name.encode()).hexdigest()[:_HASH_LENGTH] for name in workloads)
 
 
 def _controller(pod: Pod) -> str:
     name = pod.controller_name
-    for label in _REVISIONS:
+    for label in _REVISION_LABELS:
         name = name.removesuffix(f"-{pod.labels.get(label)}")
     return f"{pod.namespace}/{pod.controller_kind}/{name}"
 
 
 def workloads_on(reader: Reader, node: str) -> frozenset[str]:
-    """The workloads of a Node, read live."""
+    """Return the hashes of the workloads that have Pods on the named Node, read from the API server."""
     return workloads_of(reader.pods_on(node), reader.budgets())
 
 
 def other_pools(reader: Reader, own: Pool) -> list[Pool]:
-    """Those that stay, by name, read live."""
+    """Return the NodePools other than ``own`` that are not being deleted, sorted by name.
+
+    The NodePools are read from the API server.
+    """
     pools = (pool for pool in reader.pools() if pool.name != own.name and not pool.deleting)
     return sorted(pools, key=lambda pool: pool.name)
 
@@ -81,7 +101,11 @@ def other_pools(reader: Reader, own: Pool) -> list[Pool]:
 def holds_of_others(
     reader: Reader, own: Pool, policies: tuple[Policy | BrokenPolicy, ...], now: datetime
 ) -> tuple[WorkloadReservation, ...]:
-    """What the other rotations of the cluster hold: the other lanes, and, read live, other pools."""
+    """Return the workloads that are reserved by all rotations in the cluster except the one in ``own``.
+
+    This covers the other concurrent rotations of the same NodePool, and those of other NodePools, which
+    are read from the API server.
+    """
     lanes = (lane for pool in other_pools(reader, own) for lane in lanes_of(pool))
     return holds_of(reader, (*own.siblings, *lanes), policies, now)
 
@@ -92,29 +116,35 @@ def holds_of(
     policies: tuple[Policy | BrokenPolicy, ...],
     now: datetime,
 ) -> tuple[WorkloadReservation, ...]:
-    """What these lanes hold."""
-    found = []
+    """Return the workload reservation of each rotation in ``lanes`` that is in progress or in cooldown."""
+    reservations = []
     for pool in lanes:
         if pool.anchor is not None:
-            found.append(
-                WorkloadReservation(pool, pool.workloads or _unwritten(reader, pool.anchor))
+            reservations.append(
+                WorkloadReservation(
+                    pool, pool.workloads or _read_claim_workloads(reader, pool.anchor)
+                )
             )
         elif pool.last_workloads:
             until = held_until(pool, govern(policies, pool.labels).policy, now)
-            found += (
+            reservations += (
                 [] if until is None else [WorkloadReservation(pool, pool.last_workloads, until)]
             )
-    return tuple(found)
+    return tuple(reservations)
 
 
-def _unwritten(reader: Reader, anchor: str) -> frozenset[str]:
-    """Those of a rotation that an older version began."""
+def _read_claim_workloads(reader: Reader, anchor: str) -> frozenset[str]:
+    """Return the workloads on the Node of the NodeClaim named ``anchor``, read from the API server.
+
+    This is needed for a rotation that was started by an older version, which recorded no workloads. The
+    result is empty if the NodeClaim does not exist.
+    """
     claim = reader.claim(anchor)
     return frozenset() if claim is None else workloads_on(reader, claim.node_name)
 
 
 def held_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime | None:
-    """The end of the cooldown, while it lasts."""
+    """Return the end of the cooldown after the last rotation, or None if no cooldown is in effect."""
     if policy is None or not isinstance(pool.last_rotation_at, datetime):
         return None
     until = shifted(pool.last_rotation_at, policy.cooldown_after)
@@ -122,38 +152,41 @@ def held_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime | N
 
 
 def holder(
-    holds: Iterable[WorkloadReservation], workloads: frozenset[str]
+    reservations: Iterable[WorkloadReservation], workloads: frozenset[str]
 ) -> WorkloadReservation | None:
-    """The first that holds any of them."""
-    return next((hold for hold in holds if hold.workloads & workloads), None)
-
-
-# Of two pools that want one workload, the node with the earlier deadline goes first.
-#
-# No pool sees another's NodeClaims. So one whose first node waits for another pool says so on its
-# NodePool, with that node's deadline and workloads. That only ever makes a later deadline wait, so no two
-# wait for each other; and it is void once its own is over.
+    """Return the first reservation that includes any of ``workloads``, or None if there is none."""
+    return next(
+        (reservation for reservation in reservations if reservation.workloads & workloads), None
+    )
 
 
 def awaiting(claim: Claim, workloads: frozenset[str]) -> str | None:
-    """What its pool says while the claim waits; one without a deadline has time."""
-    due = deadline(claim)
-    return None if due is None else f"{format_stamp(due)} {','.join(sorted(workloads))}"
+    """Return the ``awaited`` annotation value, which asks other NodePools to let this NodeClaim go first.
+
+    The value has the NodeClaim's expiry time and the hashes of its workloads. Return None if the
+    NodeClaim never expires, because it can wait indefinitely.
+    """
+    expiry = deadline(claim)
+    return None if expiry is None else f"{format_stamp(expiry)} {','.join(sorted(workloads))}"
 
 
 def comes_first(
     others: Iterable[Pool], claim: Claim, workloads: frozenset[str], now: datetime
 ) -> Pool | None:
-    """A pool that waits for one of the claim's workloads, with an earlier deadline."""
-    own = deadline(claim)
+    """Return a NodePool whose node has priority over ``claim`` for one of ``workloads``, or None.
+
+    A node has priority if it is waiting for that workload, expires before ``claim``, and has not expired
+    yet.
+    """
+    own_expiry = deadline(claim)
     for pool in others:
         stamp, _, hashes = (pool.awaited or "").partition(" ")
-        due = parse_stamp(stamp)
-        # Stamps have whole seconds.
+        other_expiry = parse_stamp(stamp)
+        # The annotation's timestamp is in whole seconds, so the comparison ignores microseconds.
         earlier = (
-            isinstance(due, datetime)
-            and now < due
-            and (own is None or due < own.replace(microsecond=0))
+            isinstance(other_expiry, datetime)
+            and now < other_expiry
+            and (own_expiry is None or other_expiry < own_expiry.replace(microsecond=0))
         )
         if earlier and workloads.intersection(hashes.split(",")):
             return pool
