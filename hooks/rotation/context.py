@@ -1,8 +1,16 @@
-"""What a pass sees, in four depths, so that the types say what is there.
+"""The inputs of the rotation steps: what one sync knows about a NodePool and its current rotation.
 
-:class:`View` is any NodePool with its request; :class:`Governed` the pool under a policy that can be
-read; :class:`Rotation` the claim that its anchor names, which is there; :class:`GovernedRotation` both.
-Everything derived is computed at most once, and live reads only when somebody really asks.
+There are four classes, so that the type of a step's argument shows which objects exist:
+
+- :class:`View` is any NodePool, with the related objects of the sync request.
+- :class:`Governed` is a NodePool together with its valid RotationPolicy.
+- :class:`Rotation` is a rotation in progress whose NodeClaim still exists.
+- :class:`GovernedRotation` is a :class:`Rotation` in a NodePool that has a valid RotationPolicy.
+
+Their lazy attributes are computed at most once, and read from the API server only when they are used.
+
+The functions at the end of the module build the decision to change nothing. That decision has to list
+the existing placeholder Pod, because Metacontroller deletes a Pod that the hook response omits.
 """
 
 from __future__ import annotations
@@ -46,11 +54,18 @@ from hooks.rotation.state.workloads import WorkloadReservation, holds_of_others
 from hooks.rotation.successor.placeholder import name_of
 
 MAX_AHEAD: Final = timedelta(minutes=5)
-"""A started-at further ahead of the clock than this is no skew but unreadable."""
+"""How far a ``started-at`` annotation may lie in the future and still count as clock skew.
+
+A timestamp that lies further in the future is treated as invalid.
+"""
 
 
 class View:
-    """A NodePool as the request shows it; ``reader`` answers live."""
+    """A NodePool and its related objects, as the sync request shows them to one lane.
+
+    ``pod`` is the lane's placeholder Pod, if there is one. A step returns ``kept`` as its placeholder to
+    keep that Pod. ``reader`` reads current objects from the API server.
+    """
 
     def __init__(self, obs: Observation, reader: Reader) -> None:
         self.obs = obs
@@ -62,70 +77,77 @@ class View:
 
     @lazy
     def governance(self) -> Governance:
-        """Who governs the pool, or why nobody does."""
+        """The RotationPolicy that applies to the NodePool, or the reason why no policy applies."""
         return govern(self.obs.policies, self.pool.labels)
 
     @lazy
     def governed(self) -> Governed | None:
-        """The pool under its policy; None when none governs it that can be read."""
+        """The NodePool together with its RotationPolicy, or None if no valid policy applies."""
         policy = self.governance.policy
         return None if policy is None else Governed(self.obs, policy)
 
     @lazy
-    def _seen(self) -> Mapping[str, Claim]:
+    def _claims_by_name(self) -> Mapping[str, Claim]:
         return {claim.name: claim for claim in self.obs.claims}
 
     def seen(self, name: str | None) -> Claim | None:
-        """The claim of that name in the request."""
-        return self._seen.get(name) if name else None
+        """Return the NodeClaim with this name from the sync request, or None if the request has none."""
+        return self._claims_by_name.get(name) if name else None
 
     @lazy
     def claim(self) -> Claim | None:
-        """The anchored claim: as in the request, else live; None without an anchor or when gone."""
-        return None if self.pool.anchor is None else self._anchored(self.pool.anchor)
+        """The NodeClaim being rotated, or None if the lane has no rotation or the NodeClaim is gone.
 
-    def _anchored(self, name: str) -> Claim | None:
-        seen = self.seen(name)
-        if seen is not None and names_claim(self.pool, name, seen.uid):
-            return seen
-        live = self.reader.claim(name)
-        if live is None or not names_claim(self.pool, name, live.uid):
+        The ``active-rotation`` annotation names the NodeClaim. If the sync request lacks the NodeClaim,
+        it is read from the API server, because Metacontroller's cache may lag behind.
+        """
+        return None if self.pool.anchor is None else self._find_active_claim(self.pool.anchor)
+
+    def _find_active_claim(self, name: str) -> Claim | None:
+        cached = self.seen(name)
+        if cached is not None and names_claim(self.pool, name, cached.uid):
+            return cached
+        current = self.reader.claim(name)
+        if current is None or not names_claim(self.pool, name, current.uid):
             return None
-        # By name alone an anchor can only mean a claim of its own pool.
-        return live if self.pool.anchor_uid or live.pool == self.pool.name else None
+        # Without a recorded UID, accept a NodeClaim of this name only if it belongs to this NodePool.
+        return current if self.pool.anchor_uid or current.pool == self.pool.name else None
 
     @lazy
     def frozen(self) -> bool:
-        """Whether a freeze holds."""
+        """Whether the user has paused rotations with the NodePool's ``freeze`` annotation."""
         return is_frozen(self.pool, self.now)
 
     def stop(self, reason: Reason) -> Decision:
-        """The decision to change nothing."""
+        """Return a decision that changes nothing, keeps the placeholder Pod and syncs again soon."""
         return stop(self.obs, reason)
 
     def related(self, name: str) -> Node | None:
-        """The Node of that name among those with our label."""
+        """Return the Node with this name from the sync request, or None if the request has none.
+
+        The request contains only Nodes that have noderotation's ``surge-for`` label.
+        """
         return next((node for node in self.obs.nodes if node.name == name), None)
 
     def marked_nodes(self, claim: str) -> tuple[str, ...]:
-        """Names of the related Nodes that carry our marks for this claim."""
+        """Return the names of the request's Nodes that are marked for the rotation of this NodeClaim."""
         return tuple(
             node.name for node in self.obs.nodes if node.marked and marked_for(node, claim)
         )
 
     def claim_of(self, host: Node) -> Claim | None:
-        """The NodeClaim of a Node, as far as the request knows it."""
+        """Return the NodeClaim of the Node ``host``, or None if the sync request does not contain it."""
         owner = self.seen(host.owner_claim)
         return owner or next((c for c in self.obs.claims if c.node_name == host.name), None)
 
     @lazy
     def strays(self) -> Strays:
-        """Marks of ours in the pool that belong to no rotation."""
+        """The annotations and labels that noderotation set in the NodePool and that no rotation uses."""
         return find_strays(self.obs, self.reader)
 
 
 class Governed:
-    """A NodePool under its policy."""
+    """A NodePool together with the valid RotationPolicy that applies to it."""
 
     def __init__(self, obs: Observation, policy: Policy) -> None:
         self.obs = obs
@@ -133,12 +155,12 @@ class Governed:
 
     @property
     def schedule(self) -> Schedule:
-        """The derived figures of the pool."""
+        """The timing values computed from the policy and the NodePool, such as the age threshold."""
         return self.situation.schedule
 
     @lazy
     def situation(self) -> Situation:
-        """What the gates look at."""
+        """The input of the NodePool's start checks, which decide whether a rotation may start."""
         obs = self.obs
         return Situation(
             obs.now,
@@ -160,7 +182,10 @@ class Governed:
 
 
 class Rotation:
-    """The rotation that is in flight: ``claim`` is the one that the anchor names, and it is there."""
+    """A rotation in progress whose NodeClaim still exists.
+
+    ``claim`` is the NodeClaim being rotated, which the NodePool's ``active-rotation`` annotation names.
+    """
 
     def __init__(self, view: View, claim: Claim) -> None:
         self.view = view
@@ -171,29 +196,41 @@ class Rotation:
 
     @property
     def surging(self) -> bool:
-        """Whether the mode is surge (the default)."""
+        """Whether the rotation is a surge, which provisions the new node before deleting the old one.
+
+        Surge is the default mode.
+        """
         return self.pool.mode is Mode.SURGE
 
     @property
     def aborted(self) -> bool:
-        """Whether an operator asked to roll this rotation back."""
+        """Whether the user has cancelled this rotation with the NodePool's ``abort`` annotation."""
         return self.pool.abort == self.claim.name
 
     @property
     def started_at(self) -> datetime | None:
-        """When the attempt began, if that is readable and not absurdly ahead."""
+        """The start time of the current attempt, from the NodeClaim's ``started-at`` annotation.
+
+        The value is None if the annotation is missing, invalid, or more than ``MAX_AHEAD`` in the future.
+        """
         stamp = self.claim.started_at
         if stamp is None or isinstance(stamp, Malformed) or stamp - self.now > MAX_AHEAD:
             return None
         return stamp
 
     def is_state(self, *states: ClaimState | None) -> bool:
-        """Whether the claim is in one of these states."""
+        """Return whether the ``state`` annotation of the NodeClaim being rotated is one of ``states``.
+
+        None in ``states`` matches a NodeClaim without the annotation.
+        """
         return self.claim.state in states
 
     @lazy
     def host(self) -> Node | None:
-        """The Node under the placeholder: among the related ones, else live; None when gone."""
+        """The Node that the placeholder Pod is bound to, or None if there is no such Pod or Node.
+
+        The Node is read from the API server if the sync request does not contain it.
+        """
         pod = self.view.pod
         if pod is None or not pod.node_name:
             return None
@@ -201,25 +238,29 @@ class Rotation:
 
     @property
     def successor(self) -> str | None:
-        """Name of the host's NodeClaim, as far as the request knows it."""
+        """The name of the NodeClaim of the placeholder Pod's Node, or None if the request lacks it."""
         owner = None if self.host is None else self.view.claim_of(self.host)
         return None if owner is None else owner.name
 
     def patch(self, changes: Mapping[str, str | None]) -> PatchClaim:
-        """A patch of the claim that rests on the claim as this pass saw it."""
+        """Return a write that changes annotations of the NodeClaim being rotated.
+
+        The write is refused if the NodeClaim's rotation state has changed since this sync saw it.
+        """
         return PatchClaim.of(self.pool, self.claim, changes)
 
     def claim_precondition(self) -> PatchClaim:
-        """The claim guard alone, before anything that ends a rotation on what the request says of it.
+        """Return an empty patch that stops the sync if the NodeClaim's rotation state has changed.
 
-        The answer's update is checked for conflicts on the NodePool only; a claim that has moved on
-        since must stop the pass, or a second rotation could begin beside a drain.
+        Steps send this write before they end a rotation based on the sync request. Metacontroller checks
+        only the NodePool for conflicts when it applies the hook response. Without this write, a stale
+        request could end the rotation, and a second rotation could start while the first node drains.
         """
         return self.patch({})
 
 
 class GovernedRotation(Rotation):
-    """A rotation in flight under a policy that can be read."""
+    """A rotation in progress in a NodePool that has a valid RotationPolicy."""
 
     def __init__(self, view: View, claim: Claim, governed: Governed) -> None:
         super().__init__(view, claim)
@@ -228,71 +269,99 @@ class GovernedRotation(Rotation):
 
     @property
     def overdue(self) -> bool:
-        """Whether the attempt has outlasted readyTimeout."""
+        """Whether the current attempt has lasted longer than the policy's ``readyTimeout``."""
         return is_overdue(self.policy, self.started_at, self.now)
 
     @property
     def runs(self) -> bool:
-        """Whether the request shows the placeholder running, so that a live look is worth it."""
+        """Whether the sync request shows the placeholder Pod as Running and not being deleted.
+
+        Until then, there is no point in asking the API server whether the successor node is ready.
+        """
         pod = self.view.pod
         return pod is not None and pod.phase == "Running" and not pod.deleting
 
     @lazy
     def unready(self) -> Reason | None:
-        """Why the successor is not ready, read live; None when it is."""
-        return self.not_up or (self._against.reason if self._against else None)
+        """The reason why the old node's Pods cannot move to the successor node yet, or None if they can.
+
+        The objects that this depends on are read from the API server.
+        """
+        return self.not_up or (
+            self._pre_delete_objection.reason if self._pre_delete_objection else None
+        )
 
     @property
     def objection(self) -> Objection | None:
-        """What keeps the node although its successor is up; read live only when nothing else does."""
-        asked = self.runs and self.is_state(ClaimState.PENDING) and not self.view.frozen
-        return self._against if asked and self.not_up is None else None
+        """The problem that blocks deleting the old node although the successor node is up, or None.
+
+        The API server is asked only if nothing else blocks the deletion: the placeholder Pod is running,
+        the NodeClaim is ``pending``, and the NodePool is not frozen. Otherwise the value is None.
+        """
+        worth_checking = self.runs and self.is_state(ClaimState.PENDING) and not self.view.frozen
+        return self._pre_delete_objection if worth_checking and self.not_up is None else None
 
     @property
     def awaits_handover(self) -> bool:
-        """See :attr:`Objection.awaits_handover`."""
+        """Whether the deletion waits only for a workload to move a role off the old node.
+
+        An example is a database primary that its PodDisruptionBudget protects. Cordoning the node may
+        make the database's operator promote another Pod. See :attr:`Objection.awaits_handover`.
+        """
         return self.objection is not None and self.objection.awaits_handover
 
     @lazy
     def not_up(self) -> Reason | None:
-        """The part of :attr:`unready` that doesn't ask about the Pods."""
+        """The reason why the placeholder Pod is not running on a usable Node, or None if it is.
+
+        This is the part of :attr:`unready` that does not examine the old node's Pods.
+        """
         return surge_ready(self.reader, self.pool.name, self.claim, self.successor)
 
     @lazy
-    def _against(self) -> Objection | None:
+    def _pre_delete_objection(self) -> Objection | None:
         return objection(self.reader, self.deletion(), self.pool, self.claim)
 
     @property
     def cordon_is_due(self) -> bool:
-        """Whether the policy put the cordon off, and the request doesn't show it yet."""
+        """Whether the policy has ``cordon: WhenReady`` and the request shows no cordon on the old node."""
         node = self.view.related(self.claim.node_name)
         return not self.policy.cordon_at_once and (node is None or not node.unschedulable)
 
     @lazy
     def rivals(self) -> tuple[WorkloadReservation, ...]:
-        """The other rotations that hold a workload of this one, read live."""
-        holds = holds_of_others(self.reader, self.pool, self.view.obs.policies, self.now)
-        return tuple(hold for hold in holds if hold.workloads & self.pool.workloads)
+        """The reservations of other rotations that include a workload of this rotation.
+
+        The other NodePools are read from the API server.
+        """
+        reservations = holds_of_others(self.reader, self.pool, self.view.obs.policies, self.now)
+        return tuple(other for other in reservations if other.workloads & self.pool.workloads)
 
     def deletion(self) -> DeleteCandidate:
-        """The guarded delete of the anchored claim, as this pass sees it."""
-        seen = self.governed.situation
+        """Return the write that deletes the NodeClaim being rotated.
+
+        The write carries the values that :func:`delete_guard` needs to check it just before it is sent.
+        """
+        situation = self.governed.situation
         return DeleteCandidate(
             pool=self.pool.name,
             claim=self.claim.name,
             uid=self.claim.uid,
             mode=self.pool.mode,
             policy=self.policy,
-            suspended=seen.suspended,
+            suspended=situation.suspended,
             now=self.now,
             successor=self.successor,
-            still_drains=seen.still_drains,
+            still_drains=situation.still_drains,
             policies=self.view.obs.policies,
         )
 
     @lazy
     def refusal(self) -> Reason | None:
-        """What the delete guard says to this pass, read live; None: go ahead."""
+        """The reason why the NodeClaim must not be deleted now, or None if it may be deleted.
+
+        This is the result of :func:`delete_guard`, which reads from the API server.
+        """
         return delete_guard(self.reader, self.deletion())[0]
 
     @lazy
@@ -301,18 +370,19 @@ class GovernedRotation(Rotation):
         return start_blocker(self.governed.candidate(self.reader, self.claim, self.pool.mode))
 
 
-# The decision to leave everything as it is: an answer has to list the placeholder for that.
-
-
 def placeholder_of(obs: Observation) -> Pod | None:
-    """The placeholder of the anchored claim, as the request shows it."""
+    """Return the placeholder Pod of the lane's rotation from the sync request, or None if it has none."""
     anchor = obs.pool.anchor
     name = name_of(anchor) if anchor is not None else None
     return next((pod for pod in obs.placeholders if pod.name == name), None)
 
 
 def kept(pod: Pod | None) -> Manifest | None:
-    """The placeholder by its name alone, if it is shown: nothing else of one that is there counts."""
+    """Return the manifest that makes Metacontroller keep an existing placeholder Pod.
+
+    The manifest only identifies the Pod, because the other fields do not matter for a Pod that exists.
+    Return None if there is no Pod or the Pod is being deleted.
+    """
     if pod is None or pod.deleting:
         return None
     metadata = {"name": pod.name, "namespace": pod.namespace}
@@ -320,6 +390,10 @@ def kept(pod: Pod | None) -> Manifest | None:
 
 
 def stop(obs: Observation, reason: Reason) -> Decision:
-    """No further write, no annotation change, the placeholder kept, none created, back soon."""
-    listed = kept(placeholder_of(obs))
-    return Decision(Step.STOP, reason, claim=obs.pool.anchor, placeholder=listed, look_again=SOON)
+    """Return a decision that changes nothing and asks for another sync soon.
+
+    The decision has no writes and changes no annotations. It keeps an existing placeholder Pod, but does
+    not create one.
+    """
+    manifest = kept(placeholder_of(obs))
+    return Decision(Step.STOP, reason, claim=obs.pool.anchor, placeholder=manifest, look_again=SOON)

@@ -1,4 +1,23 @@
-"""What :mod:`hooks.rotation.reconcile` is made of: rows, in sections that say what their rows see."""
+"""The state machine of a rotation: :func:`decide` chooses the step that one sync of a NodePool takes.
+
+A rotation takes several syncs, and each decision is a pure function of what the sync reads. A sync sends
+its own writes first, and Metacontroller applies the hook response afterwards. Either can be lost, so a
+step relies only on state that an earlier sync persisted. For example, the sync that starts a rotation
+only records it in the NodePool's annotations. Deleting the old node takes two syncs. The first records
+the decision on the NodePool. The second sets the NodeClaim's state to ``draining``, checks every
+condition again on the API server, and deletes the NodeClaim. If the process crashes after any write, the
+next sync finds a row of the table for the state that was left behind.
+
+The state of a rotation consists of:
+
+- the NodePool's ``active-rotation`` annotation, which names the NodeClaim, and its ``rotation-mode``
+- the NodePool's ``active-rotation-state`` annotation, which records the decision to delete the NodeClaim
+- the NodeClaim's ``state`` annotation and its ``deletionTimestamp``
+
+``TABLE`` maps this state to a step. Each :class:`Section` covers one kind of situation, from the general
+to the specific, and passes its rows a context whose type shows what exists: the NodeClaim, or also a
+valid RotationPolicy. The first :class:`Row` that matches determines the step.
+"""
 
 from __future__ import annotations
 
@@ -29,156 +48,168 @@ Seen = TypeVar("Seen")
 
 @dataclass(frozen=True, slots=True)
 class Row(Generic[Seen]):
-    """One row: the step, when it is taken, and what it decides."""
+    """One rule of the rotation state machine: a step, and the conditions under which a sync takes it."""
 
     step: Step
     sees: Callable[[Seen], bool]
+    """The condition that is checked against the sync request alone."""
     decides: Callable[[Seen], Decision]
+    """The step function, which returns the decision."""
     reads: Callable[[Seen], bool] | None = None
+    """An optional second condition, which may read from the API server. It runs only if the first is true."""
 
-    def matches(self, seen: Seen) -> bool:
-        """Whether this is the step of the pass."""
-        return self.sees(seen) and (self.reads is None or self.reads(seen))
+    def matches(self, context: Seen) -> bool:
+        """Return whether the conditions of this row are true, so that the sync should take its step."""
+        return self.sees(context) and (self.reads is None or self.reads(context))
 
 
 @dataclass(frozen=True, slots=True)
 class Section(Generic[Seen]):
-    """Rows for what ``finds`` gives of a pass; None: the section is about something else."""
+    """A group of state machine rows that apply in the same situation, such as "the NodeClaim is gone"."""
 
     about: str
+    """A description of the situation, for readers of the table."""
     finds: Callable[[View], Seen | None]
+    """The function that builds the context for the rows. It returns None if the section does not apply."""
     rows: tuple[Row[Seen], ...]
 
     def decide(self, view: View) -> Decision | None:
-        """The decision of the first row that matches."""
-        seen = self.finds(view)
-        if seen is None:
+        """Return the decision of the first matching row, or None if no row of this section applies."""
+        context = self.finds(view)
+        if context is None:
             return None
-        return next((row.decides(seen) for row in self.rows if row.matches(seen)), None)
+        return next((row.decides(context) for row in self.rows if row.matches(context)), None)
 
-
-# The table of a rotation in flight: what one pass does, by what it sees.
-#
-# A rotation is a sequence of passes, and a pass is a pure function of what it reads. Its writes go out
-# before its answer is applied, and either may be lost; so no step rests on what the same pass writes,
-# only on what it sees persisted. To begin a rotation is to write its anchor, and nothing else; to delete
-# a node is to persist that it is decided, and in a later pass to mark its claim as taken and to delete
-# it, with all that this rests on read again right before. Whatever write a process dies after, the next
-# pass finds a row for the state that it left.
-#
-# The state is three annotations and a deletionTimestamp: the NodePool's anchor with its mode and the
-# word that the delete is decided, and the claim's own state. The sections of the table follow it from
-# the outside in, and each row sees a type that holds what its section has established: a claim that is
-# there, a policy that governs. In a section the first row that matches is the step. ``sees`` looks at
-# the request alone, ``reads`` at the cluster as it is now, and only where ``sees`` says yes.
 
 WAITING: Final = (None, ClaimState.PENDING, ClaimState.FAILED)
-"""States of a claim that hasn't been taken for its delete."""
+"""The values of a NodeClaim's ``state`` annotation before noderotation commits to deleting the NodeClaim."""
 
 
-# --- What the sections find. ---
+# --- The context of each section, or None if the section does not apply. ---
 
 
-def _gone(view: View) -> View | None:
+def _if_claim_gone(view: View) -> View | None:
     return view if view.claim is None else None
 
 
-def _there(view: View) -> Rotation | None:
+def _if_claim_exists(view: View) -> Rotation | None:
     return None if view.claim is None else Rotation(view, view.claim)
 
 
-def _governed(view: View) -> GovernedRotation | None:
+def _if_governed(view: View) -> GovernedRotation | None:
     claim, governed = view.claim, view.governed
     return None if claim is None or governed is None else GovernedRotation(view, claim, governed)
 
 
-def _surge(view: View) -> GovernedRotation | None:
-    found = _governed(view)
-    return found if found is not None and found.surging else None
+def _if_surge(view: View) -> GovernedRotation | None:
+    rotation = _if_governed(view)
+    return rotation if rotation is not None and rotation.surging else None
 
 
-def _fallback(view: View) -> GovernedRotation | None:
-    found = _governed(view)
-    return found if found is not None and not found.surging else None
+def _if_without_successor(view: View) -> GovernedRotation | None:
+    rotation = _if_governed(view)
+    return rotation if rotation is not None and not rotation.surging else None
 
 
-# --- What the rows see. ---
+# --- Conditions that use only the sync request. ---
 
 
-def _taken(seen: Rotation) -> bool:
-    return seen.is_state(ClaimState.DRAINING)
+def _is_marked_draining(rotation: Rotation) -> bool:
+    return rotation.is_state(ClaimState.DRAINING)
 
 
-def _is_unbegun(seen: GovernedRotation) -> bool:
-    backoff = backoff_is_over(seen.governed.situation, seen.claim)
-    retries = seen.is_state(ClaimState.FAILED) and backoff is None
-    return bool(seen.pool.workloads) and (seen.is_state(None) or retries)
+def _has_not_begun(rotation: GovernedRotation) -> bool:
+    """Return whether the rotation has reserved workloads but has not begun an attempt yet.
+
+    That is the case if the NodeClaim has no ``state`` annotation, or has failed and finished its backoff.
+    """
+    backoff = backoff_is_over(rotation.governed.situation, rotation.claim)
+    may_retry = rotation.is_state(ClaimState.FAILED) and backoff is None
+    return bool(rotation.pool.workloads) and (rotation.is_state(None) or may_retry)
 
 
-def _may_be_decided(seen: GovernedRotation) -> bool:
-    held = seen.view.frozen or seen.cordon_is_due
-    return seen.is_state(ClaimState.PENDING) and seen.runs and not held
+def _may_decide_to_delete(rotation: GovernedRotation) -> bool:
+    blocked = rotation.view.frozen or rotation.cordon_is_due
+    return rotation.is_state(ClaimState.PENDING) and rotation.runs and not blocked
 
 
-def _is_late(seen: GovernedRotation) -> bool:
-    if isinstance(seen.claim.state, Malformed):
-        # Nothing else leads out of a state that can't be read.
-        waits = not seen.claim.deleting
+def _needs_rollback(rotation: GovernedRotation) -> bool:
+    """Return whether a surge that still waits for its successor node has timed out or been aborted."""
+    if isinstance(rotation.claim.state, Malformed):
+        # A rollback is the only way out of an invalid state annotation.
+        waiting = not rotation.claim.deleting
     else:
-        waits = seen.is_state(ClaimState.PENDING) and not seen.pool.delete_decided
-    return waits and (seen.aborted or seen.overdue)
+        waiting = rotation.is_state(ClaimState.PENDING) and not rotation.pool.delete_decided
+    return waiting and (rotation.aborted or rotation.overdue)
 
 
-def _is_decided(seen: GovernedRotation) -> bool:
-    return seen.pool.delete_decided and seen.is_state(ClaimState.PENDING)
+def _is_delete_decided(rotation: GovernedRotation) -> bool:
+    return rotation.pool.delete_decided and rotation.is_state(ClaimState.PENDING)
 
 
-def _already_failed(seen: GovernedRotation) -> bool:
-    """Whether the abort of this fallback has failed the claim, and its answer didn't land."""
-    failed_at, since = seen.claim.failed_at, seen.pool.draining_at
+def _already_failed(rotation: GovernedRotation) -> bool:
+    """Return whether an earlier sync marked the NodeClaim ``failed`` during this rotation.
+
+    This happens when a rotation without a successor node was aborted, and the hook response that should
+    have ended the rotation was lost.
+    """
+    failed_at, since = rotation.claim.failed_at, rotation.pool.draining_at
     if not isinstance(failed_at, datetime) or not isinstance(since, datetime):
         return False
-    return seen.is_state(ClaimState.FAILED) and failed_at >= since
+    return rotation.is_state(ClaimState.FAILED) and failed_at >= since
 
 
-# --- What the rows read. ---
+# --- Conditions that may read from the API server. ---
 
 
-def _has_to_give_way(seen: GovernedRotation) -> bool:
-    return (seen.surging and seen.view.frozen and seen.is_state(None)) or bool(seen.rivals)
+def _must_yield(rotation: GovernedRotation) -> bool:
+    return (rotation.surging and rotation.view.frozen and rotation.is_state(None)) or bool(
+        rotation.rivals
+    )
 
 
-def _successor_is_ready(seen: GovernedRotation) -> bool:
-    return seen.unready is None
+def _successor_is_ready(rotation: GovernedRotation) -> bool:
+    return rotation.unready is None
 
 
-def _successor_is_up(seen: GovernedRotation) -> bool:
-    """The pass that decided has asked about the Pods, and the delete's guard asks again."""
-    return seen.not_up is None
+def _successor_is_up(rotation: GovernedRotation) -> bool:
+    """Return whether the placeholder Pod is running on a usable successor node.
+
+    The old node's Pods are not examined here. The sync that decided to delete the NodeClaim examined them,
+    and :func:`delete_guard` examines them again just before the deletion.
+    """
+    return rotation.not_up is None
 
 
-def _delete_may_go_on(seen: GovernedRotation) -> bool:
-    return seen.refusal in {None, Reason.DECISION_MISSING}
+def _may_resume_delete(rotation: GovernedRotation) -> bool:
+    return rotation.refusal in {None, Reason.DECISION_MISSING}
 
 
-def _delete_is_off(seen: GovernedRotation) -> bool:
-    return not _taken(seen) or seen.refusal in ROLLBACK
+def _may_cancel_delete(rotation: GovernedRotation) -> bool:
+    """Return whether the rotation may be cancelled, because its NodeClaim is not about to be deleted.
+
+    A NodeClaim that is marked ``draining`` qualifies only if :func:`delete_guard` refuses the deletion for
+    one of the reasons in ``ROLLBACK``.
+    """
+    return not _is_marked_draining(rotation) or rotation.refusal in ROLLBACK
 
 
 TABLE: Final[tuple[Section[Any], ...]] = (
     Section(
-        "the claim that the anchor names is gone",
-        _gone,
+        "the NodeClaim being rotated is gone",
+        _if_claim_gone,
         (
             Row(Step.COMPLETED, lambda v: v.pool.delete_decided, finish.completed),
             Row(Step.VANISHED, lambda _: True, finish.vanished),
         ),
     ),
     Section(
-        "the claim is there, whoever governs its pool",
-        _there,
+        "the NodeClaim exists, with or without a valid RotationPolicy",
+        _if_claim_exists,
         (
-            Row(Step.DRAINING, lambda r: _taken(r) and r.claim.deleting, drain.draining),
+            Row(
+                Step.DRAINING, lambda r: _is_marked_draining(r) and r.claim.deleting, drain.draining
+            ),
             Row(
                 Step.DELETED_BY_OTHERS,
                 lambda r: r.is_state(*WAITING) and r.claim.deleting,
@@ -189,28 +220,28 @@ TABLE: Final[tuple[Section[Any], ...]] = (
         ),
     ),
     Section(
-        "the anchor is all there is yet",
-        _governed,
-        (Row(Step.GIVE_WAY, _is_unbegun, give_way, _has_to_give_way),),
+        "the rotation is recorded on the NodePool, but its attempt has not begun",
+        _if_governed,
+        (Row(Step.GIVE_WAY, _has_not_begun, give_way, _must_yield),),
     ),
     Section(
-        "the claim was taken for its delete, and isn't deleted yet",
-        _governed,
-        (Row(Step.RESUME_DELETE, _taken, drain.resume_delete, _delete_may_go_on),),
+        "the NodeClaim is marked draining, but has not been deleted yet",
+        _if_governed,
+        (Row(Step.RESUME_DELETE, _is_marked_draining, drain.resume_delete, _may_resume_delete),),
     ),
     Section(
-        "a surge: the successor first",
-        _surge,
+        "a surge, which provisions the successor node first",
+        _if_surge,
         (
-            Row(Step.STEP_BACK, _taken, drain.step_back, _delete_is_off),
-            Row(Step.ROLL_BACK, _is_late, rollback.roll_back),
+            Row(Step.STEP_BACK, _is_marked_draining, drain.step_back, _may_cancel_delete),
+            Row(Step.ROLL_BACK, _needs_rollback, rollback.roll_back),
             Row(
                 Step.DELETE,
-                lambda r: _is_decided(r) and not r.view.frozen and not r.aborted,
+                lambda r: _is_delete_decided(r) and not r.view.frozen and not r.aborted,
                 drain.delete,
                 _successor_is_up,
             ),
-            Row(Step.WAIT_AGAIN, _is_decided, wait.wait_again),
+            Row(Step.WAIT_AGAIN, _is_delete_decided, wait.wait_again),
             Row(
                 Step.BEGIN_AGAIN,
                 lambda r: r.pool.delete_decided and r.is_state(None),
@@ -218,7 +249,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
             ),
             Row(
                 Step.DECIDE_DELETE,
-                _may_be_decided,
+                _may_decide_to_delete,
                 wait.decide_to_delete,
                 _successor_is_ready,
             ),
@@ -237,15 +268,15 @@ TABLE: Final[tuple[Section[Any], ...]] = (
         ),
     ),
     Section(
-        "no successor first: a fallback, or the strategy Recreate",
-        _fallback,
+        "a rotation without a successor node: a forceful fallback or the Recreate strategy",
+        _if_without_successor,
         (
             Row(Step.REST, _already_failed, rollback.rest),
             Row(
                 Step.ABORT_FALLBACK,
                 lambda r: r.aborted and r.is_state(*WAITING, ClaimState.DRAINING),
                 rollback.abort_fallback,
-                _delete_is_off,
+                _may_cancel_delete,
             ),
             Row(
                 Step.DELETE_WITHOUT_SUCCESSOR,
@@ -260,7 +291,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
                 Step.WITHDRAW_FALLBACK,
                 lambda r: r.is_state(*WAITING, ClaimState.DRAINING),
                 drain.withdraw_fallback,
-                _delete_is_off,
+                _may_cancel_delete,
             ),
         ),
     ),
@@ -268,53 +299,64 @@ TABLE: Final[tuple[Section[Any], ...]] = (
 
 
 def decide(obs: Observation, reader: Reader) -> Decision:
-    """The decision of one lane; the last of a pass also undoes strays, and tells of the pool.
+    """Return what this sync does for one lane (one of the concurrent rotations) of a NodePool.
 
-    Pure but for ``reader``, which is asked only where a step needs to know what is so now.
-    Errors: whatever the reader raises; nothing is decided then.
+    The decision for the last lane of a sync also includes the work for the whole NodePool: it removes
+    orphaned annotations and labels, and adds the NodePool's log lines, Events and gauge values.
+
+    The function is pure except for ``reader``, which is used only when a step needs current objects from
+    the API server. Any exception from ``reader`` propagates, and nothing is decided in that case.
     """
     view = View(obs, Once(reader))
-    decision = _step(view)
+    decision = _choose_step(view)
     decision = replace(
         decision, annotations=keyed(obs.pool, decision.annotations), lane=obs.pool.lane
     )
     if not obs.last_turn:
         return decision
     decision = with_renewal(obs, decision)
-    tidied = (
+    pool_changes = (
         {} if obs.pool.deleting else rested(lanes_of(obs.pool), view.governance.policy, obs.now)
     )
     if decision.awaited != obs.pool.awaited and not obs.pool.deleting:
-        tidied[names.AWAITED] = decision.awaited
-    strays, (lines, events), short = view.strays, malformed(obs), short_leads(view)
+        pool_changes[names.AWAITED] = decision.awaited
+    orphans, (lines, events), short_lead = view.strays, malformed(obs), short_leads(view)
     return replace(
         decision,
-        annotations={**tidied, **decision.annotations},
-        writes=strays.writes + decision.writes,
-        reports=lines + strays.reports + decision.reports,
+        annotations={**pool_changes, **decision.annotations},
+        writes=orphans.writes + decision.writes,
+        reports=lines + orphans.reports + decision.reports,
         announcements=(
             *decision.announcements,
             *events,
-            *conditions(view, decision, short),
+            *conditions(view, decision, short_lead),
         ),
-        figures=figures(view, decision, short),
+        figures=figures(view, decision, short_lead),
     )
 
 
-def _step(view: View) -> Decision:
+def _choose_step(view: View) -> Decision:
     if view.pool.deleting:
         return finish.stand_down(view)
     if view.pool.anchor is None:
         return begin(view)
-    if any(e.anchor == view.pool.anchor and e.lane < view.pool.lane for e in view.pool.siblings):
-        # A version that knows one lane only has chosen the same claim.
+    if any(
+        other.anchor == view.pool.anchor and other.lane < view.pool.lane
+        for other in view.pool.siblings
+    ):
+        # An earlier lane rotates the same NodeClaim. A noderotation version without lanes chose it there.
         return Decision(Step.GIVE_WAY, Reason.ANCHOR_ELSEWHERE, annotations=clear(view.pool))
-    found = (section.decide(view) for section in TABLE)
-    return next((each for each in found if each is not None), None) or view.stop(_why(view))
+    decisions = (section.decide(view) for section in TABLE)
+    return next((decision for decision in decisions if decision is not None), None) or view.stop(
+        _no_match_reason(view)
+    )
 
 
-def _why(view: View) -> Reason:
-    """Why no row matches: a guard that neither lets the delete go on nor calls it off, mostly."""
-    seen = _governed(view)
-    refusal = seen.refusal if seen is not None and _taken(seen) else None
+def _no_match_reason(view: View) -> Reason:
+    """Return the reason to report when no row of ``TABLE`` matches.
+
+    Usually :func:`delete_guard` has refused the deletion for a reason that does not cancel the deletion.
+    """
+    rotation = _if_governed(view)
+    refusal = rotation.refusal if rotation is not None and _is_marked_draining(rotation) else None
     return refusal or Reason.UNKNOWN_STATE

@@ -1,4 +1,8 @@
-"""From the decided delete to the drain: the claim is taken, deleted, and drained by Karpenter."""
+"""The rotation steps that delete the old NodeClaim and wait for Karpenter to drain its Node.
+
+These steps run after the decision to delete has been recorded on the NodePool. The NodeClaim is first
+marked ``draining`` and then deleted. Until it is deleted, the decision can still be cancelled.
+"""
 
 from __future__ import annotations
 
@@ -30,30 +34,35 @@ from hooks.rotation.steps.wait import selected
 from hooks.rotation.successor.caveats import pinned
 
 TAKEN: Final[Changes] = {names.STATE: ClaimState.DRAINING}
-"""What a claim says from right before its delete on."""
+"""The annotation change that marks a NodeClaim ``draining`` just before noderotation deletes it."""
 
 
 def delete(rotation: GovernedRotation) -> Decision:
-    """The successor stands: the candidate is taken and deleted, and the placeholder goes.
+    """Delete the old NodeClaim and the placeholder Pod, because the successor node is ready.
 
-    It goes now, and not at the end: Karpenter provisions for the Pods of a node that is being deleted
-    at once and knows no preemption, so that a placeholder which stays makes it bring one more node.
+    The NodeClaim is marked ``draining`` first. The placeholder Pod is removed at this point, not at the end
+    of the drain. Karpenter immediately provisions capacity for the Pods of a node that is being deleted,
+    and does not consider preemption. If the placeholder Pod stayed, Karpenter would launch an extra node.
     """
     return Decision(
         Step.DELETE,
         Reason.DRAIN_STARTED,
         claim=rotation.claim.name,
         writes=(*protect_host(rotation), rotation.patch(TAKEN), rotation.deletion()),
-        reports=_drain_started(rotation),
+        reports=_drain_started_lines(rotation),
     )
 
 
 def delete_without_successor(rotation: GovernedRotation) -> Decision:
-    """A fallback whose time has come: the same two guarded writes, and nobody to wait for."""
+    """Delete the old NodeClaim without waiting for a successor node (forceful fallback or Recreate).
+
+    As in a surge, the NodeClaim is marked ``draining`` first, and both writes are checked against the API
+    server just before they are sent.
+    """
     claim = rotation.claim
-    line = selected(rotation, claim, rotation.pool.mode)
+    selected_line = selected(rotation, claim, rotation.pool.mode)
     risk = pinned(rotation.reader.pods_on(claim.node_name))
-    warned = (
+    warnings = (
         (of_attempt(rotation.pool, claim, names.PODS_MAY_WAIT, risk, rotation.now),) if risk else ()
     )
     return Decision(
@@ -61,15 +70,16 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
         Reason.FORCEFUL_FALLBACK if rotation.pool.mode is Mode.FALLBACK else Reason.DRAIN_STARTED,
         claim=claim.name,
         writes=(rotation.patch(TAKEN), rotation.deletion()),
-        reports=(line, *_drain_started(rotation)),
-        announcements=(fell_back(rotation.view), *warned),
+        reports=(selected_line, *_drain_started_lines(rotation)),
+        announcements=(fell_back(rotation.view), *warnings),
     )
 
 
 def resume_delete(rotation: GovernedRotation) -> Decision:
-    """The claim was taken, and a crash came before its delete: that is sent again.
+    """Delete a NodeClaim that an interrupted sync marked ``draining`` but did not delete.
 
-    Where the word that it is decided has been lost, that is persisted first.
+    If the NodePool's ``active-rotation-state`` annotation has been lost, this sync only restores the
+    annotation, and a later sync deletes the NodeClaim.
     """
     if rotation.pool.delete_decided:
         return Decision(
@@ -77,7 +87,7 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
             Reason.DRAIN_STARTED,
             claim=rotation.claim.name,
             writes=(*protect_host(rotation), rotation.deletion()),
-            reports=_drain_started(rotation),
+            reports=_drain_started_lines(rotation),
             announcements=() if rotation.surging else (fell_back(rotation.view),),
         )
     return Decision(
@@ -91,7 +101,10 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 
 
 def step_back(rotation: GovernedRotation) -> Decision:
-    """Before the delete nothing drains, so what no longer holds takes a taken claim back."""
+    """Return the NodeClaim from ``draining`` to ``pending``, because it may no longer be deleted.
+
+    The NodeClaim has not been deleted, so no Pod has been evicted and the surge can safely wait again.
+    """
     return Decision(
         Step.STEP_BACK,
         rotation.refusal or Reason.STATE_CHANGED,
@@ -104,61 +117,67 @@ def step_back(rotation: GovernedRotation) -> Decision:
 
 
 def withdraw_fallback(rotation: GovernedRotation) -> Decision:
-    """A fallback that no longer may: nothing was deleted, and nothing will be."""
-    taken = rotation.is_state(ClaimState.DRAINING)
-    back: Write = rotation.patch({names.STATE: None}) if taken else rotation.claim_precondition()
-    refusal = rotation.refusal if taken else None
+    """Cancel a forceful fallback or Recreate rotation that is no longer allowed, and keep the old node."""
+    marked_draining = rotation.is_state(ClaimState.DRAINING)
+    reset: Write = (
+        rotation.patch({names.STATE: None}) if marked_draining else rotation.claim_precondition()
+    )
+    refusal = rotation.refusal if marked_draining else None
     return Decision(
         Step.WITHDRAW_FALLBACK,
         Reason.FALLBACK_WITHDRAWN,
         detail=refusal.value if refusal is not None else "",
         claim=rotation.claim.name,
-        writes=(back, *unprotect(rotation.view)),
+        writes=(reset, *unprotect(rotation.view)),
         annotations=clear(rotation.pool),
     )
 
 
 def draining(rotation: Rotation) -> Decision:
-    """Karpenter drains; the pool's turn stays taken, however long it takes."""
+    """Wait for Karpenter to drain the old node, and keep the lane occupied however long that takes.
+
+    The drain is reported as stuck once it exceeds the NodeClaim's termination grace period plus a margin.
+    """
     claim, pool, now = rotation.claim, rotation.pool, rotation.now
     since = claim.deleting_since or now
     grace = claim.termination_grace_period
-    bound = (grace if isinstance(grace, timedelta) else UNSET_GRACE) + BUFFER
-    stuck = now - since > bound
+    max_drain_time = (grace if isinstance(grace, timedelta) else UNSET_GRACE) + BUFFER
+    stuck = now - since > max_drain_time
     lines, events = told_of_drain(rotation, since, stuck=stuck)
     if not rotation.surging and now - since <= RECENT:
-        # The pass that deleted it may have died before it could say so.
+        # The sync that deleted the NodeClaim may have crashed before it emitted this Event.
         events = (fell_back(rotation.view), *events)
     return Decision(
         Step.DRAINING,
         Reason.DRAIN_STUCK if stuck else Reason.DRAINING,
         claim=claim.name,
-        writes=_labelled_host(rotation),
+        writes=_label_successor(rotation),
         annotations={} if pool.delete_decided else decide_delete(pool, None, since),
-        look_again=RESYNC if stuck else look_again(now, shifted(since, bound)),
+        look_again=RESYNC if stuck else look_again(now, shifted(since, max_drain_time)),
         reports=lines,
         announcements=events,
     )
 
 
-def _labelled_host(rotation: Rotation) -> tuple[Write, ...]:
-    """The successor's freeze, if no label relates it: a Go controller's rotation has none.
+def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
+    """Return the write that protects and labels the successor node, or nothing if that is already done.
 
-    Once the candidate is gone nothing else would lead to that Node any more.
+    A rotation that the original Go controller started has no ``surge-for`` label on its Nodes. Once the old
+    NodeClaim is gone, that label is the only way to find the successor node and remove its protection.
     """
-    host = rotation.view.seen(rotation.claim.surge_claim)
-    return protect(rotation, host.node_name) if host is not None else ()
+    successor = rotation.view.seen(rotation.claim.surge_claim)
+    return protect(rotation, successor.node_name) if successor is not None else ()
 
 
-def _drain_started(rotation: GovernedRotation) -> tuple[Report, ...]:
-    """The lines that are due when the candidate's delete has landed."""
+def _drain_started_lines(rotation: GovernedRotation) -> tuple[Report, ...]:
+    """Return the log lines to write after the old NodeClaim has been deleted."""
     mode: tuple[str, Value] = ("mode", rotation.pool.mode.value)
     node: tuple[str, Value] = ("node", rotation.claim.node_name)
     started = Report("drain started", (node, mode))
     if not rotation.surging:
         return (started,)
     host = rotation.host
-    wait: list[tuple[str, Value]] = [("node", host.name)] if host is not None else []
+    fields: list[tuple[str, Value]] = [("node", host.name)] if host is not None else []
     if rotation.pool.surge_wait:
-        wait.append(("wait", rotation.pool.surge_wait))
-    return (Report("surge node ready", tuple(wait)), started)
+        fields.append(("wait", rotation.pool.surge_wait))
+    return (Report("surge node ready", tuple(fields)), started)

@@ -1,4 +1,9 @@
-"""The ends of a rotation that worked, or that others made of it: marks and anchor go."""
+"""The steps that end a rotation that has succeeded or has been overtaken by an outside change.
+
+An outside change is the deletion of the NodeClaim or the NodePool by someone else, or the loss of the
+RotationPolicy. The steps remove noderotation's annotations and labels from the Nodes, and clear the
+NodePool's ``active-rotation`` annotation.
+"""
 
 from __future__ import annotations
 
@@ -20,18 +25,21 @@ from hooks.rotation.steps.start import NOT_GOVERNED
 
 
 def stand_down(view: View) -> Decision:
-    """The NodePool is being deleted: nothing starts and nothing is deleted; the marks go."""
+    """Remove the rotation's protection and cordon from its Nodes, because the NodePool is being deleted.
+
+    No rotation starts and no NodeClaim is deleted in such a NodePool.
+    """
     anchor, writes = view.pool.anchor, unprotect(view)
     return Decision(Step.STAND_DOWN, Reason.POOL_DELETING, claim=anchor, writes=writes)
 
 
 def completed(view: View) -> Decision:
-    """The candidate is gone after our drain."""
+    """Record a successful rotation, because the old NodeClaim is gone after noderotation's drain."""
     changed = _outcome_changed(view)
     if changed is not None:
         return view.stop(changed)
     announce = events.completed(view)
-    report = Report("rotation complete", _durations(view, announce), once=announce.name)
+    report = Report("rotation complete", _duration_fields(view, announce), once=announce.name)
     return Decision(
         Step.COMPLETED,
         Reason.ROTATION_COMPLETED,
@@ -39,12 +47,12 @@ def completed(view: View) -> Decision:
         writes=(*unprotect(view), announce),
         annotations=cooling(view.pool, view.governance.policy, view.now),
         reports=(report,),
-        announcements=_without_successor(view),
+        announcements=_fallback_events(view),
     )
 
 
 def vanished(view: View) -> Decision:
-    """The candidate is gone, and its delete was never decided."""
+    """End the rotation as expired, because the NodeClaim is gone before noderotation decided to delete it."""
     changed = _outcome_changed(view)
     if changed is not None:
         return view.stop(changed)
@@ -60,21 +68,28 @@ def vanished(view: View) -> Decision:
 
 
 def deleted_by_others(rotation: Rotation) -> Decision:
-    """Somebody else deletes the candidate before our drain; the Event that counts it comes first."""
+    """End the rotation as expired, because a user or another controller is deleting the NodeClaim.
+
+    The Event that counts the outcome is created before the NodeClaim is marked ``expired``, so that a crash
+    between the two writes cannot lose the Event.
+    """
     announce = events.expired(rotation.view)
-    over = rotation.patch(attempt_over(ClaimState.EXPIRED, rotation.now))
+    end_attempt = rotation.patch(attempt_over(ClaimState.EXPIRED, rotation.now))
     return Decision(
         Step.DELETED_BY_OTHERS,
         Reason.ROTATION_EXPIRED,
         claim=rotation.claim.name,
-        writes=(rotation.claim_precondition(), *unprotect(rotation.view), announce, over),
+        writes=(rotation.claim_precondition(), *unprotect(rotation.view), announce, end_attempt),
         annotations=clear(rotation.pool),
         reports=(Report("rotation expired", once=announce.name, warning=True),),
     )
 
 
 def expired(rotation: Rotation) -> Decision:
-    """What deleted-by-others began is taken up again; it was counted then."""
+    """Finish cleaning up after a NodeClaim that an earlier sync marked ``expired``.
+
+    That sync (:func:`deleted_by_others`) has already counted the outcome, so no Event is emitted here.
+    """
     return Decision(
         Step.EXPIRED,
         Reason.ROTATION_EXPIRED,
@@ -85,12 +100,16 @@ def expired(rotation: Rotation) -> Decision:
 
 
 def governance_lost(rotation: Rotation) -> Decision:
-    """Nobody governs the pool any more: rolled back; a claim that failed before keeps its backoff."""
+    """Roll back the rotation, because no valid RotationPolicy applies to the NodePool any more.
+
+    A NodeClaim whose previous attempt failed keeps its backoff.
+    """
     claim, view = rotation.claim, rotation.view
-    brought = any(came_for(other, claim) and not other.deleting for other in view.obs.claims)
-    reaped = brought and rotation.surging and claim.state is ClaimState.PENDING
-    if reaped and (view.kept is not None or view.pool.delete_decided):
-        # As in a roll-back: the new node may go only once an answer has taken the placeholder away.
+    has_new_node = any(came_for(other, claim) and not other.deleting for other in view.obs.claims)
+    needs_cleanup = has_new_node and rotation.surging and claim.state is ClaimState.PENDING
+    if needs_cleanup and (view.kept is not None or view.pool.delete_decided):
+        # As in a rollback, the new node may be deleted only after a hook response has removed the
+        # placeholder Pod.
         return Decision(
             Step.GOVERNANCE_LOST,
             Reason.WITHDRAWING,
@@ -99,51 +118,59 @@ def governance_lost(rotation: Rotation) -> Decision:
             annotations=undecide(view.pool),
             look_again=SOON,
         )
-    reap = reaps(view.obs, claim, None) if reaped else ()
-    traces = claim.started_at is not None or claim.surge_claim is not None
+    cleanup = reaps(view.obs, claim, None) if needs_cleanup else ()
+    has_leftovers = claim.started_at is not None or claim.surge_claim is not None
     in_flight = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
-    mine = in_flight or (claim.state is None and traces)
-    over = rotation.patch(attempt_over(None, rotation.now)) if mine else None
-    why = NOT_GOVERNED[view.governance.kind]
-    announce = events.governance_lost(view, claim, why)
-    # The Event goes before the patch that takes away what it is named after.
-    last = tuple(write for write in (announce, over) if write is not None)
+    needs_reset = in_flight or (claim.state is None and has_leftovers)
+    end_attempt = rotation.patch(attempt_over(None, rotation.now)) if needs_reset else None
+    reason = NOT_GOVERNED[view.governance.kind]
+    event = events.governance_lost(view, claim, reason)
+    # Create the Event first, because the patch removes the timestamp that the Event's name is based on.
+    final_writes = tuple(write for write in (event, end_attempt) if write is not None)
     report = Report(
         "governance lost",
-        (("why", why.value),),
-        once=None if announce is None else announce.name,
+        (("why", reason.value),),
+        once=None if event is None else event.name,
         on_change=True,
         warning=True,
     )
     return Decision(
         Step.GOVERNANCE_LOST,
         Reason.GOVERNANCE_LOST,
-        detail=why.value,
+        detail=reason.value,
         claim=claim.name,
-        writes=(rotation.claim_precondition(), *reap, *unprotect(view), *last),
+        writes=(rotation.claim_precondition(), *cleanup, *unprotect(view), *final_writes),
         annotations=clear(rotation.pool),
         reports=(report,),
     )
 
 
 def _outcome_changed(view: View) -> Reason | None:
-    """The outcome guard: what is counted rests on the live pool saying what the request said."""
-    live = view.reader.pool(view.pool.name)
-    if live is None:
+    """Return a reason to stop the sync if the request's rotation state is stale, or None if it is current.
+
+    The NodePool is read from the API server and compared with the request, so that a stale request cannot
+    count a rotation as completed or expired.
+    """
+    current = view.reader.pool(view.pool.name)
+    if current is None:
         return Reason.POOL_GONE
     return (
         None
-        if _outcome(in_lane(live, view.pool.lane)) == _outcome(view.pool)
+        if _rotation_state(in_lane(current, view.pool.lane)) == _rotation_state(view.pool)
         else Reason.OUTCOME_CHANGED
     )
 
 
-def _outcome(pool: Pool) -> tuple[str | None, str | None, bool, Mode]:
+def _rotation_state(pool: Pool) -> tuple[str | None, str | None, bool, Mode]:
     return pool.anchor, pool.anchor_uid, pool.delete_decided, pool.mode
 
 
-def _without_successor(view: View) -> tuple[Announce, ...]:
-    """Told once more for a while: a claim may be gone before the pass after the one that died."""
+def _fallback_events(view: View) -> tuple[Announce, ...]:
+    """Return the Event for a recent deletion without a successor node, or nothing if there was none.
+
+    The sync that deleted the NodeClaim may have crashed before it emitted this Event, and the NodeClaim may
+    be gone by the next sync. The Event is therefore attempted again when the rotation completes.
+    """
     pool = view.pool
     since = pool.draining_at
     recent = isinstance(since, datetime) and view.now - since <= events.RECENT
@@ -151,7 +178,7 @@ def _without_successor(view: View) -> tuple[Announce, ...]:
     return (events.fell_back(view),) if fallback and recent else ()
 
 
-def _durations(view: View, announce: Announce) -> tuple[tuple[str, Value], ...]:
+def _duration_fields(view: View, announce: Announce) -> tuple[tuple[str, Value], ...]:
     fields: list[tuple[str, Value]] = [("mode", view.pool.mode.value)]
     fields += [(phase, format_go(span)) for phase, span in announce.durations]
     if events.DRAIN in dict(announce.durations):

@@ -1,10 +1,11 @@
-"""Whether the answer lists the placeholder: when it is kept, made, and made again.
+"""Decide whether a sync creates, keeps or deletes the placeholder Pod of a surge.
 
-What an answer doesn't list, Metacontroller deletes; what it lists and isn't there, it creates. A
-placeholder is made in a pass that sees its candidate pending and marked, and that has nothing else
-to write: its size is that of the Pods on a Node that takes no more of them. It is made again when it
-is gone: preempted, finished, or on a Node that can't be the successor. Leaves its size and shape to
-:mod:`hooks.rotation.successor`.
+Metacontroller creates the Pod if the hook response lists it, and deletes the Pod if the response omits it.
+
+The placeholder Pod is created only when the old NodeClaim is ``pending``, its Node is marked, and the
+sync has nothing else to write. By then a cordoned Node accepts no new Pods, so the placeholder Pod can be
+sized from the Pods that are there. The placeholder Pod is recreated if it was preempted, has terminated,
+or is bound to a Node that cannot be the successor. :mod:`hooks.rotation.successor` builds its manifest.
 """
 
 from __future__ import annotations
@@ -35,36 +36,41 @@ from hooks.rotation.successor.placeholder import Placeholder, Surroundings, buil
 
 @dataclass(frozen=True, slots=True)
 class Listed:
-    """What the answer says of the placeholder, why, and what is to be told of it."""
+    """The placeholder Pod for the hook response, with the reason, log lines and Events that go with it."""
 
     placeholder: Manifest | None
+    """The manifest of the Pod to create or keep, or None if there should be no placeholder Pod."""
     reason: Reason
     refused: bool = False
-    """The create guard said no: what the request shows is no longer so."""
+    """Whether :func:`create_guard` found that the sync request is stale, so that no Pod may be created."""
     reports: tuple[Report, ...] = ()
     announcements: tuple[Announce, ...] = ()
     detail: str = ""
 
 
 def listed(rotation: GovernedRotation, *, settled: bool) -> Listed:
-    """What a surge that waits answers; ``settled``: the pass has nothing to write first."""
+    """Return the placeholder Pod, if any, that the hook response should list while a surge waits.
+
+    ``settled`` means that the sync has no other writes to send. Only then can a new Pod be created.
+    """
     pod = rotation.view.pod
     if pod is None:
-        return _absent(rotation, settled=settled)
+        return _create_if_allowed(rotation, settled=settled)
     if pod.deleting or pod.phase in {"Succeeded", "Failed"} or on_bad_host(rotation):
         return Listed(None, Reason.PLACEHOLDER_LOST)
-    waits = Reason.SURGE_UNSCHEDULABLE if _is_unschedulable(pod) else Reason.SURGE_PENDING
-    return Listed(rotation.view.kept, waits)
+    reason = Reason.SURGE_UNSCHEDULABLE if _is_unschedulable(pod) else Reason.SURGE_PENDING
+    return Listed(rotation.view.kept, reason)
 
 
 def refused_from(rotation: GovernedRotation) -> datetime:
-    """When a placeholder that still isn't there counts as refused.
+    """Return the time after which a missing placeholder Pod counts as rejected by the API server.
 
-    It was listed since the start, unless a freeze lay between, or a pass is remembered that missed
-    none: the freeze was lifted early, or the placeholder was there and has to be made again.
+    The timeout runs from the latest of three times: the start of the attempt, the end of the NodePool's
+    freeze, and the last sync in which this process saw that the Pod existed or was not requested. The third
+    covers a freeze that was lifted early, and a Pod that existed and has to be recreated.
     """
     view = rotation.view
-    # While it is there, nobody waits for it.
+    # The remembered time matters only while the placeholder Pod is missing.
     remembered = view.obs.none_missing_at if view.pod is None else None
     since = [rotation.started_at or rotation.now, rotation.pool.freeze, remembered]
     return shifted(max(at for at in since if isinstance(at, datetime)), NOT_CREATED_AFTER)
@@ -74,32 +80,37 @@ def _is_unschedulable(pod: Pod) -> bool:
     return any(kind == "PodScheduled" and status == "False" for kind, status, _ in pod.conditions)
 
 
-def _absent(rotation: GovernedRotation, *, settled: bool) -> Listed:
+def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> Listed:
+    """Return the result for a surge without a placeholder Pod: a new Pod, or the reason not to create one."""
     if rotation.view.frozen:
         return Listed(None, Reason.FROZEN)
     claim = rotation.claim
     if not settled or claim.state is not ClaimState.PENDING:
-        # A Node that is gone is never seen cordoned.
-        late = rotation.now > refused_from(rotation)
-        gone = late and rotation.reader.node(claim.node_name) is None
+        # If the old Node is gone, its cordon never appears and the surge waits here. Report that cause.
+        timed_out = rotation.now > refused_from(rotation)
+        gone = timed_out and rotation.reader.node(claim.node_name) is None
         return Listed(None, Reason.CANDIDATE_NODE_GONE if gone else Reason.SURGE_PENDING)
     pool = lane_of(rotation.reader.pool(rotation.pool.name), claim.name)
-    live = rotation.reader.claim(claim.name)
-    refusal = create_guard(pool, live, claim.name, claim.uid)
-    if refusal is not None or pool is None or live is None:
+    current_claim = rotation.reader.claim(claim.name)
+    refusal = create_guard(pool, current_claim, claim.name, claim.uid)
+    if refusal is not None or pool is None or current_claim is None:
         return Listed(None, refusal or Reason.CLAIM_GONE, refused=True)
-    node = rotation.reader.node(live.node_name) if live.node_name else None
+    node = rotation.reader.node(current_claim.node_name) if current_claim.node_name else None
     if node is None:
         return Listed(None, Reason.CANDIDATE_NODE_GONE)
     if not node.unschedulable and not node.avoided:
         return Listed(None, Reason.SURGE_PENDING)
-    return _made(rotation, pool, live, node)
+    return _new_placeholder(rotation, pool, current_claim, node)
 
 
-def _made(rotation: GovernedRotation, pool: Pool, claim: Claim, node: Node) -> Listed:
+def _new_placeholder(rotation: GovernedRotation, pool: Pool, claim: Claim, node: Node) -> Listed:
+    """Build a new placeholder Pod for the Pods on ``node``, and return it with its log line and Events.
+
+    If no successor node is possible, the result has no Pod, and its ``detail`` explains why.
+    """
     obs = rotation.view.obs
-    own = claim.hostname or claim.node_name
-    hosts = near_deadline_hosts(obs, rotation.governed.situation, claim.name)
+    old_hostname = claim.hostname or claim.node_name
+    expiring_hosts = near_deadline_hosts(obs, rotation.governed.situation, claim.name)
     avoided = frozenset(n.avoided for n in obs.nodes if n.avoided and marked_for(n, claim.name))
     pods = pods_with_volumes(rotation.reader, node.name)
     built = build(
@@ -108,26 +119,30 @@ def _made(rotation: GovernedRotation, pool: Pool, claim: Claim, node: Node) -> L
         claim,
         node,
         pods,
-        Surroundings((own, *hosts), rotation.reader.daemon_sets(), avoided),
+        Surroundings((old_hostname, *expiring_hosts), rotation.reader.daemon_sets(), avoided),
         namespace=obs.namespace,
         image=obs.image,
     )
     if isinstance(built, str):
         return Listed(None, Reason.NO_SUCCESSOR_POSSIBLE, detail=built)
     risk = caveat(node, pods, rotation.reader.briefly())
-    warned = (of_attempt(pool, claim, names.PODS_MAY_WAIT, risk, rotation.now),) if risk else ()
-    # With a surge-claim it was there once: it has been preempted, not refused.
+    warnings = (of_attempt(pool, claim, names.PODS_MAY_WAIT, risk, rotation.now),) if risk else ()
+    # If a successor is recorded, the Pod existed before. It was preempted, not rejected.
     refused = rotation.now > refused_from(rotation) and claim.surge_claim is None
     return Listed(
         built.manifest,
         Reason.SURGE_NOT_CREATED if refused else Reason.SURGE_PENDING,
-        reports=(_report(built, f"{claim.uid} {claim.started_at}", obs.none_missing_at),),
-        announcements=clamped(pool, claim, built.clamped, rotation.now) + warned,
+        reports=(_created_line(built, f"{claim.uid} {claim.started_at}", obs.none_missing_at),),
+        announcements=clamped(pool, claim, built.clamped, rotation.now) + warnings,
     )
 
 
-def _report(built: Placeholder, attempt: str, none_missing_at: datetime | None) -> Report:
-    """Told until it is there; one that takes the place of another, of the same size, is news."""
+def _created_line(built: Placeholder, attempt: str, none_missing_at: datetime | None) -> Report:
+    """Return the "placeholder created" log line, which describes the size of the placeholder Pod.
+
+    Every sync returns this line until the Pod exists, but the line is logged only when it changes.
+    ``none_missing_at`` is part of the comparison, so that a replacement Pod of the same size is logged too.
+    """
     requests = ",".join(f"{k}={format_quantity(v)}" for k, v in sorted(built.requests.items()))
     fields: list[tuple[str, Value]] = [("requests", requests)]
     fields.append(("pods", built.census.counted))

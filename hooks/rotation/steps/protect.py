@@ -1,6 +1,8 @@
-"""Which Nodes a rotation marks, and which it has to unmark when it ends.
+"""Choose the Nodes that a rotation protects from Karpenter, and the Nodes to release when it ends.
 
-Leaves what a mark is, and whose, to :mod:`hooks.rotation.state.node_marks`.
+Protecting a Node means setting ``karpenter.sh/do-not-disrupt`` and noderotation's own markers on it.
+:mod:`hooks.rotation.state.node_marks` defines those annotations and labels, and distinguishes them from
+the user's. This module also judges whether the placeholder Pod's Node can be the successor node.
 """
 
 from __future__ import annotations
@@ -20,10 +22,11 @@ from hooks.rotation.successor.fit import Cause
 
 
 def unprotect(view: View) -> tuple[Write, ...]:
-    """Unfreezes every Node of this rotation: the related ones, the candidate's, the host's.
+    """Return the writes that remove noderotation's protection and cordon from the rotation's Nodes.
 
-    The last two are unfrozen even when no label relates them: a rotation begun by the original Go
-    controller has none.
+    These are the Nodes marked for the rotation, the old node, the successor node and the placeholder Pod's
+    Node. The last three are included even without a ``surge-for`` label, because a rotation that the
+    original Go controller started has no such labels.
     """
     anchor = view.pool.anchor
     if anchor is None:
@@ -31,10 +34,10 @@ def unprotect(view: View) -> tuple[Write, ...]:
     nodes = list(view.marked_nodes(anchor))
     claim = view.claim
     if claim is not None:
-        surge = view.seen(claim.surge_claim)
-        if surge is None and claim.surge_claim:
-            surge = view.reader.claim(claim.surge_claim)
-        nodes += [c.node_name for c in (claim, surge) if c is not None and c.node_name]
+        successor = view.seen(claim.surge_claim)
+        if successor is None and claim.surge_claim:
+            successor = view.reader.claim(claim.surge_claim)
+        nodes += [c.node_name for c in (claim, successor) if c is not None and c.node_name]
     if view.pod is not None and view.pod.node_name:
         nodes.append(view.pod.node_name)
     return tuple(Unprotect(node, anchor) for node in dict.fromkeys(nodes))
@@ -43,7 +46,11 @@ def unprotect(view: View) -> tuple[Write, ...]:
 def protect(
     rotation: Rotation, node: str, *, cordon: bool = False, avoid: str | None = None
 ) -> tuple[Write, ...]:
-    """A freeze of the Node, unless the request already shows all of it."""
+    """Return the write that protects a Node from disruption by Karpenter during the rotation.
+
+    ``cordon`` also cordons the Node. ``avoid`` is the value of a label that keeps placeholder Pods off the
+    Node. The result is empty if ``node`` is empty or the sync request shows that nothing would change.
+    """
     claim = rotation.claim.name
     related = rotation.view.related(node)
     if not node or (
@@ -54,13 +61,16 @@ def protect(
 
 
 def protect_host(rotation: Rotation) -> tuple[Write, ...]:
-    """A freeze of the placeholder's host, if it is one that may become the successor."""
+    """Return the write that protects the placeholder Pod's Node, if that Node can be the successor."""
     host = successor_node(rotation)
     return protect(rotation, host.name) if host is not None else ()
 
 
 def successor_node(rotation: Rotation) -> Node | None:
-    """The placeholder's host, unless that is the candidate's Node, leaving, or of another pool."""
+    """Return the placeholder Pod's Node if that Node can be the successor, or None otherwise.
+
+    The Node must belong to the same NodePool, and :func:`on_bad_host` must not reject it.
+    """
     host = rotation.host
     if host is None or on_bad_host(rotation):
         return None
@@ -68,7 +78,11 @@ def successor_node(rotation: Rotation) -> Node | None:
 
 
 def on_bad_host(rotation: Rotation) -> bool:
-    """Whether the placeholder is bound to a Node that can't be the successor for long."""
+    """Return whether the placeholder Pod is bound to a Node that cannot replace the old node.
+
+    Such a Node is the old node itself, is gone or being removed, has the ``avoid`` label, or belongs to
+    another rotation.
+    """
     pod = rotation.view.pod
     if pod is None or not pod.node_name:
         return False
@@ -79,9 +93,13 @@ def on_bad_host(rotation: Rotation) -> bool:
 
 
 def ruled_out(rotation: GovernedRotation) -> Protect | None:
-    """The mark for a host that isn't worth waiting for; the next placeholder keeps off it.
+    """Return the write that labels the placeholder Pod's Node as unsuitable, or None to keep that Node.
 
-    A new node is given up once in an attempt, or a fault that all have would bring one after another.
+    A Node is unsuitable if it is due for rotation itself, or if the old node's Pods do not fit on it. The
+    ``avoid`` label keeps the next placeholder Pod off the Node.
+
+    A newly provisioned Node is kept while it may still be starting up. An attempt also rejects at most one
+    new Node. Otherwise a fault that all new Nodes share would make Karpenter provision one after another.
     """
     view, claim, host = rotation.view, rotation.claim, successor_node(rotation)
     owner = None if host is None else view.claim_of(host)
@@ -90,15 +108,20 @@ def ruled_out(rotation: GovernedRotation) -> Protect | None:
     cause: Cause | None = Cause.DUE
     if not is_next_in_line(rotation.policy, view.pool, owner, claim, view.now):
         cause = rotation.objection.cause if rotation.objection else None
-    before = (view.claim_of(n) for n in view.obs.nodes if n.avoided and marked_for(n, claim.name))
-    last_chance = any(other is not None and came_for(other, claim) for other in before)
-    if cause is None or (came_for(owner, claim) and (cause is Cause.UNPREPARED or last_chance)):
+    rejected = (view.claim_of(n) for n in view.obs.nodes if n.avoided and marked_for(n, claim.name))
+    rejected_new_node = any(other is not None and came_for(other, claim) for other in rejected)
+    if cause is None or (
+        came_for(owner, claim) and (cause is Cause.UNPREPARED or rejected_new_node)
+    ):
         return None
     return Protect(host.name, claim.name, cordon=False, avoid=cause.value)
 
 
 def name_successor(rotation: Rotation) -> dict[str, str | None]:
-    """The candidate's ``surge-claim``, as soon as the placeholder's host is known."""
+    """Return the annotation change that records the successor in the old NodeClaim's ``surge-claim``.
+
+    The result is empty if the successor's NodeClaim is not known yet or is already recorded.
+    """
     host = successor_node(rotation)
     owner = rotation.view.claim_of(host) if host is not None else None
     claim = rotation.claim
@@ -108,8 +131,17 @@ def name_successor(rotation: Rotation) -> dict[str, str | None]:
 
 
 def note_freeze(rotation: Rotation) -> Changes:
-    """The claim's word that a freeze costs its attempt time: one that is removed leaves no other."""
-    began = rotation.started_at
-    if began is None or not rotation.view.frozen or rotation.claim.was_frozen:
+    """Return the NodeClaim annotation change that records that a NodePool freeze delayed this attempt.
+
+    A timeout of such an attempt is not a failure. The record is needed because the user may remove the
+    ``freeze`` annotation, which leaves no other trace. The result is empty if the NodePool is not frozen,
+    the freeze is already recorded, or the attempt is in its first minute.
+    """
+    started_at = rotation.started_at
+    if started_at is None or not rotation.view.frozen or rotation.claim.was_frozen:
         return {}
-    return {names.FROZEN_ATTEMPT: format_stamp(began)} if rotation.now - began >= RESYNC else {}
+    return (
+        {names.FROZEN_ATTEMPT: format_stamp(started_at)}
+        if rotation.now - started_at >= RESYNC
+        else {}
+    )

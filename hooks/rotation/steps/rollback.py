@@ -1,4 +1,4 @@
-"""An attempt that fails, and what comes after it: rolled back, then tried again or left to rest."""
+"""The steps that roll back a failed or aborted rotation attempt, and then retry it or wait for a backoff."""
 
 from __future__ import annotations
 
@@ -28,16 +28,21 @@ from hooks.rotation.successor.headroom import short_of
 
 ABORTED: Final = "aborted by an operator"
 UNREADABLE_COUNT: Final = 4
-"""What an unreadable retry-count counts as: the longest backoff (8 times)."""
+"""The value assumed for an invalid ``retry-count`` annotation. It gives the longest backoff (8 times)."""
 HIGHEST_COUNT: Final = 999_999
-"""Where counting ends; the backoff's cap is long reached."""
+"""The highest value written to the ``retry-count`` annotation. The backoff stops growing long before."""
 
 
 def roll_back(rotation: GovernedRotation) -> Decision:
-    """The surge took too long, or an operator aborted it: first its placeholder goes, then the rest."""
+    """Roll back a surge that timed out or that the user aborted, starting with the placeholder Pod.
+
+    The first sync only removes the placeholder Pod. A later sync deletes unused new nodes, removes the
+    protection from the Nodes and records the failure. If a freeze or another rotation caused the timeout,
+    the attempt is postponed instead, and does not count as a failure.
+    """
     claim = rotation.claim
-    late = Reason.FROZEN if _was_frozen(rotation) else Reason.ROTATION_FAILED
-    why = Reason.ABORTED if rotation.aborted else late
+    timeout_reason = Reason.FROZEN if _was_frozen(rotation) else Reason.ROTATION_FAILED
+    reason = Reason.ABORTED if rotation.aborted else timeout_reason
     if rotation.view.kept is not None or (
         not rotation.aborted and is_contested(rotation.view.obs, claim)
     ):
@@ -46,58 +51,68 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         return Decision(
             Step.ROLL_BACK,
             Reason.WITHDRAWING,
-            why.value,
+            reason.value,
             claim.name,
             writes=(rotation.patch(change),) if change else (),
             look_again=SOON,
         )
-    if why is Reason.FROZEN:
+    if reason is Reason.FROZEN:
         text = f"{names.FREEZE} held the surge beyond readyTimeout; it begins anew after the freeze"
-        return _postponed(rotation, why, text)
-    hold = _held_by(rotation) if claim.surge_claim and not rotation.aborted else None
-    if hold is not None:
-        text = f"{hold.worded}, beyond readyTimeout; the surge begins anew when that is free"
-        return _postponed(rotation, Reason.WORKLOAD_BUSY, text)
+        return _postpone_attempt(rotation, reason, text)
+    reservation = (
+        _blocking_reservation(rotation) if claim.surge_claim and not rotation.aborted else None
+    )
+    if reservation is not None:
+        text = f"{reservation.worded}, beyond readyTimeout; the surge begins anew when that is free"
+        return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, text)
     waited = format_go(rotation.policy.ready_timeout)
     text = ABORTED if rotation.aborted else f"no successor was ready within {waited}"
-    return _failure(
-        rotation, Step.ROLL_BACK, why, text, reaps(rotation.view.obs, claim, rotation.policy)
+    return _fail_attempt(
+        rotation, Step.ROLL_BACK, reason, text, reaps(rotation.view.obs, claim, rotation.policy)
     )
 
 
 def abort_fallback(rotation: GovernedRotation) -> Decision:
-    """A failure like a timeout, or the next pass would begin the fallback anew."""
-    return _failure(rotation, Step.ABORT_FALLBACK, Reason.ABORTED, ABORTED)
+    """Record a forceful fallback or Recreate rotation that the user aborted as a failed attempt.
+
+    The failure gives the NodeClaim a backoff, as a timeout does. Without the backoff, the next sync would
+    start the same rotation again.
+    """
+    return _fail_attempt(rotation, Step.ABORT_FALLBACK, Reason.ABORTED, ABORTED)
 
 
 def retry(rotation: GovernedRotation) -> Decision:
-    """A failed claim's turn again: it waits for a successor anew, from now on."""
-    uncounted = _uncounted(rotation) or ()
+    """Start a new attempt for a ``failed`` NodeClaim, which waits for a successor with a fresh timeout."""
+    unreported = _unreported_failure(rotation) or ()
     changes: Changes = {
         names.STATE: ClaimState.PENDING,
         names.STARTED_AT: format_stamp(rotation.now),
     }
-    begins = started(rotation.view, rotation.claim, rotation.now)
+    start_event = started(rotation.view, rotation.claim, rotation.now)
     return Decision(
         Step.RETRY,
         Reason.RETRYING,
         claim=rotation.claim.name,
-        writes=(rotation.claim_precondition(), *uncounted[:1], rotation.patch(changes)),
+        writes=(rotation.claim_precondition(), *unreported[:1], rotation.patch(changes)),
         placeholder=rotation.view.kept,
         look_again=SOON,
-        reports=(*uncounted[1:], selected(rotation, rotation.claim, Mode.SURGE, begins)),
-        announcements=(begins,),
+        reports=(*unreported[1:], selected(rotation, rotation.claim, Mode.SURGE, start_event)),
+        announcements=(start_event,),
     )
 
 
 def rest(rotation: GovernedRotation) -> Decision:
-    """A failed claim that has to wait lets the pool go on; the pause after a failure is never voided."""
+    """End the rotation of a ``failed`` NodeClaim that cannot be retried yet, which frees the lane.
+
+    The NodePool's ``last-failure-at`` annotation is brought up to date and never moved back, so that the
+    pause after a failure always applies.
+    """
     claim, last = rotation.claim, rotation.pool.last_failure_at
-    uncounted = _uncounted(rotation) or ()
+    unreported = _unreported_failure(rotation) or ()
     annotations = clear(rotation.pool)
     failed_at = claim.failed_at
     if isinstance(failed_at, datetime) and not isinstance(last, Malformed):
-        # One that lies ahead of the clock must not shut the gate of the whole pool.
+        # A failed-at in the future must not block every rotation in the NodePool.
         past = min(failed_at, rotation.now)
         latest = past if last is None else max(past, last)
         if latest != last:
@@ -107,82 +122,106 @@ def rest(rotation: GovernedRotation) -> Decision:
         Step.REST,
         blocker.reason,
         claim=claim.name,
-        writes=(rotation.claim_precondition(), *unprotect(rotation.view), *uncounted[:1]),
+        writes=(rotation.claim_precondition(), *unprotect(rotation.view), *unreported[:1]),
         annotations=annotations,
-        reports=uncounted[1:],
+        reports=unreported[1:],
     )
 
 
-def _failure(
-    rotation: GovernedRotation, step: Step, why: Reason, text: str, reap: tuple[Write, ...] = ()
+def _fail_attempt(
+    rotation: GovernedRotation,
+    step: Step,
+    reason: Reason,
+    text: str,
+    cleanup: tuple[Write, ...] = (),
 ) -> Decision:
+    """Return the decision that ends the rotation and records the attempt as failed.
+
+    The NodeClaim is marked ``failed`` and its retry count is increased. ``cleanup`` contains the writes
+    that delete unused new nodes.
+    """
     claim = rotation.claim
     count = claim.retry_count if isinstance(claim.retry_count, int) else UNREADABLE_COUNT
     retry_count = min(count + 1, HIGHEST_COUNT)
-    announce = events.failed(rotation.view, claim, retry_count, text)
-    over = attempt_over(ClaimState.FAILED, rotation.now) | {names.RETRY_COUNT: str(retry_count)}
-    if not _got_no_node(rotation):
-        over[names.OTHER_FAILURES] = str(min(claim.other_failures + 1, retry_count))
+    event = events.failed(rotation.view, claim, retry_count, text)
+    changes = attempt_over(ClaimState.FAILED, rotation.now) | {names.RETRY_COUNT: str(retry_count)}
+    if not _failed_for_capacity(rotation):
+        changes[names.OTHER_FAILURES] = str(min(claim.other_failures + 1, retry_count))
     failed_at = {names.LAST_FAILURE_AT: format_stamp(rotation.now)}
     return Decision(
         step,
-        why,
+        reason,
         claim=claim.name,
         writes=(
             rotation.claim_precondition(),
-            *reap,
+            *cleanup,
             *unprotect(rotation.view),
-            rotation.patch(over),
-            announce,
+            rotation.patch(changes),
+            event,
         ),
         annotations=clear(rotation.pool) | failed_at,
-        reports=(_told(rotation, announce, text, retry_count, rotation.now),),
+        reports=(_failure_line(rotation, event, text, retry_count, rotation.now),),
     )
 
 
-def _postponed(rotation: GovernedRotation, why: Reason, text: str) -> Decision:
-    """No failure and no backoff; a successor that came stays for the next attempt."""
+def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> Decision:
+    """Return the decision that ends the attempt without recording a failure or starting a backoff.
+
+    A successor node that was already provisioned is normally kept for the next attempt.
+    """
     claim = rotation.claim
-    announce = of_attempt(rotation.pool, claim, names.ROTATION_POSTPONED, text, rotation.now)
-    # Where it has used up the limits, there would be no next attempt.
-    stays = claim.surge_claim and not short_of(rotation.view.obs, rotation.reader, claim)
-    reap = () if stays else reaps(rotation.view.obs, claim, rotation.policy)
-    over = rotation.patch(attempt_over(None, rotation.now))
+    event = of_attempt(rotation.pool, claim, names.ROTATION_POSTPONED, text, rotation.now)
+    # Do not keep a successor that uses up the NodePool's limits, or the next attempt could not start.
+    keep_successor = claim.surge_claim and not short_of(rotation.view.obs, rotation.reader, claim)
+    cleanup = () if keep_successor else reaps(rotation.view.obs, claim, rotation.policy)
+    end_attempt = rotation.patch(attempt_over(None, rotation.now))
     return Decision(
         Step.ROLL_BACK,
-        why,
+        reason,
         claim=claim.name,
-        writes=(rotation.claim_precondition(), *reap, *unprotect(rotation.view), announce, over),
+        writes=(
+            rotation.claim_precondition(),
+            *cleanup,
+            *unprotect(rotation.view),
+            event,
+            end_attempt,
+        ),
         annotations=clear(rotation.pool),
-        reports=(Report("attempt postponed", (("why", text),), once=announce.name),),
+        reports=(Report("attempt postponed", (("why", text),), once=event.name),),
     )
 
 
-def _held_by(rotation: GovernedRotation) -> WorkloadReservation | None:
-    """Another rotation that kept the node from going; a roll-back doesn't wait for the answer."""
-    hold, policies = None, rotation.view.obs.policies
+def _blocking_reservation(rotation: GovernedRotation) -> WorkloadReservation | None:
+    """Return the reservation of another rotation that blocks deleting the old node, or None.
+
+    The result is also None if the API server does not respond quickly, so that the rollback is not delayed.
+    """
+    reservation, policies = None, rotation.view.obs.policies
     with suppress(Unanswered):
-        hold = in_the_way(
+        reservation = in_the_way(
             rotation.reader.briefly(), rotation.pool, rotation.claim, policies, rotation.now
         )
-    return hold
+    return reservation
 
 
 def _was_frozen(rotation: GovernedRotation) -> bool:
-    """Whether a freeze has taken some of the attempt's time."""
-    until, began = rotation.pool.freeze, rotation.started_at or rotation.now
-    ran_out = isinstance(until, datetime) and until > began
-    return rotation.view.frozen or ran_out or rotation.claim.was_frozen
+    """Return whether the NodePool was frozen during part of the current attempt."""
+    until, started_at = rotation.pool.freeze, rotation.started_at or rotation.now
+    freeze_overlapped = isinstance(until, datetime) and until > started_at
+    return rotation.view.frozen or freeze_overlapped or rotation.claim.was_frozen
 
 
-def _got_no_node(rotation: GovernedRotation) -> bool:
-    """Whether the attempt failed for want of capacity: its placeholder was there, and found no host."""
+def _failed_for_capacity(rotation: GovernedRotation) -> bool:
+    """Return whether the attempt failed for lack of capacity: its placeholder Pod never got a Node.
+
+    The result is False if the user aborted the attempt, or if the placeholder Pod could not be created.
+    """
     remembered = rotation.view.obs.none_missing_at is not None and rotation.view.pod is None
     never_created = remembered and rotation.now > refused_from(rotation)
     return not (rotation.aborted or rotation.claim.surge_claim or never_created)
 
 
-def _told(
+def _failure_line(
     rotation: GovernedRotation, announce: Announce, why: str, count: int, at: datetime
 ) -> Report:
     until = shifted(at, backoff(rotation.policy, count))
@@ -194,20 +233,25 @@ def _told(
     return Report("attempt failed", fields, once=announce.name, warning=True)
 
 
-def _uncounted(rotation: GovernedRotation) -> tuple[Announce, Report] | None:
-    """The failure that a pass wrote, and died before it could count it."""
+def _unreported_failure(rotation: GovernedRotation) -> tuple[Announce, Report] | None:
+    """Return the Event and the log line for a failure that may not have been reported yet, or None.
+
+    A sync can mark the NodeClaim ``failed`` and then crash before it emits the Event that counts the
+    failure. The NodePool's ``last-failure-at`` is then missing or older than the NodeClaim's ``failed-at``.
+    """
     claim, last = rotation.claim, rotation.pool.last_failure_at
     failed_at = claim.failed_at
     if not isinstance(failed_at, datetime) or isinstance(last, Malformed):
         return None
-    # The pool's stamp may be another lane's; for a while the Event's name tells whether it counted.
+    # Another lane may have written last-failure-at. In that case, try the Event again for a while: its
+    # fixed name prevents the failure from being counted twice.
     in_doubt = rotation.policy.parallelism > 1 and rotation.now - failed_at <= RECENT
     if last is not None and last >= failed_at and not in_doubt:
         return None
     count = claim.retry_count if isinstance(claim.retry_count, int) else UNREADABLE_COUNT
     if count < 1:
-        # It was failed as a stray, which was no attempt.
+        # The cleanup of orphaned annotations marked the NodeClaim failed, which is not a failed attempt.
         return None
     why = "the attempt was rolled back"
     announce = events.failed(rotation.view, claim, count, why)
-    return announce, _told(rotation, announce, why, count, failed_at)
+    return announce, _failure_line(rotation, announce, why, count, failed_at)

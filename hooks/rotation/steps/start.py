@@ -1,4 +1,4 @@
-"""The beginning: a pool in which nothing rotates gives its next node to a rotation, or says why not."""
+"""The steps that start a rotation in an idle lane of a NodePool, or report why no rotation starts."""
 
 from __future__ import annotations
 
@@ -45,36 +45,45 @@ MENDABLE: Final = frozenset(
         Reason.NODE_POOL_NOT_READY,
     }
 )
-"""Reasons why nothing starts that wait for somebody to change something."""
-_MOST_TRIED: Final = 6
-_MOST_OF_A_TYPE: Final = 2
+"""The reasons for not starting a rotation that persist until the user fixes something."""
+_MAX_TRIED: Final = 6
+_MAX_TRIED_PER_TYPE: Final = 2
 
 
 def begin(view: View) -> Decision:
-    """The anchor for the next candidate, if the gates and the pool let one go; else why not.
+    """Start rotating the next NodeClaim if all start checks pass, or report why no rotation starts.
 
-    A dry run is the last gate: it looks for a candidate too, to tell what it would do.
+    A dry run is treated as the last check. It still selects a NodeClaim, in order to report which one would
+    be rotated.
     """
     governed = view.governed
     if governed is None:
-        why = StartBlocker(NOT_GOVERNED[view.governance.kind], detail=_whose(view.governance))
-        return _idle(view, why, Selection())
-    gate = governed.pool_blocker
-    if gate is not None and gate.reason is not Reason.DRY_RUN:
-        return _idle(view, gate, Selection())
+        no_policy = StartBlocker(
+            NOT_GOVERNED[view.governance.kind], detail=_describe_policies(view.governance)
+        )
+        return _idle(view, no_policy, Selection())
+    pool_blocker = governed.pool_blocker
+    if pool_blocker is not None and pool_blocker.reason is not Reason.DRY_RUN:
+        return _idle(view, pool_blocker, Selection())
     selection = select(view.obs, governed.situation, view.reader)
     claim = selection.claim
     if claim is None:
-        return _idle(view, _nobody(selection), selection)
-    held = _capacity_blocker(view, governed, claim)
-    if held is not None:
-        smaller = _smaller(view, governed, claim) if held.reason is Reason.NO_HEADROOM else None
+        return _idle(view, _selection_blocker(selection), selection)
+    capacity_blocker = _capacity_blocker(view, governed, claim)
+    if capacity_blocker is not None:
+        smaller = (
+            _select_within_limits(view, governed, claim)
+            if capacity_blocker.reason is Reason.NO_HEADROOM
+            else None
+        )
         if smaller is None:
-            return _idle(view, held, selection)
+            return _idle(view, capacity_blocker, selection)
         claim, selection = smaller
     mode = mode_for(governed.policy, claim, view.now)
-    if gate is not None:
-        return _idle(view, StartBlocker(gate.reason, detail=_would(claim, mode)), selection)
+    if pool_blocker is not None:
+        return _idle(
+            view, StartBlocker(pool_blocker.reason, detail=_dry_run_message(claim, mode)), selection
+        )
     return _start(view, claim, mode, selection)
 
 
@@ -84,16 +93,26 @@ def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBloc
     return candidate_blocker(candidate, CAPACITY_CHECKS)
 
 
-def _smaller(view: View, governed: Governed, first: Claim) -> tuple[Claim, Selection] | None:
-    """A later one that the limits have room for; a few of each instance type are tried."""
+def _select_within_limits(
+    view: View, governed: Governed, first: Claim
+) -> tuple[Claim, Selection] | None:
+    """Return a NodeClaim later in the queue whose successor fits the NodePool's limits, or None.
+
+    The NodeClaim is returned with its selection result. ``first`` is the NodeClaim whose successor did not
+    fit. Only a few NodeClaims of each instance type, and a few in total, are tried.
+    """
     tried = [first]
 
-    def has_had_its_try(claim: Claim) -> bool:
-        alike = [each.name for each in tried if each.instance_type == claim.instance_type]
-        return claim.name in alike or len(alike) >= _MOST_OF_A_TYPE or len(tried) >= _MOST_TRIED
+    def should_skip(claim: Claim) -> bool:
+        same_type = [other.name for other in tried if other.instance_type == claim.instance_type]
+        return (
+            claim.name in same_type
+            or len(same_type) >= _MAX_TRIED_PER_TYPE
+            or len(tried) >= _MAX_TRIED
+        )
 
     while True:
-        found = select(view.obs, governed.situation, view.reader, has_had_its_try)
+        found = select(view.obs, governed.situation, view.reader, should_skip)
         if found.claim is None:
             return None
         if _capacity_blocker(view, governed, found.claim) is None:
@@ -102,16 +121,19 @@ def _smaller(view: View, governed: Governed, first: Claim) -> tuple[Claim, Selec
 
 
 def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decision:
-    """The anchor, written alone: everything else rests on its being persisted."""
-    late = mode is Mode.FALLBACK
+    """Return the decision that starts a rotation by setting the NodePool's ``active-rotation`` annotation.
+
+    No NodeClaim or Node is changed yet, because every later step relies on the annotation being persisted.
+    """
+    is_fallback = mode is Mode.FALLBACK
     return Decision(
-        Step.START_FALLBACK if late else Step.START,
-        Reason.FORCEFUL_FALLBACK if late else Reason.ROTATION_STARTED,
+        Step.START_FALLBACK if is_fallback else Step.START,
+        Reason.FORCEFUL_FALLBACK if is_fallback else Reason.ROTATION_STARTED,
         claim=claim.name,
         annotations=anchor(view.pool, claim, mode, view.now)
         | holding(view.pool, selection.workloads),
-        reports=_refusals(selection),
-        announcements=_warnings(view, selection),
+        reports=_skipped_node_lines(selection),
+        announcements=_skipped_node_events(view, selection),
         census=selection.census,
         examined=selection.examined,
         eligible=selection.eligible,
@@ -120,10 +142,11 @@ def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decisi
 
 
 def give_way(rotation: GovernedRotation) -> Decision:
-    """Nothing is marked yet, and a freeze has come, or another rotation holds a workload: the anchor goes.
+    """Cancel a rotation that has not begun, because of a freeze or another rotation of the same workload.
 
-    Two pools may write their anchors at the same moment. Neither goes on while it sees the other's;
-    the first by name keeps its own, and waits for the other to give way.
+    No Node has been marked at this point. Two NodePools can start rotations that share a workload at the
+    same moment, and neither continues while it sees the other. The NodePool whose name sorts first keeps
+    its ``active-rotation`` annotation, and waits for the other NodePool to cancel.
     """
     rivals = () if rotation.view.frozen else rotation.rivals
     if rivals and all(_will_give_way(rotation, rival) for rival in rivals):
@@ -139,92 +162,123 @@ def give_way(rotation: GovernedRotation) -> Decision:
 
 
 def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bool:
+    """Return whether the rival rotation will cancel itself: its NodePool sorts later and it has not begun."""
     later = rival.pool.name > rotation.pool.name
     claim = rotation.reader.claim(rival.pool.anchor) if later and rival.pool.anchor else None
     return claim is not None and claim.state in {None, ClaimState.FAILED}
 
 
-def _nobody(selection: Selection) -> StartBlocker:
-    """Why none of those that are due may go: the reason of the first in line."""
+def _selection_blocker(selection: Selection) -> StartBlocker:
+    """Return the reason why no NodeClaim was selected: the blocker of the first blocked one in the queue.
+
+    The result's ``until`` is the earliest time at which any of the blockers ends.
+    """
     if not selection.blocked:
         return StartBlocker(Reason.NO_CANDIDATE)
-    claim, gate = selection.blocked[0]
-    until = min((each.until for _, each in selection.blocked if each.until), default=None)
-    return replace(gate, until=until, detail=f"NodeClaim {claim.name}: {gate.detail}")
+    claim, blocker = selection.blocked[0]
+    until = min((other.until for _, other in selection.blocked if other.until), default=None)
+    return replace(blocker, until=until, detail=f"NodeClaim {claim.name}: {blocker.detail}")
 
 
-def _refusals(selection: Selection) -> tuple[Report, ...]:
+def _skipped_node_lines(selection: Selection) -> tuple[Report, ...]:
     return tuple(
         Report(
             "node passed over",
-            (("nodeclaim", claim.name), ("reason", gate.reason.value), ("detail", gate.detail)),
+            (
+                ("nodeclaim", claim.name),
+                ("reason", blocker.reason.value),
+                ("detail", blocker.detail),
+            ),
             on_change=True,
             about=claim.uid,
             warning=True,
         )
-        for claim, gate in selection.blocked
-        if gate.reason in MENDABLE
+        for claim, blocker in selection.blocked
+        if blocker.reason in MENDABLE
     )
 
 
-def _warnings(view: View, selection: Selection) -> tuple[Announce, ...]:
-    """Once a day for each node and reason: it will expire unless somebody acts."""
+def _skipped_node_events(view: View, selection: Selection) -> tuple[Announce, ...]:
+    """Return a warning Event for each NodeClaim that cannot be rotated until the user fixes something.
+
+    Such a NodeClaim will expire unless the user acts. The Event is emitted once a day for each NodeClaim
+    and reason.
+    """
     day = view.now.date().isoformat()
     return tuple(
         about_claim(
-            claim, event_name(claim.uid, gate.reason, day), gate.reason, gate.detail, view.now
+            claim,
+            event_name(claim.uid, blocker.reason, day),
+            blocker.reason,
+            blocker.detail,
+            view.now,
         )
-        for claim, gate in selection.blocked
-        if gate.reason in MENDABLE
+        for claim, blocker in selection.blocked
+        if blocker.reason in MENDABLE
     )
 
 
-def _awaited(view: View, selection: Selection) -> str | None:
-    """Other pools make way only for a node that could go then."""
+def _awaited_annotation(view: View, selection: Selection) -> str | None:
+    """Return the ``awaited`` annotation, which asks other NodePools to leave a node's workloads free.
+
+    Return None if no node waits for another NodePool. Also return None if the waiting node fails the
+    capacity checks, because other NodePools should yield only to a node that could then be rotated.
+    """
     if selection.awaited is None or view.governed is None:
         return None
     claim, workloads = selection.awaited
     return None if _capacity_blocker(view, view.governed, claim) else awaiting(claim, workloads)
 
 
-def _overdue(view: View, why: StartBlocker) -> Announce:
-    """Once a day for each rotation that is waited for."""
+def _overdue_event(view: View, blocker: StartBlocker) -> Announce:
+    """Return the Event that warns that replacement Pods or nodes are not ready after ``readyTimeout``.
+
+    The Event is emitted once a day for each rotation whose replacement is overdue.
+    """
     pool, day = view.pool, view.now.date().isoformat()
-    name = event_name(pool.uid, why.reason, str(pool.last_rotation_at), day)
-    note = f"{why.detail}, for longer than readyTimeout; no further node goes without a successor"
-    return about_pool(pool, name, why.reason, note, view.now)
+    name = event_name(pool.uid, blocker.reason, str(pool.last_rotation_at), day)
+    note = (
+        f"{blocker.detail}, for longer than readyTimeout; no further node goes without a successor"
+    )
+    return about_pool(pool, name, blocker.reason, note, view.now)
 
 
-def _idle(view: View, why: StartBlocker, selection: Selection) -> Decision:
-    """Nothing starts: the first reason why, and when to look again."""
-    edges: list[datetime | None] = [selection.next_change, why.until]
+def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
+    """Return the decision to start no rotation, with ``blocker`` as its reason and the next sync time."""
+    resync_times: list[datetime | None] = [selection.next_change, blocker.until]
     missing, replaced = None, False
     if view.governed is not None:
-        edges.append(next_gate_edge(view.governed.policy, view.now))
+        resync_times.append(next_gate_edge(view.governed.policy, view.now))
         if is_to_be_confirmed(view.pool, view.governed.policy, view.now):
             missing = unreplaced(view.obs, view.governed.policy, view.reader)
             replaced = missing is None
-    late = [_overdue(view, each) for each in (why, missing) if each is not None and each.overdue]
-    fields: list[tuple[str, Value]] = [("why", why.reason.value)]
-    if why.detail:
-        fields.append(("detail", why.detail))
+    overdue_events = [
+        _overdue_event(view, cause)
+        for cause in (blocker, missing)
+        if cause is not None and cause.overdue
+    ]
+    fields: list[tuple[str, Value]] = [("why", blocker.reason.value)]
+    if blocker.detail:
+        fields.append(("detail", blocker.detail))
     if selection.census:
         fields.append(("passed_over", dict(selection.census)))
-    # With each attempt that ended it is said anew: what was so before it has been otherwise since.
-    level = repr((fields, view.pool.last_rotation_at, view.pool.last_failure_at, why.overdue))
-    mendable = why.reason in MENDABLE or why.overdue
-    line = Report("no candidate", tuple(fields), on_change=True, level=level, warning=mendable)
+    # Include the end of the last attempt, so that the same reason is logged again after each attempt.
+    level = repr((fields, view.pool.last_rotation_at, view.pool.last_failure_at, blocker.overdue))
+    needs_attention = blocker.reason in MENDABLE or blocker.overdue
+    line = Report(
+        "no candidate", tuple(fields), on_change=True, level=level, warning=needs_attention
+    )
     return Decision(
         Step.IDLE,
-        why.reason,
-        detail=why.detail,
+        blocker.reason,
+        detail=blocker.detail,
         claim=selection.claim.name if selection.claim is not None else None,
         annotations={names.LAST_WORKLOADS: None} if replaced else {},
-        look_again=look_again(view.now, *edges),
-        # A census in parts would be another one at each pass; the one that ends it tells.
-        reports=_refusals(selection) + (() if selection.partial else (line,)),
-        announcements=(*_warnings(view, selection), *late[:1]),
-        awaited=_awaited(view, selection),
+        look_again=look_again(view.now, *resync_times),
+        # Partial counts would differ at every sync, so only the sync that completes them logs the line.
+        reports=_skipped_node_lines(selection) + (() if selection.partial else (line,)),
+        announcements=(*_skipped_node_events(view, selection), *overdue_events[:1]),
+        awaited=_awaited_annotation(view, selection),
         census=selection.census,
         examined=selection.examined,
         eligible=selection.eligible,
@@ -232,16 +286,16 @@ def _idle(view: View, why: StartBlocker, selection: Selection) -> Decision:
     )
 
 
-def _whose(governance: Governance) -> str:
-    """The policies that claim the pool, and what is wrong with an unreadable one."""
+def _describe_policies(governance: Governance) -> str:
+    """Return a text that names the RotationPolicies matching the NodePool, with any validation errors."""
     problems = "; ".join(found.message for found in governance.problems)
     return ", ".join(governance.names) + (f" ({problems})" if problems else "")
 
 
-def _would(claim: Claim, mode: Mode) -> str:
+def _dry_run_message(claim: Claim, mode: Mode) -> str:
     due = deadline(claim)
     by = f", deadline {format_stamp(due)}" if due is not None else ""
-    # Nothing here may change by the mere passing of time: it is told on change.
+    # The text is logged whenever it changes, so it must not depend on the current time.
     return f"would rotate {claim.name} ({mode.value}), created {format_stamp(claim.created)}{by}"
 
 
@@ -250,7 +304,7 @@ def _findings(view: View) -> tuple[Finding, ...]:
     if governed is None:
         return ()
     found = findings(governed.policy, view.pool, view.obs.claims, governed.schedule, view.now)
-    # Limits that our own successors fill are nothing to mend.
+    # The user has nothing to fix if noderotation's own successor nodes use up the NodePool's limits.
     return tuple(
-        each for each in found if each.code != Code.NO_HEADROOM or not in_flight(view.pool)
+        finding for finding in found if finding.code != Code.NO_HEADROOM or not in_flight(view.pool)
     )

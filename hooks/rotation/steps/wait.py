@@ -1,4 +1,4 @@
-"""A surge from its anchor until the delete is decided: it waits for the successor."""
+"""The steps of a surge that wait for the successor node, up to the decision to delete the old node."""
 
 from __future__ import annotations
 
@@ -28,47 +28,57 @@ from hooks.rotation.successor.fit import Cause
 
 
 def await_successor(rotation: GovernedRotation) -> Decision:
-    """The claim's state, its Node's freeze and cordon re-asserted; the placeholder made or kept."""
+    """Protect and cordon the old node, create or keep the placeholder Pod, and wait for a successor node.
+
+    Every sync also restores missing annotations on the NodeClaim, such as ``state: pending``. If the policy
+    has ``cordon: WhenReady``, the cordon is delayed until the successor node is ready.
+    """
     claim, now, view = rotation.claim, rotation.now, rotation.view
-    began = rotation.started_at or now
-    unfit = ruled_out(rotation)
-    writes = _taken_up(rotation, has_host=unfit is None) + _closed(rotation)
-    writes += protect_host(rotation) if unfit is None else (unfit,)
-    shown = listed(rotation, settled=not writes and not view.strays.writes)
-    if shown.refused:
-        return view.stop(shown.reason)
-    why, detail = shown.reason, shown.detail
+    started_at = rotation.started_at or now
+    rejection = ruled_out(rotation)
+    writes = _update_claim(rotation, has_host=rejection is None) + _protect_old_node(rotation)
+    writes += protect_host(rotation) if rejection is None else (rejection,)
+    placeholder = listed(rotation, settled=not writes and not view.strays.writes)
+    if placeholder.refused:
+        return view.stop(placeholder.reason)
+    reason, detail = placeholder.reason, placeholder.detail
     if view.frozen and rotation.runs:
-        # The successor is up, and what holds the drain back is the freeze alone.
-        why = Reason.FROZEN
-    elif shown.placeholder is not None and rotation.objection is not None:
-        why, detail = rotation.objection.reason, rotation.objection.detail
-    until = view.pool.freeze if isinstance(view.pool.freeze, datetime) else None
-    edges = (
-        _after_timeout(rotation, began),
+        # The placeholder Pod is running, so only the freeze blocks the drain.
+        reason = Reason.FROZEN
+    elif placeholder.placeholder is not None and rotation.objection is not None:
+        reason, detail = rotation.objection.reason, rotation.objection.detail
+    frozen_until = view.pool.freeze if isinstance(view.pool.freeze, datetime) else None
+    resync_times = (
+        _after_timeout(rotation, started_at),
         refused_from(rotation),
-        until,
+        frozen_until,
         now + POLL if detail else None,
-        unusual_from(rotation, why, began),
+        unusual_from(rotation, reason, started_at),
     )
-    begins, lines = _beginning(rotation, began)
-    told, warnings = delays(rotation, why, detail, began)
-    waits = view.pod is None and shown.placeholder is None and not view.frozen and not detail
+    start_events, lines = _report_start(rotation, started_at)
+    delay_lines, warnings = delays(rotation, reason, detail, started_at)
+    creation_pending = (
+        view.pod is None and placeholder.placeholder is None and not view.frozen and not detail
+    )
     return Decision(
         Step.AWAIT_SUCCESSOR,
-        why,
+        reason,
         detail,
         claim=claim.name,
         writes=writes,
-        placeholder=shown.placeholder,
-        look_again=SOON if waits else look_again(now, *edges),
-        reports=(*lines, *told, *shown.reports),
-        announcements=(*shown.announcements, *begins, *warnings),
+        placeholder=placeholder.placeholder,
+        look_again=SOON if creation_pending else look_again(now, *resync_times),
+        reports=(*lines, *delay_lines, *placeholder.reports),
+        announcements=(*placeholder.announcements, *start_events, *warnings),
     )
 
 
-def _closed(rotation: GovernedRotation) -> tuple[Write, ...]:
-    """The candidate's marks; where the cordon is put off, a label keeps the placeholder away."""
+def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
+    """Return the write that protects the old node and keeps the placeholder Pod off that node.
+
+    Normally the node is cordoned at once. With ``cordon: WhenReady``, the node gets the ``avoid`` label
+    instead, and is cordoned only once the successor node is ready.
+    """
     claim = rotation.claim
     if rotation.policy.cordon_at_once:
         return protect(rotation, claim.node_name, cordon=True)
@@ -78,42 +88,63 @@ def _closed(rotation: GovernedRotation) -> tuple[Write, ...]:
 
 
 def decide_to_delete(rotation: GovernedRotation) -> Decision:
-    """The successor is up; that the delete is decided is persisted first, and a pass later it is sent."""
-    began = rotation.started_at
+    """Record on the NodePool that the old NodeClaim will be deleted, because the successor node is ready.
+
+    A later sync deletes the NodeClaim, once its request shows that this decision has been persisted.
+    """
+    started_at = rotation.started_at
     change = name_successor(rotation)
-    # Pods may have come between the anchor and the cordon.
-    held = holding(rotation.pool, workloads_on(rotation.reader, rotation.claim.node_name))
-    begins, lines = _beginning(rotation, began) if began is not None else ((), ())
+    # Reserve the workloads again, because Pods may have arrived between the start and the cordon.
+    reserved = holding(rotation.pool, workloads_on(rotation.reader, rotation.claim.node_name))
+    start_events, lines = (
+        _report_start(rotation, started_at) if started_at is not None else ((), ())
+    )
     return Decision(
         Step.DECIDE_DELETE,
         Reason.SURGE_READY,
         claim=rotation.claim.name,
         writes=((rotation.patch(change),) if change else ()) + protect_host(rotation),
-        annotations=decide_delete(rotation.pool, began, rotation.now) | held,
+        annotations=decide_delete(rotation.pool, started_at, rotation.now) | reserved,
         placeholder=rotation.view.kept,
         reports=lines,
-        announcements=begins,
+        announcements=start_events,
     )
 
 
 def wait_again(rotation: GovernedRotation) -> Decision:
-    """Decided, but no longer fit to be drained: back to waiting, if the claim still waits."""
-    return _undecided(rotation, Step.WAIT_AGAIN, _why_not(rotation))
+    """Cancel the decision to delete the old NodeClaim, because its conditions are no longer met.
+
+    The surge goes back to waiting, provided that the NodeClaim is still ``pending`` on the API server.
+    """
+    return _cancel_delete_decision(rotation, Step.WAIT_AGAIN, _cancel_reason(rotation))
 
 
 def begin_again(rotation: GovernedRotation) -> Decision:
-    """Governance was lost and came back while the delete was decided: the surge begins anew."""
-    return _undecided(rotation, Step.BEGIN_AGAIN, Reason.RETRYING)
+    """Restart a surge whose NodeClaim lost its ``state`` annotation after the decision to delete it.
+
+    This happens when the RotationPolicy stops applying to the NodePool and returns before the rollback is
+    complete.
+    """
+    return _cancel_delete_decision(rotation, Step.BEGIN_AGAIN, Reason.RETRYING)
 
 
-def _undecided(rotation: GovernedRotation, step: Step, why: Reason) -> Decision:
+def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reason) -> Decision:
+    """Return the decision that removes the record of the planned deletion from the NodePool.
+
+    The sync stops instead if the API server shows that the NodeClaim is gone, is being deleted, or has
+    another state than in the request.
+    """
     claim = rotation.claim
-    live = rotation.reader.claim(claim.name)
-    if live is None or (live.uid, live.state, live.deleting) != (claim.uid, claim.state, False):
+    current = rotation.reader.claim(claim.name)
+    if current is None or (current.uid, current.state, current.deleting) != (
+        claim.uid,
+        claim.state,
+        False,
+    ):
         return rotation.view.stop(Reason.STATE_CHANGED)
     return Decision(
         step,
-        why,
+        reason,
         claim=claim.name,
         annotations=undecide(rotation.pool),
         placeholder=listed(rotation, settled=False).placeholder,
@@ -121,7 +152,7 @@ def _undecided(rotation: GovernedRotation, step: Step, why: Reason) -> Decision:
     )
 
 
-def _why_not(rotation: GovernedRotation) -> Reason:
+def _cancel_reason(rotation: GovernedRotation) -> Reason:
     if rotation.view.frozen:
         return Reason.FROZEN
     if rotation.aborted:
@@ -129,10 +160,15 @@ def _why_not(rotation: GovernedRotation) -> Reason:
     return rotation.unready or Reason.STATE_CHANGED
 
 
-def _taken_up(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...]:
-    """What the claim has to say while its surge waits."""
+def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...]:
+    """Return the patch that updates the old NodeClaim's annotations while the surge waits, if any differ.
+
+    ``has_host`` is False if the placeholder Pod's Node has just been rejected as the successor. The
+    ``surge-claim`` annotation is removed in that case.
+    """
     claim = rotation.claim
-    # A placeholder that is there brings its node under a freeze as well.
+    # A freeze delays the attempt only if there is no placeholder Pod. Karpenter provisions a node for an
+    # existing Pod even during a freeze.
     changes = note_freeze(rotation) if rotation.view.pod is None else {}
     if claim.state is None:
         changes[names.STATE] = ClaimState.PENDING
@@ -141,15 +177,19 @@ def _taken_up(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...
     if not has_host:
         changes |= {names.SURGE_CLAIM: None} if claim.surge_claim else {}
     elif claim.state is not None:
-        # One that takes over a placeholder names its successor a pass after its beginning is told.
+        # An attempt that inherits a placeholder Pod records its successor one sync after reporting its
+        # start.
         changes |= name_successor(rotation)
     return (rotation.patch(changes),) if changes else ()
 
 
 def selected(
-    rotation: GovernedRotation, claim: Claim, mode: Mode, begins: Announce | None = None
+    rotation: GovernedRotation, claim: Claim, mode: Mode, start_event: Announce | None = None
 ) -> Report:
-    """The line that says which node's turn it is; with an Event that it begins, as often as that."""
+    """Return the "candidate selected" log line, which reports the NodeClaim chosen for rotation.
+
+    If ``start_event`` is given, the line is logged only by the sync that creates that Event.
+    """
     due = deadline(claim)
     fields: list[tuple[str, Value]] = [
         ("mode", mode.value),
@@ -157,23 +197,27 @@ def selected(
     ]
     if due is not None:
         fields.append(("deadline", format_stamp(due)))
-    once = None if begins is None else begins.name
+    once = None if start_event is None else start_event.name
     return Report("candidate selected", tuple(fields), once=once)
 
 
-def _beginning(
+def _report_start(
     rotation: GovernedRotation, at: datetime
 ) -> tuple[tuple[Announce, ...], tuple[Report, ...]]:
-    """That the attempt began: until its successor is named, a pass may have died before it said so."""
+    """Return the Event and the log line that report the start of the attempt, or two empty tuples.
+
+    An earlier sync may have crashed before it emitted the Event. Syncs therefore try again for a limited
+    time, until the successor is recorded on the NodeClaim.
+    """
     claim = rotation.claim
-    since_long = rotation.started_at is None and rotation.view.pod is not None
-    under_way = claim.state is not None and (claim.surge_claim is not None or since_long)
+    started_earlier = rotation.started_at is None and rotation.view.pod is not None
+    under_way = claim.state is not None and (claim.surge_claim is not None or started_earlier)
     if under_way or rotation.now - at > RECENT:
         return (), ()
-    begins = started(rotation.view, claim, at)
-    return (begins,), (selected(rotation, claim, Mode.SURGE, begins),)
+    start_event = started(rotation.view, claim, at)
+    return (start_event,), (selected(rotation, claim, Mode.SURGE, start_event),)
 
 
-def _after_timeout(rotation: GovernedRotation, began: datetime) -> datetime:
-    # Strictly older than readyTimeout counts, hence the second.
-    return shifted(began, rotation.policy.ready_timeout + timedelta(seconds=1))
+def _after_timeout(rotation: GovernedRotation, started_at: datetime) -> datetime:
+    # An attempt times out only when it is strictly older than readyTimeout, so add one second.
+    return shifted(started_at, rotation.policy.ready_timeout + timedelta(seconds=1))
