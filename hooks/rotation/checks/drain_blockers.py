@@ -1,8 +1,15 @@
-"""Who holds up a drain: the Pods that still have to go, and what keeps each of them.
+"""Finds the Pods that block the drain of a node, and describes what blocks each of them.
 
-Owns the judgement, on values alone, and its words. Leaves the reading to
-:mod:`hooks.rotation.reports.stuck_drain`. It follows the eviction API (which budgets count for which Pod) and
-Karpenter's drain (which Pods it waits for).
+The module answers two questions:
+
+- What blocks a drain right now? :mod:`hooks.rotation.reports.stuck_drain` reads the Pods and
+  PodDisruptionBudgets (PDBs), and reports what :func:`blockers` and :func:`progress` return.
+- Could a drain never finish? The start checks and the checks before the delete ask
+  :func:`endless_drain`. noderotation does not begin such a drain, because the deletion of a NodeClaim
+  cannot be undone.
+
+The rules follow the eviction API (which PDBs apply to a Pod) and Karpenter (which Pods a drain waits
+for).
 """
 
 from __future__ import annotations
@@ -19,147 +26,187 @@ from hooks.rotation.model.selectors import covers
 from hooks.rotation.policy.schedule import deadline
 
 MOST: Final = 10
-"""How many are named; a line stays readable, and a log takes it."""
+"""The maximum number of Pods to name in one message, so that the log line stays short and readable."""
 STAGES: Final = ("Drained", "VolumesDetached", "InstanceTerminating")
-"""The claim's conditions by which Karpenter tells how far a termination is, in its order."""
+"""The NodeClaim conditions that show how far Karpenter is in terminating a node, earliest first."""
 
-_PATIENCE: Final = timedelta(minutes=1)
-"""For how long after its grace Karpenter still waits for a Pod."""
-_MOST_BUDGETS: Final = 3
-_FINISHED: Final = frozenset({"Succeeded", "Failed"})
+_WAIT_AFTER_GRACE: Final = timedelta(minutes=1)
+"""How long Karpenter still waits for a terminating Pod after the Pod's grace period has ended."""
+_MAX_PDBS_NAMED: Final = 3
+_FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
 _TRUE: Final = "True"
 
 
 def blockers(pods: Iterable[Pod], budgets: Iterable[Budget], now: datetime) -> tuple[str, ...]:
-    """Each Pod that is held, with what holds it, by namespace and name.
+    """Return a description of each Pod that blocks the drain now, sorted by namespace and name.
 
-    ``pods`` are those of the Node. Held is a Pod that a budget or do-not-disrupt keeps from being
-    evicted, or that is still there after its grace.
+    ``pods`` are the Pods on the draining Node. A Pod blocks the drain if a PodDisruptionBudget or the
+    ``do-not-disrupt`` annotation prevents its eviction, or for one minute after its grace period has
+    ended.
     """
-    everywhere = tuple(budgets)
-    judged = ((pod, _holds(pod, everywhere, now)) for pod in awaited(pods))
-    return tuple(f"{_called(pod)} ({', '.join(holds)})" for pod, holds in judged if holds)
+    all_budgets = tuple(budgets)
+    checked = ((pod, _blockers_of_pod(pod, all_budgets, now)) for pod in awaited(pods))
+    return tuple(
+        f"{_namespaced_name(pod)} ({', '.join(reasons)})" for pod, reasons in checked if reasons
+    )
 
 
 def listed(parts: Sequence[str]) -> str:
-    """The first ten in one line, and how many more there are."""
+    """Return the first ten ``parts`` joined by semicolons, followed by "and N more" if there are more."""
     more = (f"and {len(parts) - MOST} more",) if len(parts) > MOST else ()
     return "; ".join((*parts[:MOST], *more))
 
 
 def progress(conditions: Iterable[tuple[str, str, str]]) -> str:
-    """How far Karpenter is, in the words of the claim's conditions (type, status, reason)."""
-    told = {kind: (status, reason) for kind, status, reason in conditions}
-    return ", ".join(f"{stage} {_stage(*told.get(stage, ('', '')))}" for stage in STAGES)
+    """Return one line that shows how far Karpenter is in terminating a node.
+
+    ``conditions`` are the NodeClaim's conditions as (type, status, reason). An example of the result is
+    "Drained True, VolumesDetached not begun, InstanceTerminating not begun".
+    """
+    by_type = {kind: (status, reason) for kind, status, reason in conditions}
+    return ", ".join(f"{stage} {_format_stage(*by_type.get(stage, ('', '')))}" for stage in STAGES)
 
 
 def beyond_pods(conditions: Iterable[tuple[str, str, str]]) -> str:
-    """What holds a node that is drained; "" while it isn't."""
-    told = {kind: (status, reason) for kind, status, reason in conditions}
-    drained, volumes, instance = (told.get(stage, ("", ""))[0] for stage in STAGES)
+    """Return why a drained node still exists, or "" if Karpenter has not finished draining the node.
+
+    ``conditions`` are the NodeClaim's conditions as (type, status, reason).
+    """
+    by_type = {kind: (status, reason) for kind, status, reason in conditions}
+    drained, volumes, instance = (by_type.get(stage, ("", ""))[0] for stage in STAGES)
     if instance == _TRUE:
         return "the instance doesn't end, or a finalizer keeps the Node or the NodeClaim"
     if drained != _TRUE:
         return ""
-    # False says that Karpenter has given up on the volumes.
+    # VolumesDetached=False means that Karpenter has stopped waiting for the volumes.
     if volumes in {_TRUE, "False"}:
         return "Karpenter hasn't got the cloud provider to end the instance"
     return "volumes are still attached to the Node"
 
 
-def _stage(status: str, reason: str) -> str:
-    # Karpenter repeats the type as the reason of what is simply true; that says nothing more.
+def _format_stage(status: str, reason: str) -> str:
+    # The reason of a True condition is omitted, because Karpenter only repeats the type there.
     plain = status == _TRUE or not reason
     return (status if plain else f"{status} ({reason})") or "not begun"
 
 
 def awaited(pods: Iterable[Pod]) -> list[Pod]:
-    """The Pods that still have to go, in an order of their own."""
-    left = (pod for pod in pods if not (pod.phase in _FINISHED or pod.mirror or pod.outlives_drain))
-    return sorted(left, key=lambda pod: (pod.namespace, pod.name))
+    """Return the Pods that a drain waits for, sorted by namespace and name.
+
+    A drain does not wait for finished Pods, mirror Pods, or Pods that tolerate Karpenter's disruption
+    taint.
+    """
+    remaining = (
+        pod
+        for pod in pods
+        if not (pod.phase in _FINISHED_PHASES or pod.mirror or pod.outlives_drain)
+    )
+    return sorted(remaining, key=lambda pod: (pod.namespace, pod.name))
 
 
-def _called(pod: Pod) -> str:
+def _namespaced_name(pod: Pod) -> str:
     return f"{pod.namespace}/{pod.name}"
 
 
-def _holds(pod: Pod, budgets: Iterable[Budget], now: datetime) -> tuple[str, ...]:
-    # Once evicted, neither a budget nor an annotation keeps a Pod any more.
-    holds = (_overdue(pod, now),) if pod.deleting else (protection(pod, now), _budget(pod, budgets))
-    return tuple(hold for hold in holds if hold)
+def _blockers_of_pod(pod: Pod, budgets: Iterable[Budget], now: datetime) -> tuple[str, ...]:
+    # PDBs and do-not-disrupt do not affect a Pod that is already terminating.
+    reasons = (
+        (_termination_blocker(pod, now),)
+        if pod.deleting
+        else (protection(pod, now), _pdb_blocker(pod, budgets))
+    )
+    return tuple(reason for reason in reasons if reason)
 
 
-def _overdue(pod: Pod, now: datetime) -> str:
-    """Since when a terminating Pod should be gone; "" before that, and once nobody waits for it."""
-    if not isinstance(pod.ends_by, datetime) or not ZERO < now - pod.ends_by <= _PATIENCE:
+def _termination_blocker(pod: Pod, now: datetime) -> str:
+    """Return a message if the terminating Pod's grace period ended within the last minute, or else "".
+
+    After that minute Karpenter stops waiting for the Pod, so the Pod no longer blocks the drain.
+    """
+    if not isinstance(pod.ends_by, datetime) or not ZERO < now - pod.ends_by <= _WAIT_AFTER_GRACE:
         return ""
     return f"terminating, its grace ended at {format_stamp(pod.ends_by)}"
 
 
 def protection(pod: Pod, now: datetime) -> str:
-    """What do-not-disrupt says for this Pod at this moment; "" when it doesn't hold it."""
+    """Return a description of the Pod's ``do-not-disrupt`` annotation if it blocks eviction at ``now``.
+
+    The annotation's value is "true", or a duration that counts from the Pod's start. Return "" if the
+    annotation is missing, invalid or expired.
+    """
     text = pod.do_not_disrupt or ""
     if text == names.TRUE:
         return names.DO_NOT_DISRUPT
     try:
-        span = parse_duration(text)
+        duration = parse_duration(text)
     except ValueError:
         return ""
-    if span <= ZERO:
+    if duration <= ZERO:
         return ""
     if not isinstance(pod.started, datetime):
         return f"{names.DO_NOT_DISRUPT} for {text} from its start"
-    until = shifted(pod.started, span)
+    until = shifted(pod.started, duration)
     return f"{names.DO_NOT_DISRUPT} until {format_stamp(until)}" if now < until else ""
 
 
-def _budget(pod: Pod, budgets: Iterable[Budget]) -> str:
-    """Which budget refuses its eviction; "" when none does."""
+def _pdb_blocker(pod: Pod, budgets: Iterable[Budget]) -> str:
+    """Return a description of the PodDisruptionBudgets that block the Pod's eviction, or "" if none does."""
     if pod.phase == "Pending":
-        # The eviction API asks no budget about a Pod that hasn't begun.
+        # The eviction API ignores PDBs for a Pending Pod.
         return ""
-    mine = sorted((each for each in budgets if covers(each, pod)), key=lambda each: each.name)
-    if len(mine) > 1:
-        named = " and ".join(budget.name for budget in mine[:_MOST_BUDGETS])
-        return f"{len(mine)} budgets at once, {named}: no Pod of several can be evicted"
-    return f"budget {mine[0].name}" if mine and _refuses(mine[0], pod) else ""
+    matching = sorted((pdb for pdb in budgets if covers(pdb, pod)), key=lambda pdb: pdb.name)
+    if len(matching) > 1:
+        pdb_names = " and ".join(budget.name for budget in matching[:_MAX_PDBS_NAMED])
+        return f"{len(matching)} budgets at once, {pdb_names}: no Pod of several can be evicted"
+    return f"budget {matching[0].name}" if matching and _refuses_eviction(matching[0], pod) else ""
 
 
-def _refuses(budget: Budget, pod: Pod) -> bool:
+def _refuses_eviction(budget: Budget, pod: Pod) -> bool:
     ready = any(kind == "Ready" and status == _TRUE for kind, status, _ in pod.conditions)
-    spared = budget.always_evicts_unhealthy or budget.enough_healthy
-    return budget.allowed <= 0 and (ready or not spared)
-
-
-# A drain that could never end is never begun: a deleted NodeClaim can't be called back.
+    evicts_unready = budget.always_evicts_unhealthy or budget.enough_healthy
+    return budget.allowed <= 0 and (ready or not evicts_unready)
 
 
 def endless_drain(reader: Reader, claim: Claim, *, before_cordon: bool = False) -> str | None:
-    """Why no drain of the claim's Node can end, read live; a terminationGracePeriod ends each."""
+    """Return a message that explains why a drain of the NodeClaim's Node could never finish, or else None.
+
+    A NodeClaim with a ``terminationGracePeriod`` always yields None, because that period ends every
+    drain. Otherwise the Pods and PodDisruptionBudgets (PDBs) are read from the API server. With
+    ``before_cordon``, PDBs that may stop blocking once the Node is cordoned are ignored (see
+    :func:`lasting_budgets`).
+    """
     if claim.termination_grace_period is not None:
         return None
     pods = reader.pods_on(claim.node_name)
     budgets = lasting_budgets(reader, pods) if before_cordon else reader.budgets()
-    held = never_evicted(pods, budgets, reader.is_rolled, deadline(claim))
-    if not held:
+    blocked_pods = never_evicted(pods, budgets, reader.is_rolled, deadline(claim))
+    if not blocked_pods:
         return None
     return (
-        f"nothing would ever evict {listed(held)}. Change that, or give the NodePool's template a"
+        f"nothing would ever evict {listed(blocked_pods)}. Change that, or give the NodePool's template a"
         " terminationGracePeriod, which holds for nodes that come after it"
     )
 
 
 def lasting_budgets(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
-    """The budgets but for those of a role, which a database's operator moves off a cordoned node."""
+    """Return the PodDisruptionBudgets (PDBs) that will still apply after the Node of ``pods`` is cordoned.
+
+    This leaves out a PDB that never allows an eviction and protects one role, such as a database's
+    primary. The database's operator moves that role to another Pod when the Node is cordoned.
+    """
     return [
         budget
         for budget in reader.budgets()
-        if not budget.never_allows or not any(_is_for_its_role(reader, budget, p) for p in pods)
+        if not budget.never_allows or not any(_is_role_pdb(reader, budget, p) for p in pods)
     ]
 
 
-def _is_for_its_role(reader: Reader, budget: Budget, pod: Pod) -> bool:
-    """Whether it holds this Pod alone, of several that its controller has."""
+def _is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
+    """Return whether the PodDisruptionBudget selects only this Pod among several of the same controller.
+
+    Such a PDB is taken to protect a role, such as a database's primary. Return False for a Pod of a
+    ReplicaSet, for a Pod without a controller, and if the namespace has too many Pods to list.
+    """
     alone = budget.expected == 1 and covers(budget, pod)
     if not alone or pod.controller_kind in {"", "ReplicaSet"}:
         return False
@@ -180,19 +227,26 @@ def never_evicted(
     is_rolled: Callable[[str, str], bool],
     expiry: datetime | None = None,
 ) -> list[str]:
-    """The Pods that a drain would wait for without end or beyond ``expiry``, each with what holds it."""
-    staying = (pod for pod in awaited(pods) if not pod.deleting and pod.surge_for is None)
-    judged = (
-        (pod, _permanent_blocker(pod, budgets, is_rolled) or _outlasting(pod, expiry))
-        for pod in staying
+    """Return a description of each Pod that a drain could never evict, or not before the node's ``expiry``.
+
+    ``is_rolled(namespace, deployment)`` returns whether the graceful drain webhook would replace that
+    Deployment's Pod with a rollout. A PodDisruptionBudget cannot block such a Pod.
+    """
+    to_evict = (pod for pod in awaited(pods) if not pod.deleting and pod.surge_for is None)
+    checked = (
+        (pod, _permanent_blocker(pod, budgets, is_rolled) or _blocker_past_expiry(pod, expiry))
+        for pod in to_evict
     )
-    return [f"Pod {pod.key} ({why})" for pod, why in judged if why]
+    return [f"Pod {pod.key} ({why})" for pod, why in checked if why]
 
 
-def _outlasting(pod: Pod, expiry: datetime | None) -> str:
-    """A protection for a time may last so long that the drain would only hold the pool up."""
-    held = protection(pod, expiry) if expiry and isinstance(pod.started, datetime) else ""
-    return held and f"{held}, for the rest of the node's life"
+def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:
+    """Return a message if the Pod's time-limited ``do-not-disrupt`` lasts past the node's expiry, or else "".
+
+    Draining such a node would achieve nothing, and would block the NodePool's other rotations.
+    """
+    blocker = protection(pod, expiry) if expiry and isinstance(pod.started, datetime) else ""
+    return blocker and f"{blocker}, for the rest of the node's life"
 
 
 def _permanent_blocker(
@@ -200,22 +254,32 @@ def _permanent_blocker(
 ) -> str:
     if pod.do_not_disrupt == names.TRUE:
         return names.DO_NOT_DISRUPT
-    # The eviction API asks no budget about a Pod that hasn't begun.
-    mine = [each for each in budgets if covers(each, pod) and pod.phase != "Pending"]
-    if len(mine) > 1:
-        one, other, *_ = sorted(each.name for each in mine)
+    # The eviction API ignores PDBs for a Pending Pod.
+    matching = [pdb for pdb in budgets if covers(pdb, pod) and pod.phase != "Pending"]
+    if len(matching) > 1:
+        one, other, *_ = sorted(pdb.name for pdb in matching)
         return f"under two budgets, {one} and {other}"
-    if not mine or not mine[0].never_allows or (mine[0].always_evicts_unhealthy and pod.unready):
+    if (
+        not matching
+        or not matching[0].never_allows
+        or (matching[0].always_evicts_unhealthy and pod.unready)
+    ):
         return ""
-    # The only Pod of a Deployment goes by a rollout then, which asks no budget.
+    # The graceful drain replaces a Deployment's only Pod with a rollout, and rollouts ignore PDBs.
     deployment = pod.controller_name.rpartition("-")[0]
-    rolled = mine[0].expected == 1 and _may_be_rolled(pod) and is_rolled(pod.namespace, deployment)
-    return "" if rolled else f"budget {mine[0].name} never allows an eviction"
+    replaced_by_rollout = (
+        matching[0].expected == 1 and _may_be_rolled(pod) and is_rolled(pod.namespace, deployment)
+    )
+    return "" if replaced_by_rollout else f"budget {matching[0].name} never allows an eviction"
 
 
 def _may_be_rolled(pod: Pod) -> bool:
-    """An Argo Rollout has ReplicaSets too, and the webhook isn't asked about kube-system."""
-    deployed = (
+    """Return whether the Pod belongs to a Deployment that the graceful drain webhook could restart.
+
+    Pods of an Argo Rollout do not qualify, although they also belong to a ReplicaSet. Neither do Pods in
+    ``kube-system``, because the webhook is not called for that namespace.
+    """
+    in_deployment = (
         pod.controller_kind == "ReplicaSet" and "rollouts-pod-template-hash" not in pod.labels
     )
-    return deployed and pod.namespace != "kube-system"
+    return in_deployment and pod.namespace != "kube-system"

@@ -1,7 +1,17 @@
-"""What must hold, read live, at the moment before each dangerous step.
+"""The guards: checks that run on fresh data from the API server just before a dangerous write.
 
-Every function returns None when the step may go ahead, and otherwise the :class:`Reason` why not.
-A request body alone, stale or forged, can never pass them.
+Metacontroller's request can be stale, repeated or forged, so the request alone never justifies a write.
+Each guard returns None if the write may proceed, and otherwise the :class:`Reason` for refusing it.
+
+- :func:`delete_guard` runs before the NodeClaim being rotated is deleted.
+- :func:`claim_guard` runs before a NodeClaim is patched.
+- :func:`create_guard` runs before a placeholder Pod is created.
+
+Most new checks before the delete belong in :func:`hooks.rotation.checks.pre_delete.objection`, which
+:func:`delete_guard` calls; that module's docstring lists the steps. Add a check here only if it is about
+the state of the rotation itself (``_anchor_refusal``, ``_claim_refusal``, ``_readiness_refusal``), or
+about whether the successor node is up (:func:`surge_ready`). In either case, add the new reason to
+:data:`ROLLBACK` if the rotation should return to waiting. Any other reason only stops the sync.
 """
 
 from __future__ import annotations
@@ -41,18 +51,29 @@ ROLLBACK: Final = frozenset(
         Reason.HOST_OF_ANOTHER_POOL,
     }
 )
-"""Refusals of the delete guard after which the rotation steps back (``step-back``); others stop."""
+"""The refusals of :func:`delete_guard` that make noderotation cancel its decision to delete the NodeClaim.
+
+A surge then returns to waiting (the ``step-back`` step), and a rotation without a successor node is
+withdrawn.
+"""
 
 
 def is_frozen(pool: Pool, now: datetime) -> bool:
-    """Whether a freeze holds; an unreadable one does."""
+    """Return whether the NodePool's ``freeze`` annotation pauses rotations at ``now``.
+
+    An annotation that cannot be parsed counts as a freeze.
+    """
     if pool.freeze is None:
         return False
     return isinstance(pool.freeze, Malformed) or now < pool.freeze
 
 
 def is_leaving(host: Node, claim: Claim | None) -> bool:
-    """Whether a host is on its way out: deleting, marked by Karpenter, or its NodeClaim is."""
+    """Return whether the Node is being removed from the cluster.
+
+    That is the case if the Node or its NodeClaim (``claim``) is being deleted, or if the Node has
+    Karpenter's disruption taint.
+    """
     disrupted = any(taint.key == names.DISRUPTED_TAINT for taint in host.taints)
     return host.deleting or disrupted or (claim is not None and claim.deleting)
 
@@ -60,10 +81,14 @@ def is_leaving(host: Node, claim: Claim | None) -> bool:
 def surge_ready(
     reader: Reader, pool: str, claim: Claim, successor: str | None = None
 ) -> Reason | None:
-    """Whether the successor is up: the placeholder runs on a fit host that is not the candidate.
+    """Return why the successor node for ``claim`` is not up yet, or None if it is up.
 
-    Always on live objects.
-    ``successor`` is the NodeClaim that the request shows for the host, whose Node may not name it.
+    The successor is up when the placeholder Pod runs on a Node of the NodePool that is Ready,
+    schedulable, not being removed, and not the old node. The Pod and the Node are read from the API
+    server.
+
+    ``successor`` is the name of that Node's NodeClaim according to the hook request. It is used if the
+    Node does not name its NodeClaim.
     """
     pod = reader.placeholder(placeholder.name_of(claim.name))
     if pod is None:
@@ -75,10 +100,10 @@ def surge_ready(
     host = reader.node(pod.node_name)
     if host is None:
         return Reason.HOST_LEAVING
-    return _host_fit(reader, pool, claim, host, successor)
+    return _successor_node_refusal(reader, pool, claim, host, successor)
 
 
-def _host_fit(
+def _successor_node_refusal(
     reader: Reader, pool: str, claim: Claim, host: Node, successor: str | None
 ) -> Reason | None:
     if host.labels.get(names.NODEPOOL_LABEL) != pool:
@@ -93,17 +118,25 @@ def _host_fit(
     return None if host.ready else Reason.HOST_NOT_READY
 
 
-def may_fall_back(seen: Situation, claim: Claim) -> bool:
-    """Whether a delete without a successor may go ahead: it is wanted, and every gate is open."""
-    wanted = seen.policy.recreate or fallback_applies(seen.policy, claim, seen.now)
-    return wanted and pool_blocker(seen) is None
+def may_fall_back(situation: Situation, claim: Claim) -> bool:
+    """Return whether the NodeClaim may be deleted without first provisioning a successor node.
+
+    The policy must ask for that, through the Recreate strategy or through a forceful fallback for a node
+    that is about to expire. All start checks of the NodePool must pass as well.
+    """
+    wanted = situation.policy.recreate or fallback_applies(situation.policy, claim, situation.now)
+    return wanted and pool_blocker(situation) is None
 
 
 def delete_guard(reader: Reader, write: DeleteCandidate) -> tuple[Reason | None, Claim | None]:
-    """Whether the candidate may be deleted now; with the claim as read, for its preconditions.
+    """Check against the API server whether the NodeClaim being rotated may be deleted now.
 
-    Refusals that end the pass come first, then those that roll back (ROLLBACK), and last the
-    lost word that the delete is decided, which ``resume-delete`` mends.
+    Return the reason for refusing, or None if the delete may proceed, together with the NodeClaim as it
+    was read. The caller uses the NodeClaim's UID and resourceVersion as preconditions of the delete.
+
+    The order of the checks matters. Refusals that only stop the sync come first, then those in
+    :data:`ROLLBACK`. The last check is that the NodePool has ``active-rotation-state: draining``. If only
+    that annotation is missing, the ``resume-delete`` step restores it.
     """
     reader = Once(reader)
     pool = lane_of(reader.pool(write.pool), write.claim)
@@ -114,7 +147,7 @@ def delete_guard(reader: Reader, write: DeleteCandidate) -> tuple[Reason | None,
     refusal = _claim_refusal(claim, write.uid)
     if refusal is not None or claim is None:
         return refusal, None
-    return _step_back(reader, write, pool, claim), claim
+    return _readiness_refusal(reader, write, pool, claim), claim
 
 
 def _anchor_refusal(pool: Pool | None, write: DeleteCandidate) -> Reason | None:
@@ -135,28 +168,34 @@ def _claim_refusal(claim: Claim | None, uid: str) -> Reason | None:
     return None if claim.state is ClaimState.DRAINING else Reason.STATE_CHANGED
 
 
-def _step_back(reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim) -> Reason | None:
+def _readiness_refusal(
+    reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim
+) -> Reason | None:
     if is_frozen(pool, write.now):
         return Reason.FROZEN
     if pool.abort == claim.name:
         return Reason.ABORTED
     if write.mode is not Mode.SURGE:
-        seen = Situation(write.now, pool, write.policy, write.suspended, write.still_drains)
-        refusal = None if may_fall_back(seen, claim) else Reason.FALLBACK_NOT_OK
+        situation = Situation(write.now, pool, write.policy, write.suspended, write.still_drains)
+        refusal = None if may_fall_back(situation, claim) else Reason.FALLBACK_NOT_OK
     else:
         refusal = surge_ready(reader, pool.name, claim, write.successor)
     if refusal is not None:
         return refusal
-    against = objection(reader, write, pool, claim)
-    if against is not None:
-        return against.reason
+    found = objection(reader, write, pool, claim)
+    if found is not None:
+        return found.reason
     return None if pool.delete_decided else Reason.DECISION_MISSING
 
 
 def claim_guard(
     guard: ClaimGuard, name: str, uid: str, pool: Pool | None, claim: Claim | None
 ) -> Reason | None:
-    """Whether a patch of the claim still rests on what is so, judged on live objects."""
+    """Return why a patch of the NodeClaim must not be sent, or None if it may be sent.
+
+    ``guard`` is the state from which the patch was computed. ``pool`` and ``claim`` were just read from
+    the API server (None if not found), and must still match that state.
+    """
     pool = lane_of(pool, name)
     if pool is None:
         return Reason.POOL_GONE
@@ -172,7 +211,11 @@ def claim_guard(
 
 
 def create_guard(pool: Pool | None, claim: Claim | None, name: str, uid: str) -> Reason | None:
-    """Whether a placeholder may be listed that isn't there yet."""
+    """Return why a placeholder Pod must not be created for the NodeClaim ``name``, or None if it may be.
+
+    ``pool`` and ``claim`` were just read from the API server (None if not found). The NodePool's
+    ``active-rotation`` annotation must name the NodeClaim, and neither object may be terminating.
+    """
     pool = lane_of(pool, name)
     if pool is None or pool.deleting:
         return Reason.POOL_GONE

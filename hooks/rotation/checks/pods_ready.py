@@ -1,4 +1,8 @@
-"""Without a successor, a node goes only when what the last one left behind has found its place."""
+"""Start checks that wait until the previous rotation's node and Pods have been replaced.
+
+The Recreate strategy and the forceful fallback delete a node without provisioning a successor node
+first. Such a rotation starts only after the cluster has recovered from the previous one.
+"""
 
 from __future__ import annotations
 
@@ -17,42 +21,65 @@ from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.workloads import held_until, workloads_of
 from hooks.rotation.successor.effective import reschedulable
 
-_STRAGGLERS: Final = timedelta(minutes=2)
-"""A Pod that went with its node is made anew only once the garbage collector has noticed."""
-_MOST_NODES: Final = 10
-"""Of so many new nodes the Pods are read: those that came closest to the end of the rotation."""
+_POD_RECREATION_DELAY: Final = timedelta(minutes=2)
+"""How long after the end of a rotation a newly created Pod still counts as a replacement.
+
+A Pod that disappeared with its node is recreated only after the garbage collector has noticed.
+"""
+_MAX_NODES_TO_READ: Final = 10
+"""The maximum number of new nodes whose Pods are checked for readiness.
+
+The nodes created closest to the end of the rotation are chosen.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Missing:
-    """What isn't up yet, and since when it is waited for."""
+    """A node or Pod that the next rotation has to wait for.
+
+    ``what`` describes the problem to the user, and ``since`` is when the wait began.
+    """
 
     what: str
     since: datetime
 
 
 def unreplaced(obs: Observation, policy: Policy, reader: Reader) -> StartBlocker | None:
-    """What of the pool's last rotations isn't up yet; None when all is, or there was none."""
+    """Return a start blocker if a node or Pod from the NodePool's latest rotations is not replaced yet.
+
+    Another lane that is rotating a node without a successor also blocks. Return None if everything has
+    been replaced, or if there was no rotation.
+    """
     lanes = lanes_of(obs.pool)
-    return _gate(
-        (e for lane in lanes for e in _of_a_lane(obs, lane, policy, reader)), policy, obs.now
+    return _to_start_blocker(
+        (entry for lane in lanes for entry in _missing_in_lane(obs, lane, policy, reader)),
+        policy,
+        obs.now,
     )
 
 
 def homeless(
     policy: Policy, reader: Reader, workloads: frozenset[str], now: datetime
 ) -> StartBlocker | None:
-    """Recreate takes from no workload that has a Pod without a node, whoever has caused that."""
-    pods = _pending(reader, workloads) if policy.recreate else ()
-    missing = (Missing(f"Pod {p.key} has no node", _made(p, now)) for p in pods if not p.node_name)
-    return _gate(missing, policy, now)
+    """Return a start blocker if the strategy is Recreate and one of ``workloads`` has an unscheduled Pod.
+
+    Such a workload must not lose another Pod, whatever made the first one unschedulable. Return None if
+    nothing blocks.
+    """
+    pods = _pending_pods(reader, workloads) if policy.recreate else ()
+    missing = (
+        Missing(f"Pod {p.key} has no node", _created_at(p, now)) for p in pods if not p.node_name
+    )
+    return _to_start_blocker(missing, policy, now)
 
 
 def is_to_be_confirmed(pool: Pool, policy: Policy, now: datetime) -> bool:
-    """Whether a replacement has had its time, and nobody has seen it up yet.
+    """Return whether it is time to verify that the node and Pods of the last Recreate rotation were replaced.
 
-    It is looked at even if no other node is due: to warn, or to forget its workloads, whose later
-    troubles are none of ours.
+    That is the case once ``readyTimeout`` and the cooldown have passed, for as long as the NodePool has
+    the ``last-workloads`` annotation. The caller verifies even if no other node is due. It then either
+    emits a warning or removes the annotation, so that later problems of those workloads are not blamed
+    on the rotation.
     """
     ended = pool.last_rotation_at
     if not policy.recreate or not pool.last_workloads or not isinstance(ended, datetime):
@@ -60,15 +87,19 @@ def is_to_be_confirmed(pool: Pool, policy: Policy, now: datetime) -> bool:
     return is_overdue(policy, ended, now) and held_until(pool, policy, now) is None
 
 
-def _gate(missing: Iterable[Missing], policy: Policy, now: datetime) -> StartBlocker | None:
-    first = min(missing, key=lambda each: each.since, default=None)
-    if first is None:
+def _to_start_blocker(
+    missing: Iterable[Missing], policy: Policy, now: datetime
+) -> StartBlocker | None:
+    oldest = min(missing, key=lambda each: each.since, default=None)
+    if oldest is None:
         return None
-    late = is_overdue(policy, first.since, now)
-    return StartBlocker(Reason.AWAITING_REPLACEMENT, now + POLL, first.what, overdue=late)
+    late = is_overdue(policy, oldest.since, now)
+    return StartBlocker(Reason.AWAITING_REPLACEMENT, now + POLL, oldest.what, overdue=late)
 
 
-def _of_a_lane(obs: Observation, pool: Pool, policy: Policy, reader: Reader) -> Iterator[Missing]:
+def _missing_in_lane(
+    obs: Observation, pool: Pool, policy: Policy, reader: Reader
+) -> Iterator[Missing]:
     if pool.anchor is not None and pool.mode is not Mode.SURGE:
         yield Missing(f"NodeClaim {pool.anchor} goes without a successor already", obs.now)
         return
@@ -76,46 +107,59 @@ def _of_a_lane(obs: Observation, pool: Pool, policy: Policy, reader: Reader) -> 
     if not isinstance(ended, datetime):
         return
     began = shifted(ended, -t_rot(policy, pool.termination_grace_period))
-    settled = shifted(ended, _STRAGGLERS)
-    living = [claim for claim in obs.claims if not claim.deleting]
-    since = [claim for claim in living if claim.created >= began]
-    # Once a node has come, those of a later time are the pool's growth.
-    grows = not pool.static and any(claim.ready for claim in since)
-    for claim in since:
-        if not claim.ready and not (grows and claim.created > settled):
+    settled = shifted(ended, _POD_RECREATION_DELAY)
+    remaining_claims = [claim for claim in obs.claims if not claim.deleting]
+    new_claims = [claim for claim in remaining_claims if claim.created >= began]
+    # Once one new node is Ready, nodes created after `settled` count as scale-up, not as replacements.
+    later_nodes_are_growth = not pool.static and any(claim.ready for claim in new_claims)
+    for claim in new_claims:
+        if not claim.ready and not (later_nodes_are_growth and claim.created > settled):
             yield Missing(f"NodeClaim {claim.name} isn't Ready yet", max(ended, claim.created))
-    if len(living) < pool.replicas:
-        yield Missing(f"{len(living)} of {pool.replicas} nodes are there", ended)
-    for pod in _pending(reader, pool.last_workloads):
-        made = _made(pod, ended)
-        # One without a node may have been made anew since, or early in a drain that took too long.
-        waits = not pod.node_name and (policy.recreate or (began <= made and not grows))
-        if waits or began <= made <= settled:
-            yield Missing(f"Pod {pod.key} doesn't run yet", max(ended, made))
-    # A fallback would only leave its node to expire, for a Pod that may never have been Ready.
-    for pod in _unready(reader, pool.last_workloads, since, ended) if policy.recreate else ():
-        if began <= (made := _made(pod, ended)) <= settled:
-            yield Missing(f"Pod {pod.key} isn't Ready yet", max(ended, made))
+    if len(remaining_claims) < pool.replicas:
+        yield Missing(f"{len(remaining_claims)} of {pool.replicas} nodes are there", ended)
+    for pod in _pending_pods(reader, pool.last_workloads):
+        created = _created_at(pod, ended)
+        # An unscheduled Pod can be a replacement even if it was not created between `began` and `settled`.
+        # It may have been recreated again since, or created early in a drain that took too long.
+        awaits_node = not pod.node_name and (
+            policy.recreate or (began <= created and not later_nodes_are_growth)
+        )
+        if awaits_node or began <= created <= settled:
+            yield Missing(f"Pod {pod.key} doesn't run yet", max(ended, created))
+    # Only Recreate waits for Pods to be Ready. A forceful fallback that waited would let its node expire,
+    # because of a Pod that may never have been Ready.
+    for pod in (
+        _unready_pods(reader, pool.last_workloads, new_claims, ended) if policy.recreate else ()
+    ):
+        if began <= (created := _created_at(pod, ended)) <= settled:
+            yield Missing(f"Pod {pod.key} isn't Ready yet", max(ended, created))
 
 
-def _unready(
-    reader: Reader, workloads: frozenset[str], new: list[Claim], ended: datetime
+def _unready_pods(
+    reader: Reader, workloads: frozenset[str], new_claims: list[Claim], ended: datetime
 ) -> list[Pod]:
-    """Their Pods that run on a new node and don't serve: one that crashes there isn't Pending."""
-    nearest = sorted(new, key=lambda claim: (abs(claim.created - ended), claim.name))[:_MOST_NODES]
+    """Return the Pods of ``workloads`` that are Running on one of the new nodes but are not Ready.
+
+    A Pod that crashes on a new node is not Pending, so the list of Pending Pods does not include it.
+    """
+    nearest = sorted(new_claims, key=lambda claim: (abs(claim.created - ended), claim.name))[
+        :_MAX_NODES_TO_READ
+    ]
     pods = (pod for claim in nearest if workloads for pod in reader.pods_on(claim.node_name))
-    return _of(workloads, (pod for pod in pods if pod.phase == "Running" and pod.unready))
+    return _pods_of_workloads(
+        workloads, (pod for pod in pods if pod.phase == "Running" and pod.unready)
+    )
 
 
-def _pending(reader: Reader, workloads: frozenset[str]) -> list[Pod]:
-    """Their Pods that don't run, and that a new node could take."""
-    return _of(workloads, reader.pending_pods()) if workloads else []
+def _pending_pods(reader: Reader, workloads: frozenset[str]) -> list[Pod]:
+    """Return the Pending Pods of ``workloads`` that could be scheduled on a new node."""
+    return _pods_of_workloads(workloads, reader.pending_pods()) if workloads else []
 
 
-def _of(workloads: frozenset[str], pods: Iterable[Pod]) -> list[Pod]:
-    movers = reschedulable(sorted(pods, key=lambda pod: pod.key))
-    return [pod for pod in movers if workloads_of((pod,), ()) & workloads]
+def _pods_of_workloads(workloads: frozenset[str], pods: Iterable[Pod]) -> list[Pod]:
+    movable_pods = reschedulable(sorted(pods, key=lambda pod: pod.key))
+    return [pod for pod in movable_pods if workloads_of((pod,), ()) & workloads]
 
 
-def _made(pod: Pod, otherwise: datetime) -> datetime:
-    return pod.created if isinstance(pod.created, datetime) else otherwise
+def _created_at(pod: Pod, default: datetime) -> datetime:
+    return pod.created if isinstance(pod.created, datetime) else default

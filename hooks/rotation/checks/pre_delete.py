@@ -1,7 +1,18 @@
-"""The last question before a delete, asked live: what would become of the node's Pods?
+"""The last checks before a NodeClaim is deleted: can its Pods be evicted, and can they run elsewhere?
 
-Leaves whether a successor is up at all to :mod:`hooks.rotation.checks.guards`, and the scheduler's rules to
-:mod:`hooks.rotation.successor.fit`.
+:func:`objection` runs the checks on fresh data from the API server. It is called while a surge waits,
+and again by :func:`hooks.rotation.checks.guards.delete_guard` just before the delete.
+
+To add a check before the delete:
+
+1. Add a :class:`Reason` in :mod:`hooks.rotation.model.reasons`, and describe it in ``docs/runbook.md``.
+2. Return an :class:`Objection` with that reason from :func:`objection`. A check of the successor node
+   belongs in ``_check_successor_node``. Put cheap checks before those that list objects.
+3. Add the reason to :data:`hooks.rotation.checks.guards.ROLLBACK`, so that the rotation returns to
+   waiting if the check fails at the last moment.
+
+:mod:`hooks.rotation.checks.guards` checks whether the successor node is up at all.
+:mod:`hooks.rotation.successor.fit` has the scheduler's rules for whether a Pod fits on a Node.
 """
 
 from __future__ import annotations
@@ -31,37 +42,50 @@ from hooks.rotation.successor.size import size
 
 @dataclass(frozen=True, slots=True)
 class Objection:
-    """Why the node can't go now; with a ``cause`` where another host might do."""
+    """A reason why the NodeClaim being rotated must not be deleted yet.
+
+    ``detail`` explains the reason to the user. ``cause`` is set if the problem lies with the chosen
+    successor node, so that a different node might solve it.
+    """
 
     reason: Reason
     detail: str
     cause: Cause | None = None
     awaits_handover: bool = False
-    """All else is ready, and the cordon may yet make an operator move a role away."""
+    """Whether the only obstacle is a PodDisruptionBudget that protects a role, such as a database's primary.
+
+    Cordoning the old node may make the database's operator move that role to another Pod.
+    """
 
 
 def objection(reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim) -> Objection | None:
-    """What speaks against the delete, once a successor is up or none is wanted."""
+    """Return the first reason not to delete the NodeClaim now, or None if all checks pass.
+
+    Call this function once the successor node is up, or if the rotation does not use a successor.
+    """
     node = reader.node(claim.node_name)
     if node is not None and node.opted_out:
         return Objection(
             Reason.OPTED_OUT, f"an operator has set do-not-disrupt on Node {node.name}"
         )
-    endless = endless_drain(reader, claim)
-    if endless is not None and endless_drain(reader, claim, before_cordon=True):
-        return Objection(Reason.DRAIN_CANNOT_END, endless)
+    drain_problem = endless_drain(reader, claim)
+    if drain_problem is not None and endless_drain(reader, claim, before_cordon=True):
+        return Objection(Reason.DRAIN_CANNOT_END, drain_problem)
     pod = reader.placeholder(name_of(claim.name)) if write.mode is Mode.SURGE else None
     host = None if pod is None else reader.node(pod.node_name)
-    # Before the lists: a surge waits here for many passes.
-    if host is not None and (early := _to_the_host(reader, write, pool, claim, host)) is not None:
-        return early
-    hold = in_the_way(reader, pool, claim, write.policies, write.now)
-    if hold is not None:
-        return Objection(Reason.WORKLOAD_BUSY, hold.worded)
-    against = None if host is None else _of_the_pods(reader, pool, claim, host)
-    if against is None and endless is not None:
-        return Objection(Reason.DRAIN_CANNOT_END, endless, awaits_handover=True)
-    return against
+    # Check the successor node before the expensive list calls below: a surge waits here for many syncs.
+    if (
+        host is not None
+        and (node_objection := _check_successor_node(reader, write, pool, claim, host)) is not None
+    ):
+        return node_objection
+    reservation = in_the_way(reader, pool, claim, write.policies, write.now)
+    if reservation is not None:
+        return Objection(Reason.WORKLOAD_BUSY, reservation.worded)
+    fit_objection = None if host is None else _check_pods_fit(reader, pool, claim, host)
+    if fit_objection is None and drain_problem is not None:
+        return Objection(Reason.DRAIN_CANNOT_END, drain_problem, awaits_handover=True)
+    return fit_objection
 
 
 def in_the_way(
@@ -71,64 +95,84 @@ def in_the_way(
     policies: tuple[Policy | BrokenPolicy, ...],
     now: datetime,
 ) -> WorkloadReservation | None:
-    """Another rotation that takes, or has just taken, from a workload that is on the node now."""
-    holds = holds_of_others(reader, pool, policies, now)
-    taken = [hold for hold in holds if hold.keeps_from_deleting(pool)]
-    return holder(taken, workloads_on(reader, claim.node_name)) if taken else None
+    """Return another rotation's reservation of a workload that has a Pod on the NodeClaim's Node, or None.
+
+    A reservation counts if the other rotation is evicting Pods of that workload, is about to, or has just
+    done so. Two rotations must not evict Pods of one workload at the same time.
+    """
+    reservations = holds_of_others(reader, pool, policies, now)
+    blocking = [
+        reservation for reservation in reservations if reservation.keeps_from_deleting(pool)
+    ]
+    return holder(blocking, workloads_on(reader, claim.node_name)) if blocking else None
 
 
-def _to_the_host(
+def _check_successor_node(
     reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim, host: Node
 ) -> Objection | None:
     if is_anothers(pool, host):
         return Objection(Reason.HOST_TAKEN, f"Node {host.name} is another rotation's")
     owner = claim_of(reader, host, write.successor)
     if owner is None or not owner.initialized:
-        why = f"the NodeClaim of Node {host.name} isn't Initialized"
-        return Objection(Reason.HOST_NOT_INITIALIZED, why)
+        detail = f"the NodeClaim of Node {host.name} isn't Initialized"
+        return Objection(Reason.HOST_NOT_INITIALIZED, detail)
     if is_next_in_line(write.policy, pool, owner, claim, write.now):
         return Objection(Reason.HOST_DUE, f"Node {host.name} is due itself", Cause.DUE)
     return None
 
 
-def _of_the_pods(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Objection | None:
-    found = _misfit(reader, pool, claim, host)
-    if found is None:
+def _check_pods_fit(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Objection | None:
+    failure = _first_pod_not_fitting(reader, pool, claim, host)
+    if failure is None:
         return None
-    why = f"Pod {found.pod.key} {found.why}; so Node {host.name} is no successor"
-    return Objection(Reason.POD_DOES_NOT_FIT, why, found.cause)
+    detail = f"Pod {failure.pod.key} {failure.why}; so Node {host.name} is no successor"
+    return Objection(Reason.POD_DOES_NOT_FIT, detail, failure.cause)
 
 
-def _misfit(reader: Reader, pool: Pool, claim: Claim, node: Node) -> Misfit | None:
+def _first_pod_not_fitting(reader: Reader, pool: Pool, claim: Claim, node: Node) -> Misfit | None:
     pods = pods_with_volumes(reader, claim.node_name)
-    movers, old = reschedulable(pods), reader.node(claim.node_name) or Node(claim.node_name)
-    if any(volume.driver for pod in movers for volume in pod.volumes):
+    pods_to_move, old_node = (
+        reschedulable(pods),
+        reader.node(claim.node_name) or Node(claim.node_name),
+    )
+    if any(volume.driver for pod in pods_to_move for volume in pod.volumes):
         host = Host(node, pods_with_volumes(reader, node.name), reader.volume_limits(node.name))
     else:
         host = Host(node, reader.pods_on(node.name))
-    found = misfit(movers, old, host)
-    if found is None or found.cause is Cause.UNPREPARED:
-        return found
-    room = size(pool, reader.claim(claim.name) or claim, old, pods, reader.daemon_sets())
-    return misfit(movers, old, host, room.shortfall)
+    failure = misfit(pods_to_move, old_node, host)
+    if failure is None or failure.cause is Cause.UNPREPARED:
+        return failure
+    placeholder_size = size(
+        pool, reader.claim(claim.name) or claim, old_node, pods, reader.daemon_sets()
+    )
+    return misfit(pods_to_move, old_node, host, placeholder_size.shortfall)
 
 
 def came_for(other: Claim, candidate: Claim) -> bool:
-    """Whether a NodeClaim is younger than the candidate's attempt."""
+    """Return whether the NodeClaim ``other`` was created after the attempt to rotate ``candidate`` began."""
     return isinstance(candidate.started_at, datetime) and other.created > candidate.started_at
 
 
 def is_next_in_line(
     policy: Policy, pool: Pool, host: Claim, candidate: Claim, now: datetime
 ) -> bool:
-    """Whether the Pods would have to move again soon. A new node never is, or none would ever do."""
+    """Return whether ``host``, the successor node's NodeClaim, is itself due for rotation.
+
+    Pods that moved to such a node would soon have to move again. A NodeClaim created since the attempt
+    to rotate ``candidate`` started never counts as due, because otherwise no successor might ever be
+    accepted.
+    """
     if came_for(host, candidate) or host.created == candidate.started_at:
         return False
     return is_due(policy, pool, host, derive(policy, pool, now), now)
 
 
 def claim_of(reader: Reader, host: Node, successor: str | None) -> Claim | None:
-    """The live NodeClaim of a host: its owner, else the one that says that this is its Node."""
+    """Return the NodeClaim of the Node ``host`` from the API server, or None if none is found.
+
+    The NodeClaim in the Node's owner reference is preferred. Failing that, the NodeClaim named
+    ``successor`` is returned if its status names this Node.
+    """
     owner = reader.claim(host.owner_claim) if host.owner_claim else None
     if owner is not None or successor is None:
         return owner

@@ -1,1 +1,4 @@
-"""What a pass tells: Events, gauges, the status of policies. Nothing here decides anything."""
+"""Builds what a sync reports: Events, log lines, gauge values and the status of RotationPolicies.
+
+Nothing in this package decides whether or how a node is rotated.
+"""

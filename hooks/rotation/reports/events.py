@@ -1,7 +1,19 @@
-"""The Events that end or fail an attempt: each has one deterministic name, so each counts once.
+"""Builds the Kubernetes Events of a rotation: its start, its problems, and its outcome.
 
-Owns what an Event's name is made of, for all Events. Leaves those that don't end anything to
-:mod:`hooks.rotation.reports.events`.
+The functions return :class:`Announce` values, and :mod:`hooks.cluster.events` creates the Events. Syncs
+repeat, so each Event has a deterministic name (:func:`event_name`). The API server rejects a second
+Event with the same name, which is why an outcome is reported and counted in the metrics only once.
+
+To add an Event:
+
+1. Add its reason to ``EVENTS`` in :mod:`hooks.names`, and to ``NORMAL_EVENTS`` unless it is a Warning.
+2. Build the Event here. :func:`of_attempt` makes one Event for each rotation attempt. Otherwise use
+   :func:`about_pool` or :func:`about_claim`, with a name made from values that are stored in the cluster.
+   A name made from the current time would produce a new Event in every sync.
+3. Add the Event to the ``announcements`` of the ``Decision`` that the step returns.
+4. Add a row to the table of Events in ``docs/observability.md``.
+
+Warnings about a NodePool's configuration belong in :mod:`hooks.rotation.reports.pool_warnings`.
 """
 
 from __future__ import annotations
@@ -23,32 +35,37 @@ SUCCESS: Final = "success"
 FAILURE: Final = "failure"
 EXPIRED: Final = "expired"
 FALLBACK: Final = "fallback"
-"""Counts a node that was deleted without a successor; its end counts apart from that."""
+"""The outcome that counts a forceful fallback, in which a node is deleted without a successor node.
+
+The end of that rotation is counted separately.
+"""
 NOTHING: Final = ""
-"""An Event that counts nothing."""
+"""The outcome of an Event that is not counted in the metrics."""
 SURGE_WAIT: Final = "surge_wait"
 DRAIN: Final = "drain"
 
 
 def event_name(*parts: str) -> str:
-    """A name that is the same for the same transition, and a valid one for an Event."""
+    """Return a valid Event name made from a hash of ``parts``, so that equal parts give the same name."""
     digest = hashlib.sha256("\0".join(parts).encode()).hexdigest()
     return f"noderotation-{digest[:40]}"
 
 
-def _terminal_name(view: View) -> str:
-    """The one name that success and expired share.
+def _final_event_name(view: View) -> str:
+    """Return the name that a rotation's RotationCompleted and RotationExpired Events share.
 
-    An anchor of the original controller has no UID, and once the claim is gone nobody knows it any
-    more: its name stands for it from the first Event on.
+    Sharing the name ensures that only one of the two is created. The name is made from the NodeClaim's
+    UID as recorded on the NodePool. The original Go controller records no UID, and the UID cannot be
+    looked up once the NodeClaim is gone. For its rotations, the NodeClaim's name is always used
+    instead.
     """
     return event_name(view.pool.uid, view.pool.anchor_uid or view.pool.anchor or "", "terminal")
 
 
 def completed(view: View) -> Announce:
-    """The candidate is gone after a drain that we began."""
+    """Return the RotationCompleted Event, for a NodeClaim that noderotation deleted and that is now gone."""
     return Announce(
-        name=_terminal_name(view),
+        name=_final_event_name(view),
         reason=Reason.ROTATION_COMPLETED,
         outcome=SUCCESS,
         warning=False,
@@ -62,17 +79,21 @@ def completed(view: View) -> Announce:
 
 
 def durations(pool: Pool, now: datetime) -> tuple[tuple[str, timedelta], ...]:
-    """What the phases of the rotation that ends now took, as far as that can be read."""
-    found: list[tuple[str, timedelta]] = []
-    wait = _span(pool.surge_wait)
+    """Return how long the rotation that ends ``now`` waited for its successor node and for the drain.
+
+    Each entry is a phase and its duration. A phase is left out if its annotation on the NodePool is
+    missing or invalid.
+    """
+    phases: list[tuple[str, timedelta]] = []
+    wait = _parse_optional_duration(pool.surge_wait)
     if wait is not None:
-        found.append((SURGE_WAIT, wait))
+        phases.append((SURGE_WAIT, wait))
     if isinstance(pool.draining_at, datetime):
-        found.append((DRAIN, elapsed(pool.draining_at, now)))
-    return tuple(found)
+        phases.append((DRAIN, elapsed(pool.draining_at, now)))
+    return tuple(phases)
 
 
-def _span(text: str | None) -> timedelta | None:
+def _parse_optional_duration(text: str | None) -> timedelta | None:
     try:
         return parse_duration(text) if text else None
     except ValueError:
@@ -80,10 +101,13 @@ def _span(text: str | None) -> timedelta | None:
 
 
 def expired(view: View) -> Announce:
-    """``vanished`` and ``deleted-by-others``: the candidate went, or is going, and not by us."""
+    """Return the RotationExpired Event, for a NodeClaim that something else deleted during its rotation.
+
+    The ``vanished`` and ``deleted-by-others`` steps emit this Event.
+    """
     uid = view.claim.uid if view.claim is not None else view.pool.anchor_uid
     return Announce(
-        name=_terminal_name(view),
+        name=_final_event_name(view),
         reason=Reason.ROTATION_EXPIRED,
         outcome=EXPIRED,
         warning=True,
@@ -97,7 +121,11 @@ def expired(view: View) -> Announce:
 
 
 def failed(view: View, claim: Claim, retry: int, why: str) -> Announce:
-    """``roll-back``, ``retry`` and ``rest``: one attempt failed; the name carries the retry count."""
+    """Return the RotationFailed Event for attempt number ``retry`` to rotate the NodeClaim.
+
+    The Event's name includes that number. The ``roll-back``, ``retry`` and ``rest`` steps can therefore
+    all emit the Event, and each failure is still counted once.
+    """
     return Announce(
         name=event_name(view.pool.uid, claim.uid, "failure", str(retry)),
         reason=Reason.ROTATION_FAILED,
@@ -111,21 +139,18 @@ def failed(view: View, claim: Claim, retry: int, why: str) -> Announce:
     )
 
 
-# The Events on the way of a rotation: one for each transition, named by when that was persisted.
-#
-# Owns what they say and what their names are made of. Leaves the ends of a rotation, and what a name
-# is, to :mod:`hooks.rotation.reports.events`, and what holds of a pool at large to
-# :mod:`hooks.rotation.reports.pool_warnings`.
-
 RECENT: Final = timedelta(minutes=30)
-"""For how long a delete is still told by later passes: API servers keep an Event for an hour."""
+"""How long later syncs keep retrying an Event, and how often the DrainStuck Event is repeated.
 
-_CLAMPED: Final = {
+The API server keeps an Event for an hour. A retry after that would create the Event a second time.
+"""
+
+_CLAMP_REASONS: Final = {
     ClampOutcome.CLAMPED: names.SURGE_CLAMPED,
     ClampOutcome.REFUSED: names.SURGE_CLAMP_REFUSED,
     ClampOutcome.BAND_EXCEEDED: names.SURGE_CLAMP_BAND_EXCEEDED,
 }
-_MEANING: Final = {
+_CLAMP_MESSAGES: Final = {
     ClampOutcome.CLAMPED: "the placeholder asks for less than the Pods on the node do",
     ClampOutcome.REFUSED: "no new node of this shape has room for these; it takes a larger one",
     ClampOutcome.BAND_EXCEEDED: "the placeholder asks for less than the Pods on the node do, by "
@@ -134,7 +159,7 @@ _MEANING: Final = {
 
 
 def about_pool(pool: Pool, name: str, reason: str, note: str, now: datetime) -> Announce:
-    """An Event on the NodePool that counts nothing."""
+    """Return an Event about the NodePool that is not counted in the metrics."""
     return Announce(
         name=name,
         reason=reason,
@@ -149,7 +174,7 @@ def about_pool(pool: Pool, name: str, reason: str, note: str, now: datetime) -> 
 
 
 def about_claim(claim: Claim, name: str, reason: str, note: str, now: datetime) -> Announce:
-    """An Event on a NodeClaim that counts nothing."""
+    """Return an Event about the NodeClaim that is not counted in the metrics."""
     return Announce(
         name=name,
         reason=reason,
@@ -164,14 +189,22 @@ def about_claim(claim: Claim, name: str, reason: str, note: str, now: datetime) 
 
 
 def started(view: View, claim: Claim, at: datetime) -> Announce:
-    """``await-successor`` and ``retry``: an attempt begins; ``at`` is what its started-at says."""
+    """Return the RotationStarted Event for an attempt to rotate the NodeClaim.
+
+    ``at`` is the attempt's ``started-at`` time, which gives each attempt its own Event. The
+    ``await-successor`` and ``retry`` steps emit this Event.
+    """
     name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_stamp(at))
     note = f"the rotation of NodeClaim {claim.name} on Node {claim.node_name or '(none)'} begins"
     return about_pool(view.pool, name, names.ROTATION_STARTED, note, view.now)
 
 
 def fell_back(view: View) -> Announce:
-    """The candidate was deleted without a successor, which happens to a claim once."""
+    """Return the Event that reports that the NodeClaim was deleted without a successor node.
+
+    The Event is RotationStarted under the Recreate strategy, and a ForcefulFallback warning otherwise.
+    Its name includes no time, because a NodeClaim is deleted only once.
+    """
     pool = view.pool
     reason = Reason.FORCEFUL_FALLBACK
     uid = view.claim.uid if view.claim is not None else pool.anchor_uid
@@ -194,45 +227,57 @@ def fell_back(view: View) -> Announce:
 
 
 def governance_lost(view: View, claim: Claim, why: Reason) -> Announce | None:
-    """A rotation that had begun is rolled back; None when nothing of it can be seen."""
+    """Return the Event for a rotation that is rolled back because no RotationPolicy governs the NodePool.
+
+    Return None if the NodeClaim's annotations show no sign that the rotation had begun.
+    """
     since = claim.started_at or (claim.failed_at if claim.state is not None else None)
     if since is None and claim.state is None:
         return None
-    name = event_name(view.pool.uid, claim.uid, Reason.GOVERNANCE_LOST, _key(since))
+    name = event_name(view.pool.uid, claim.uid, Reason.GOVERNANCE_LOST, _timestamp_key(since))
     note = f"the rotation of NodeClaim {claim.name} was rolled back, because no RotationPolicy"
     note += f" governs the NodePool any more ({why.value})"
     return about_pool(view.pool, name, Reason.GOVERNANCE_LOST, note, view.now)
 
 
 def of_attempt(pool: Pool, claim: Claim, reason: str, note: str, now: datetime) -> Announce:
-    """Something of one attempt that is told once for it, however often it comes back."""
-    name = event_name(pool.uid, claim.uid, reason, _key(claim.started_at))
+    """Return an Event about the NodeClaim that is created only once per ``reason`` and rotation attempt."""
+    name = event_name(pool.uid, claim.uid, reason, _timestamp_key(claim.started_at))
     return about_claim(claim, name, reason, note, now)
 
 
 def clamped(pool: Pool, claim: Claim, clamp: Clamp, now: datetime) -> tuple[Announce, ...]:
-    """What the clamp did to the placeholder's size, if anything."""
-    reason = _CLAMPED.get(clamp.outcome)
+    """Return an Event if the old node's Pods request more than a new node of the same type offers.
+
+    The Event reports whether the placeholder Pod's requests were reduced to fit. The tuple is empty if no
+    reduction was needed.
+    """
+    reason = _CLAMP_REASONS.get(clamp.outcome)
     if reason is None:
         return ()
-    cuts = ", ".join(_cut(cut) for cut in clamp.cuts)
-    return (of_attempt(pool, claim, reason, f"{_MEANING[clamp.outcome]}: {cuts}", now),)
+    cuts = ", ".join(_format_clamped_resource(cut) for cut in clamp.cuts)
+    return (of_attempt(pool, claim, reason, f"{_CLAMP_MESSAGES[clamp.outcome]}: {cuts}", now),)
 
 
-def _cut(cut: Cut) -> str:
+def _format_clamped_resource(cut: Cut) -> str:
     wanted, limit = format_quantity(cut.wanted), format_quantity(cut.limit)
     return f"{cut.resource} {limit} of {wanted}"
 
 
 def drain_stuck(rotation: Rotation, since: datetime, blockers: str, progress: str) -> Announce:
-    """The drain takes longer than it ever should; ``since`` is when the claim was deleted."""
+    """Return the DrainStuck Event for a drain that takes too long.
+
+    ``since`` is when the NodeClaim was deleted.
+    """
     claim = rotation.claim
-    # Another name every half hour: whoever looks in the morning finds one that isn't forgotten yet.
-    turn = since + (rotation.now - since) // RECENT * RECENT
-    name = event_name(rotation.pool.uid, claim.uid, Reason.DRAIN_STUCK, format_stamp(turn))
+    # Events expire after an hour. A new name every half hour keeps one visible while the drain is stuck.
+    interval_start = since + (rotation.now - since) // RECENT * RECENT
+    name = event_name(
+        rotation.pool.uid, claim.uid, Reason.DRAIN_STUCK, format_stamp(interval_start)
+    )
     note = f"the drain goes on since {format_stamp(since)}: {blockers}; {progress}"
     return about_claim(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
 
 
-def _key(stamp: Stamp) -> str:
+def _timestamp_key(stamp: Stamp) -> str:
     return format_stamp(stamp) if isinstance(stamp, datetime) else ""

@@ -1,6 +1,7 @@
-"""What the gauges of a pool show: counted anew at every pass, from its request alone.
+"""Computes the values of a NodePool's Prometheus gauges.
 
-Owns the counting. Leaves names and text to :mod:`hooks.telemetry`.
+Every sync computes the values again, from the hook request alone. :mod:`hooks.telemetry` defines the
+metrics' names and help texts.
 """
 
 from __future__ import annotations
@@ -22,7 +23,10 @@ from hooks.rotation.state.lanes import in_flight
 
 
 def short_leads(view: View) -> list[Claim]:
-    """The claims whose own lifetime doesn't leave them the chances that they should have."""
+    """Return the NodeClaims whose own ``expireAfter`` leaves them too few maintenance windows.
+
+    The list is empty if no valid RotationPolicy governs the NodePool.
+    """
     governed = view.governed
     if governed is None:
         return []
@@ -30,15 +34,16 @@ def short_leads(view: View) -> list[Claim]:
     return [claim for claim in view.obs.claims if is_short_of_lead(policy, schedule, claim)]
 
 
-def figures(view: View, decision: Decision, short: list[Claim]) -> Figures:
-    """Count; a pool that no readable policy governs has its state and its deadlines alone to show.
+def figures(view: View, decision: Decision, short_lead_claims: list[Claim]) -> Figures:
+    """Return the values of the NodePool's gauges after this sync.
 
-    Without a deadline (Never, or none that can be read) what is derived from it is zero.
+    If no valid RotationPolicy governs the NodePool, only the values about its state and its nodes' expiry
+    are set. Values that depend on an expiry time are zero if ``expireAfter`` is ``Never`` or invalid.
     """
     pool, claims = view.pool, view.obs.claims
-    ends = (deadline(claim) for claim in claims if not claim.deleting)
-    nearest = min((end for end in ends if end is not None), default=None)
-    known = Figures(
+    deadlines = (deadline(claim) for claim in claims if not claim.deleting)
+    nearest = min((end for end in deadlines if end is not None), default=None)
+    base_figures = Figures(
         in_progress=len(in_flight(pool)),
         conflict=view.governance.kind in {Kind.CONFLICT, Kind.INVALID},
         freeze_until=pool.freeze if view.frozen else None,
@@ -49,18 +54,26 @@ def figures(view: View, decision: Decision, short: list[Claim]) -> Figures:
         slack=ZERO if nearest is None else nearest - view.now,
     )
     governed = view.governed
-    return known if governed is None else _governed(governed, decision, short, known)
+    return (
+        base_figures
+        if governed is None
+        else _add_policy_figures(governed, decision, short_lead_claims, base_figures)
+    )
 
 
 def of_the_pass(decisions: Sequence[Decision]) -> tuple[Figures, Reason]:
-    """The figures and the one reason of all lanes: a stuck drain's, else that of the first."""
-    stuck = any(each.reason is Reason.DRAIN_STUCK for each in decisions)
+    """Return the NodePool's gauge values and the one reason to report, given the decision of each lane.
+
+    The reason is ``DRAIN_STUCK`` if any lane's drain is stuck, and otherwise that of the first decision.
+    The values come from the last decision, which is the only one that computes them.
+    """
+    stuck = any(decision.reason is Reason.DRAIN_STUCK for decision in decisions)
     reason = Reason.DRAIN_STUCK if stuck else decisions[0].reason
     return replace(decisions[-1].figures, drain_stuck=stuck), reason
 
 
-def _governed(
-    governed: Governed, decision: Decision, short: list[Claim], known: Figures
+def _add_policy_figures(
+    governed: Governed, decision: Decision, short_lead_claims: list[Claim], base_figures: Figures
 ) -> Figures:
     obs, policy, schedule = governed.obs, governed.policy, governed.schedule
     now = obs.now
@@ -68,7 +81,7 @@ def _governed(
     if eligible is None:
         eligible = sum(is_eligible(obs, governed.situation, claim) for claim in obs.claims)
     return replace(
-        known,
+        base_figures,
         conflict=any(blockers_of_policy(policy)),
         candidates=eligible,
         window_active=open_occurrence(policy.windows, now) is not None,
@@ -78,6 +91,6 @@ def _governed(
         t_rot_est=schedule.t_rot_est,
         t_rot=schedule.t_rot,
         period=schedule.period,
-        short_lead=len(short),
+        short_lead=len(short_lead_claims),
         next_window=next_opening(policy.windows, now),
     )

@@ -1,7 +1,8 @@
-"""What keeps rotations from starting even in a window, until it is over or somebody takes it back.
+"""Describes what prevents rotations from starting even in a maintenance window, such as a freeze.
 
-Owns the words, which the status, ``check`` and ``rotate`` share. All are told at once, and nothing
-is decided on them: that is left to :mod:`hooks.rotation.checks.start`.
+The RotationPolicy status and the ``check`` and ``rotate`` commands share these descriptions, and show
+all that apply. They are only for display: :mod:`hooks.rotation.checks.start` decides whether a rotation
+starts.
 """
 
 from __future__ import annotations
@@ -21,7 +22,11 @@ SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
 
 @dataclass(frozen=True, slots=True)
 class HeldBy:
-    """One of them, as a word and as a clause; ``until`` None: it doesn't end by the clock."""
+    """Something that prevents rotations from starting, such as a freeze or a suspended RotationPolicy.
+
+    ``word`` is a short label, and ``why`` is a clause for use in a message. ``until`` is when the
+    obstacle ends, or None if it has no end time.
+    """
 
     word: str
     why: str
@@ -29,7 +34,10 @@ class HeldBy:
 
 
 def policy_holds(policy: Policy, now: datetime, *, suspended: bool) -> Iterator[HeldBy]:
-    """What holds all pools of a policy; ``suspended`` is the setting of the hook server."""
+    """Yield everything that prevents rotations from starting in all NodePools of the RotationPolicy.
+
+    ``suspended`` is the hook server's ``NODEROTATION_SUSPEND`` setting.
+    """
     if suspended:
         yield HeldBy(SUSPEND_SETTING, f"all rotation is suspended ({SUSPEND_SETTING})")
     if policy.suspend:
@@ -43,7 +51,11 @@ def policy_holds(policy: Policy, now: datetime, *, suspended: bool) -> Iterator[
 
 
 def pool_holds(pool: Pool, policy: Policy | BrokenPolicy, now: datetime) -> Iterator[HeldBy]:
-    """What holds one pool and isn't its policy's doing."""
+    """Yield each problem or setting of the NodePool itself that prevents rotations from starting.
+
+    These are its deletion, a freeze, an invalid timestamp annotation, and being unable to provision
+    nodes.
+    """
     if pool.deleting:
         yield HeldBy("deletion", "it is being deleted")
     if isinstance(pool.freeze, datetime) and now < pool.freeze:

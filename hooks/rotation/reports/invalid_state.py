@@ -1,7 +1,7 @@
-"""State that is there and can't be read: it holds, and says so once.
+"""Reports noderotation's annotations on a NodePool or NodeClaim whose values cannot be parsed.
 
-What each unreadable value makes a pass do is with the reader of that value; here they are only
-collected.
+Each invalid value is logged once and gets one MalformedState Event. The code that uses an annotation
+decides what an invalid value means. For example, an invalid ``freeze`` counts as a freeze.
 """
 
 from __future__ import annotations
@@ -18,53 +18,60 @@ from hooks.rotation.reports.events import about_claim, about_pool, event_name
 from hooks.rotation.state.lanes import lanes_of
 
 LONGEST_QUOTE: Final = 64
-"""How much of an unreadable value is quoted."""
+"""The maximum number of characters of an invalid value to quote in a log line or an Event."""
 
 
 def malformed(obs: Observation) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
-    """One line and one Event for each unreadable annotation of the pool and of its claims."""
+    """Return a log line and an Event for each invalid annotation of the NodePool and of its NodeClaims."""
     lines: list[Report] = []
     events: list[Announce] = []
     pool, now = obs.pool, obs.now
-    for key, text in _of_pool(pool):
-        lines.append(_line(f"NodePool {pool.name}", key, text))
-        events.append(about_pool(pool, _name(pool, pool.uid, key, text), *_told(key, text), now))
+    for key, text in _invalid_pool_annotations(pool):
+        lines.append(_log_line(f"NodePool {pool.name}", key, text))
+        events.append(
+            about_pool(
+                pool, _event_name_for(pool, pool.uid, key, text), *_reason_and_note(key, text), now
+            )
+        )
     for claim in obs.claims:
-        for key, text in _of(claim):
-            lines.append(_line(f"NodeClaim {claim.name}", key, text, ("nodeclaim", claim.name)))
-            name = _name(pool, claim.uid, key, text)
-            events.append(about_claim(claim, name, *_told(key, text), now))
+        for key, text in _invalid_claim_annotations(claim):
+            lines.append(_log_line(f"NodeClaim {claim.name}", key, text, ("nodeclaim", claim.name)))
+            name = _event_name_for(pool, claim.uid, key, text)
+            events.append(about_claim(claim, name, *_reason_and_note(key, text), now))
     return tuple(lines), tuple(events)
 
 
-def _name(pool: Pool, uid: str, key: str, text: str) -> str:
-    # What can't be read tells no time; another unreadable value is another transition.
+def _event_name_for(pool: Pool, uid: str, key: str, text: str) -> str:
+    # An invalid value provides no timestamp for the name. Using the text gives each value its own Event.
     return event_name(pool.uid, uid, Reason.MALFORMED_STATE, key, text)
 
 
-def _told(key: str, text: str) -> tuple[str, str]:
+def _reason_and_note(key: str, text: str) -> tuple[str, str]:
     quoted = repr(text[:LONGEST_QUOTE])
     return Reason.MALFORMED_STATE, f"annotation {key} is unreadable: {quoted}; mend or remove it"
 
 
-def _line(of: str, key: str, text: str, *also: tuple[str, Value]) -> Report:
+def _log_line(subject: str, key: str, text: str, *extra_fields: tuple[str, Value]) -> Report:
     fields = (
-        *also,
+        *extra_fields,
         ("reason", Reason.MALFORMED_STATE.value),
         ("annotation", key),
         ("value", text[:LONGEST_QUOTE]),
     )
-    about = f"{key} of {of}"
+    about = f"{key} of {subject}"
     return Report("malformed state", fields, on_change=True, about=about, warning=True)
 
 
-def _of_pool(pool: Pool) -> Iterator[tuple[str, str]]:
+def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:
     lanes = lanes_of(pool)
     stamps = (
         (names.FREEZE, pool.freeze),
-        *((names.lane_key(e.lane, names.LAST_ROTATION_AT), e.last_rotation_at) for e in lanes),
+        *(
+            (names.lane_key(lane.lane, names.LAST_ROTATION_AT), lane.last_rotation_at)
+            for lane in lanes
+        ),
         (names.LAST_FAILURE_AT, pool.last_failure_at),
-        *((names.lane_key(e.lane, names.DRAINING_AT), e.draining_at) for e in lanes),
+        *((names.lane_key(lane.lane, names.DRAINING_AT), lane.draining_at) for lane in lanes),
         (names.DUE_BEFORE, pool.due_before),
     )
     for key, value in stamps:
@@ -72,7 +79,7 @@ def _of_pool(pool: Pool) -> Iterator[tuple[str, str]]:
             yield key, value.text
 
 
-def _of(claim: Claim) -> Iterator[tuple[str, str]]:
+def _invalid_claim_annotations(claim: Claim) -> Iterator[tuple[str, str]]:
     values = (
         (names.STATE, claim.state),
         (names.STARTED_AT, claim.started_at),

@@ -1,7 +1,7 @@
-"""The Events of what holds of a pool whatever it does: told once for each policy generation.
+"""Builds the Warning Events about a NodePool's configuration, such as a conflict between RotationPolicies.
 
-Owns which they are and their names. That a name is announced once, although every pass says it
-again, is the business of :mod:`hooks.cluster.events`.
+Every sync returns these Events again, and :mod:`hooks.cluster.events` creates each name only once. The
+names include the RotationPolicy's generation, so a warning is repeated after the policy's spec changes.
 """
 
 from __future__ import annotations
@@ -21,62 +21,73 @@ from hooks.rotation.policy.governance import Kind
 from hooks.rotation.reports.events import about_claim, about_pool, event_name
 
 MOST_SHORT: Final = 100
-"""How many claims with a short lead are told of at a time; the gauge counts them all."""
+"""The maximum number of NodeClaims that get a ShortLead Event at a time. The gauge counts all of them."""
 
 
-def conditions(view: View, decision: Decision, short: list[Claim]) -> tuple[Announce, ...]:
-    """What is to be told of a pool, the pool's own first; ``short`` are its claims of a short lead."""
+def conditions(
+    view: View, decision: Decision, short_lead_claims: list[Claim]
+) -> tuple[Announce, ...]:
+    """Return the Warning Events about the NodePool's configuration, followed by those about its NodeClaims.
+
+    ``short_lead_claims`` are the NodeClaims whose ``expireAfter`` leaves them too few maintenance
+    windows.
+    """
     if view.governance.kind is Kind.CONFLICT:
-        return (_tie(view),)
+        return (_policy_conflict_event(view),)
     governed = view.governed
     if governed is None:
         return ()
-    return (*_of_pool(view, governed.policy, decision), *_short_leads(view, governed, short))
+    return (
+        *_pool_events(view, governed.policy, decision),
+        *_short_lead_events(view, governed, short_lead_claims),
+    )
 
 
-def _tie(view: View) -> Announce:
+def _policy_conflict_event(view: View) -> Announce:
     tied = view.governance.names
     policies = [policy for policy in view.obs.policies if policy.name in tied]
-    marks = sorted(f"{policy.uid}/{policy.generation}" for policy in policies)
-    name = event_name(view.pool.uid, Reason.POLICY_CONFLICT, *marks)
+    policy_versions = sorted(f"{policy.uid}/{policy.generation}" for policy in policies)
+    name = event_name(view.pool.uid, Reason.POLICY_CONFLICT, *policy_versions)
     note = f"nothing is rotated: RotationPolicies {', '.join(tied)} claim this NodePool with"
     note += " selectors of equally many constraints; make one of them more specific"
     return about_pool(view.pool, name, Reason.POLICY_CONFLICT, note, view.now)
 
 
-def _of_pool(view: View, policy: Policy, decision: Decision) -> Iterator[Announce]:
-    told = {finding.code: finding.message for finding in decision.findings
+def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[Announce]:
+    notes = {finding.code: finding.message for finding in decision.findings
             if finding.severity == "warning"}  # fmt: skip
     if decision.reason is Reason.NO_HEADROOM:
-        told.setdefault(Code.NO_HEADROOM, decision.detail or "spec.limits has no room")
+        notes.setdefault(Code.NO_HEADROOM, decision.detail or "spec.limits has no room")
     if decision.reason is Reason.NODE_POOL_NOT_READY:
-        told[Reason.NODE_POOL_NOT_READY] = f"no node is given up: {decision.detail}"
+        notes[Reason.NODE_POOL_NOT_READY] = f"no node is given up: {decision.detail}"
     if view.pool.static and not policy.recreate:
-        told[Reason.STATIC_NODE_POOL] = (
+        notes[Reason.STATIC_NODE_POOL] = (
             "spec.replicas is set, so no placeholder can bring a successor: only a forceful"
             " fallback, or strategy Recreate, may rotate this pool"
         )
-    for reason, note in told.items():
-        name = _name(view, policy, reason)
+    for reason, note in notes.items():
+        name = _event_name_for(view, policy, reason)
         yield about_pool(view.pool, name, reason, note, view.now)
 
 
-def _short_leads(view: View, governed: Governed, short: list[Claim]) -> tuple[Announce, ...]:
-    first = sorted(short, key=order_key)[:MOST_SHORT]
+def _short_lead_events(
+    view: View, governed: Governed, short_lead_claims: list[Claim]
+) -> tuple[Announce, ...]:
+    reported = sorted(short_lead_claims, key=order_key)[:MOST_SHORT]
     policy = governed.policy
-    found = ((claim, short_lead(policy, governed.schedule, claim)) for claim in first)
+    claim_findings = ((claim, short_lead(policy, governed.schedule, claim)) for claim in reported)
     return tuple(
         about_claim(
             claim,
-            _name(view, policy, finding.code, claim.uid),
+            _event_name_for(view, policy, finding.code, claim.uid),
             finding.code,
             finding.message,
             view.now,
         )
-        for claim, finding in found
+        for claim, finding in claim_findings
         if finding is not None
     )
 
 
-def _name(view: View, policy: Policy, reason: str, of: str = "") -> str:
-    return event_name(view.pool.uid, of, reason, policy.uid, str(policy.generation))
+def _event_name_for(view: View, policy: Policy, reason: str, claim_uid: str = "") -> str:
+    return event_name(view.pool.uid, claim_uid, reason, policy.uid, str(policy.generation))

@@ -1,8 +1,10 @@
-"""Whether a RotationPolicy is valid and uncontested, and if not, what to change: its Ready condition.
+"""Computes the Ready condition of a RotationPolicy.
 
-Owns the reasons, their order (Invalid before Conflict) and the messages. No message has anything in
-it that changes by the clock alone, but for what begins and ends with an exclusion or a freeze. Leaves the
-figures of a status to :mod:`hooks.rotation.reports.status`.
+The condition is True if the policy is valid and does not conflict with another policy. Otherwise its
+reason is Invalid or Conflict, in that order of precedence, and its message says what to change.
+
+A message must not change merely because time passes, except when an exclusion or a freeze begins or
+ends. :mod:`hooks.rotation.reports.status` computes the rest of the status.
 """
 
 from __future__ import annotations
@@ -26,12 +28,12 @@ from hooks.rotation.reports.held_by import SUSPEND_SETTING, pool_holds
 HOLDS: Final = "True"
 HOLDS_NOT: Final = "False"
 LONGEST_MESSAGE: Final = 4096
-"""The CRD takes more; nobody reads more."""
-_MOST_PROBLEMS: Final = 5
+"""The maximum length of the condition's message. The CRD allows more, but a longer text is hard to read."""
+_MAX_PROBLEMS: Final = 5
 
 
 class ReadyReason(StrEnum):
-    """Why the condition is as it is."""
+    """The ``reason`` of a RotationPolicy's Ready condition."""
 
     ACCEPTED = "Accepted"
     INVALID = "Invalid"
@@ -40,7 +42,10 @@ class ReadyReason(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Shown:
-    """A Ready condition as a status shows it already: ``True``, ``False`` or ``Unknown``."""
+    """The Ready condition that the RotationPolicy's status had before this sync.
+
+    ``status`` is ``True``, ``False`` or ``Unknown``, and ``since`` is the ``lastTransitionTime``.
+    """
 
     status: str
     since: datetime
@@ -48,7 +53,7 @@ class Shown:
 
 @dataclass(frozen=True, slots=True)
 class Ready:
-    """The Ready condition; ``since`` is when its status last changed."""
+    """The Ready condition to write to a RotationPolicy's status. ``since`` is its ``lastTransitionTime``."""
 
     reason: ReadyReason
     message: str
@@ -56,21 +61,25 @@ class Ready:
 
     @property
     def status(self) -> str:
-        """``True`` or ``False``."""
+        """The condition's status: "True" if the RotationPolicy is accepted, and otherwise "False"."""
         return HOLDS if self.reason is ReadyReason.ACCEPTED else HOLDS_NOT
 
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """How a policy stands to the NodePools that it selects; all are in the order of their names."""
+    """The NodePools that a RotationPolicy selects, grouped by whether the policy governs them.
+
+    If several policies select a NodePool, the one with the most specific selector governs it. The
+    NodePools are sorted by name.
+    """
 
     policy: Policy | BrokenPolicy
     governed: tuple[Pool, ...] = ()
-    """Those that it wins."""
+    """The NodePools that this policy governs."""
     contested: tuple[tuple[Pool, tuple[str, ...]], ...] = ()
-    """Each that nobody wins, and the names of the rivals."""
+    """The NodePools that no policy governs because of a tie, each with the other tied policies' names."""
     outranked: int = 0
-    """How many a more specific policy takes."""
+    """The number of selected NodePools that a policy with a more specific selector also selects."""
 
 
 def standing(
@@ -78,7 +87,10 @@ def standing(
     policies: tuple[Policy | BrokenPolicy, ...],
     pools: tuple[Pool, ...],
 ) -> Standing:
-    """Hold a policy against all policies (itself among them) for each pool that it selects."""
+    """Return which of the selected NodePools ``policy`` governs, ties for, or loses to another policy.
+
+    ``policies`` are all RotationPolicies, including ``policy``.
+    """
     if policy.selector is None:
         return Standing(policy)
     governed: list[Pool] = []
@@ -100,50 +112,59 @@ def standing(
 def ready(
     standing: Standing, shown: Shown | None, now: datetime, *, suspended: bool = False
 ) -> Ready:
-    """Judge a policy; the time of the change is that of ``shown`` while the status is the same."""
-    reason, message = _verdict(standing, now)
-    message = "; ".join([message, *_held(standing, now, suspended=suspended)])
-    judged = Ready(reason, message[:LONGEST_MESSAGE], now)
-    if shown is not None and shown.status == judged.status:
-        return replace(judged, since=shown.since)
-    return judged
+    """Return the Ready condition of the RotationPolicy in ``standing``.
+
+    ``shown`` is the previous condition, if any. Its ``lastTransitionTime`` is kept unless the status
+    changes.
+    """
+    reason, message = _reason_and_message(standing, now)
+    message = "; ".join([message, *_external_blockers(standing, now, suspended=suspended)])
+    condition = Ready(reason, message[:LONGEST_MESSAGE], now)
+    if shown is not None and shown.status == condition.status:
+        return replace(condition, since=shown.since)
+    return condition
 
 
-def _verdict(standing: Standing, now: datetime) -> tuple[ReadyReason, str]:
+def _reason_and_message(standing: Standing, now: datetime) -> tuple[ReadyReason, str]:
     policy = standing.policy
     if isinstance(policy, BrokenPolicy):
-        return ReadyReason.INVALID, _joined(tuple(found.message for found in policy.problems))
-    problems = tuple(_infeasible(policy, standing, now))
+        return ReadyReason.INVALID, _join_problems(
+            tuple(finding.message for finding in policy.problems)
+        )
+    problems = tuple(_fatal_problems(policy, standing, now))
     if problems:
-        return ReadyReason.INVALID, _joined(problems)
+        return ReadyReason.INVALID, _join_problems(problems)
     if standing.contested:
-        return ReadyReason.CONFLICT, _conflict(standing)
-    notes = _notes(policy, standing, now)
+        return ReadyReason.CONFLICT, _conflict_message(standing)
+    notes = _policy_notes(policy, standing, now)
     return ReadyReason.ACCEPTED, "; ".join(["valid and uncontested", *notes])
 
 
-def _infeasible(policy: Policy, standing: Standing, now: datetime) -> Iterator[str]:
-    """What keeps all pools, or a pool under the policy, from being rotated at all.
+def _fatal_problems(policy: Policy, standing: Standing, now: datetime) -> Iterator[str]:
+    """Yield a message for each fatal finding of the policy or, if it has none, of its NodePools.
 
-    A contested pool counts: its conflict may end in favour of this policy.
+    A fatal finding prevents all rotations. NodePools for which the policy ties with another policy are
+    included, because the conflict may be resolved in favour of this policy.
     """
-    of_policy = [found for found in policy_findings(policy, now) if found.severity == "fatal"]
-    if of_policy:
-        yield from (found.message for found in of_policy)
+    fatal_in_policy = [
+        finding for finding in policy_findings(policy, now) if finding.severity == "fatal"
+    ]
+    if fatal_in_policy:
+        yield from (finding.message for finding in fatal_in_policy)
         return
     contested = (pool for pool, _ in standing.contested)
     for pool in sorted((*standing.governed, *contested), key=lambda pool: pool.name):
-        for found in fatal_findings(policy, pool, derive(policy, pool, now)):
-            yield f"NodePool {pool.name}: {found.message}"
+        for finding in fatal_findings(policy, pool, derive(policy, pool, now)):
+            yield f"NodePool {pool.name}: {finding.message}"
 
 
-def _joined(problems: tuple[str, ...]) -> str:
-    more = len(problems) - _MOST_PROBLEMS
+def _join_problems(problems: tuple[str, ...]) -> str:
+    more = len(problems) - _MAX_PROBLEMS
     rest = [f"and {more} more"] if more > 0 else []
-    return "; ".join([*problems[:_MOST_PROBLEMS], *rest])
+    return "; ".join([*problems[:_MAX_PROBLEMS], *rest])
 
 
-def _conflict(standing: Standing) -> str:
+def _conflict_message(standing: Standing) -> str:
     pools = listed(
         [f"{pool.name} (also by {' and '.join(rivals)})" for pool, rivals in standing.contested]
     )
@@ -156,8 +177,8 @@ def _conflict(standing: Standing) -> str:
     )
 
 
-def _notes(policy: Policy, standing: Standing, now: datetime) -> Iterator[str]:
-    """Why nothing happens all the same."""
+def _policy_notes(policy: Policy, standing: Standing, now: datetime) -> Iterator[str]:
+    """Yield the reasons why a valid RotationPolicy starts no rotation, such as being suspended."""
     if not standing.governed:
         yield (
             "more specific policies govern every NodePool that it selects"
@@ -175,14 +196,17 @@ def _notes(policy: Policy, standing: Standing, now: datetime) -> Iterator[str]:
         yield f"nothing starts until {format_stamp(exclusion.end)}, by spec.exclusions{why}"
 
 
-def _held(standing: Standing, now: datetime, *, suspended: bool) -> Iterator[str]:
-    """What is in the way outside of the policy, whatever the verdict on it is."""
+def _external_blockers(standing: Standing, now: datetime, *, suspended: bool) -> Iterator[str]:
+    """Yield a message about each obstacle to rotation that is not part of the policy, such as a freeze.
+
+    The messages are appended to the Ready condition whether or not the policy is valid.
+    """
     if suspended:
         yield f"the hook server is suspended ({SUSPEND_SETTING}), so nothing starts"
-    held = tuple(
+    messages = tuple(
         f"NodePool {pool.name}: {hold.why}, so nothing starts there"
         for pool in standing.governed
         for hold in pool_holds(pool, standing.policy, now)
     )
-    if held:
-        yield _joined(held)
+    if messages:
+        yield _join_problems(messages)

@@ -1,7 +1,9 @@
-"""The end of a request for all nodes created before some time, told once.
+"""Reports that a request to rotate all nodes created before a given time has been completed.
 
-An Event is gone after an hour and the request stays, so the NodePool keeps which one was told. The
-Event goes first and is named after the request: a pass that is repeated makes no second one.
+The user makes the request with the NodePool's ``due-before`` annotation. That annotation stays, but an
+Event expires after an hour, so the ``renewed-before`` annotation records which request has been
+reported. The Event is created before that annotation is written. It is named after the request, so a
+repeated sync does not create a second Event.
 """
 
 from __future__ import annotations
@@ -18,19 +20,23 @@ from hooks.rotation.state.lanes import lanes_of
 
 
 def with_renewal(obs: Observation, decision: Decision) -> Decision:
-    """The decision, and the word that nothing is left of what was asked for, when that is news."""
-    pool, before = obs.pool, obs.pool.due_before
-    if not isinstance(before, datetime):
+    """Return ``decision``, with an Event added if the NodePool's ``due-before`` request just completed.
+
+    The request is complete when no NodeClaim created before that time is left. The returned decision then
+    also sets the ``renewed-before`` annotation, so that the request is reported only once.
+    """
+    pool, due_before = obs.pool, obs.pool.due_before
+    if not isinstance(due_before, datetime):
         return decision
-    stamp = format_stamp(before)
-    ends = (lane.last_rotation_at for lane in lanes_of(pool))
-    rests = decision.step is Step.IDLE and any(
-        isinstance(at, datetime) and at >= before for at in ends
+    stamp = format_stamp(due_before)
+    rotation_ends = (lane.last_rotation_at for lane in lanes_of(pool))
+    idle_after_rotation = decision.step is Step.IDLE and any(
+        isinstance(at, datetime) and at >= due_before for at in rotation_ends
     )
-    if not (rests or decision.step is Step.COMPLETED) or pool.renewed_before == stamp:
+    if not (idle_after_rotation or decision.step is Step.COMPLETED) or pool.renewed_before == stamp:
         return decision
-    # A request that shows no claim at all may come from a cache that is still empty.
-    if not obs.claims or any(claim.created < before for claim in obs.claims):
+    # A hook request without any NodeClaim may only mean that Metacontroller's cache is still empty.
+    if not obs.claims or any(claim.created < due_before for claim in obs.claims):
         return decision
     name = event_name(pool.uid, names.RENEWAL_COMPLETED, stamp)
     note = f"all that was asked for is renewed: no node created before {stamp} is left"

@@ -1,4 +1,7 @@
-"""What is told of a surge that waits: a line at once, a Warning only when it isn't normal any more."""
+"""Reports why a rotation is still waiting for its successor node.
+
+The cause is logged at once. A Warning Event is emitted only when the wait is no longer normal.
+"""
 
 from __future__ import annotations
 
@@ -19,14 +22,22 @@ from hooks.rotation.policy.schedule import NOT_CREATED_AFTER, USUAL_PROVISIONING
 from hooks.rotation.reports.events import of_attempt
 
 _NORMAL_AT_FIRST: Final = frozenset({Reason.SURGE_UNSCHEDULABLE, Reason.POD_DOES_NOT_FIT})
-"""Each new node takes its time to come, and to lose the taints of its beginning."""
-_HINT: Final = "see the SyncError Events of the NodePool (quota, LimitRange, admission)"
+"""The reasons for waiting that are normal early in a rotation.
+
+Every new node needs time to be provisioned and to lose its startup taints.
+"""
+_NOT_CREATED_HINT: Final = "see the SyncError Events of the NodePool (quota, LimitRange, admission)"
 
 
 def unusual_from(rotation: GovernedRotation, why: Reason, began: datetime) -> datetime:
-    """From when waiting for this reason is worth a Warning; in time for somebody to act."""
-    hands_over = why is Reason.DRAIN_CANNOT_END and rotation.awaits_handover
-    if why not in _NORMAL_AT_FIRST and not hands_over:
+    """Return the time from which a rotation that waits for the reason ``why`` deserves a Warning Event.
+
+    For most reasons that is ``began``, the start of the attempt. A wait that is normal at first is
+    allowed the expected provisioning time. It gets at most half of ``readyTimeout``, so that an
+    administrator can act before the attempt fails.
+    """
+    awaits_handover = why is Reason.DRAIN_CANNOT_END and rotation.awaits_handover
+    if why not in _NORMAL_AT_FIRST and not awaits_handover:
         return began
     usual = rotation.policy.provisioning_estimate or USUAL_PROVISIONING
     return shifted(began, min(usual, rotation.policy.ready_timeout / 2))
@@ -35,14 +46,18 @@ def unusual_from(rotation: GovernedRotation, why: Reason, began: datetime) -> da
 def delays(
     rotation: GovernedRotation, why: Reason, detail: str, began: datetime
 ) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
-    """Why the surge doesn't get on: a line on change, an Event once an attempt."""
+    """Return the log lines and Events that explain why the rotation is still waiting for its successor node.
+
+    The line is logged when the cause changes. A Warning Event is emitted once for each reason and
+    attempt, and only after the wait has become unusual. ``began`` is the start of the attempt.
+    """
     claim, now, pod = replace(rotation.claim, started_at=began), rotation.now, rotation.view.pod
     warning = why in names.EVENTS and now >= unusual_from(rotation, why, began)
     if why is Reason.SURGE_NOT_CREATED:
-        line = Report("placeholder not created", (("hint", _HINT),), warning=True)
-        detail = f"no placeholder {format_go(NOT_CREATED_AFTER)} after it was asked for: {_HINT}"
+        line = Report("placeholder not created", (("hint", _NOT_CREATED_HINT),), warning=True)
+        detail = f"no placeholder {format_go(NOT_CREATED_AFTER)} after it was asked for: {_NOT_CREATED_HINT}"
     elif why is Reason.SURGE_UNSCHEDULABLE and pod is not None:
-        warning = warning and _still_waits(rotation, pod)
+        warning = warning and _is_still_unscheduled(rotation, pod)
         message = next((m for kind, _, m in pod.conditions if kind == "PodScheduled"), "")
         line = Report(
             "placeholder unschedulable",
@@ -58,15 +73,19 @@ def delays(
         )
     else:
         return (), ()
-    # Each attempt has its own, as each has an Event of its own.
+    # Log the line again for each attempt, just as each attempt gets its own Event.
     attempt = f"{claim.uid} {format_stamp(began)}"
     line = replace(line, on_change=True, about=attempt)
     return (line,), (of_attempt(rotation.pool, claim, why, detail, now),) if warning else ()
 
 
-def _still_waits(rotation: GovernedRotation, pod: Pod) -> bool:
-    """Read live: an old request that comes again must not warn of a surge that has gone well."""
-    live: Pod | None = pod
+def _is_still_unscheduled(rotation: GovernedRotation, pod: Pod) -> bool:
+    """Return whether the placeholder Pod is still unscheduled according to the API server.
+
+    This keeps a stale hook request from causing a warning about a rotation that has gone well. If the API
+    server does not respond, the Pod from the request is used.
+    """
+    current_pod: Pod | None = pod
     with suppress(Unanswered):
-        live = rotation.reader.briefly().placeholder(pod.name)
-    return live is not None and live.uid == pod.uid and not live.node_name
+        current_pod = rotation.reader.briefly().placeholder(pod.name)
+    return current_pod is not None and current_pod.uid == pod.uid and not current_pod.node_name

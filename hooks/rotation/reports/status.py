@@ -1,8 +1,8 @@
-"""What the status of a RotationPolicy says: the pools that it governs, its windows, its Ready condition.
+"""Computes the status of a RotationPolicy: its NodePools, its maintenance windows and its Ready condition.
 
-Made from policies and NodePools alone, so that a fleet of NodeClaims isn't sent at every change.
-Nothing is ever decided on it. What depends on the clock changes at edges only: when a window or an
-exclusion begins or ends, and when a freeze ends.
+The status depends only on RotationPolicies and NodePools, so Metacontroller does not have to send every
+NodeClaim on each change. No rotation decision depends on the status. The passing of time changes the
+status only when a window or an exclusion begins or ends, or when a freeze ends.
 """
 
 from __future__ import annotations
@@ -23,15 +23,22 @@ from hooks.rotation.reports.ready_condition import Ready, Shown, Standing, ready
 from hooks.rotation.state.lanes import in_flight, lanes_of
 
 MOST_POOLS: Final = 50
-"""How many pools are told one by one; the counts are of all."""
+"""The maximum number of NodePools listed in the status. The counts in the status include all NodePools."""
 LONGEST_WAIT: Final = timedelta(hours=1)
-"""Metacontroller counts nanoseconds in 64 bits: an edge in a far century would overflow to now."""
-_LONGEST_NAME: Final = 253
-"""An anchor may be any text; the CRD takes no longer one, nor would it be a NodeClaim's name."""
+"""The maximum delay before the status is computed again.
+
+Metacontroller stores the delay as 64-bit nanoseconds. A delay of centuries would overflow and cause an
+immediate sync.
+"""
+_MAX_NAME_LENGTH: Final = 253
+"""The maximum length of a NodeClaim name in the status.
+
+The ``active-rotation`` annotation can contain any text, but the CRD rejects a longer name.
+"""
 
 
 class Phase(StrEnum):
-    """Where a pool's rotation is, as far as its annotations tell."""
+    """The phase of a NodePool's rotation, according to the NodePool's annotations."""
 
     IDLE = "Idle"
     SURGING = "Surging"
@@ -40,37 +47,41 @@ class Phase(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class PoolStatus:
-    """One governed pool; what can't be known is None, as all figures under a broken policy."""
+    """The entry for one governed NodePool in a RotationPolicy's status.
+
+    A value that is unknown is None. For example, an invalid policy has no ``age_threshold`` or
+    ``capacity``.
+    """
 
     name: str
     phase: Phase
     node_claim: str | None = None
     age_threshold: timedelta | None = None
-    """A, which may be negative."""
+    """The age at which a node becomes due for rotation. The computed value can be negative."""
     capacity: int | None = None
-    """C."""
+    """The number of rotations that fit in one maintenance window."""
     last_rotation_at: datetime | None = None
     findings: tuple[str, ...] = ()
-    """Codes."""
+    """The codes of the configuration problems that were found for this NodePool."""
     rotations: tuple[tuple[str, Phase], ...] = ()
-    """NodeClaim and phase of each, while there are several."""
+    """The NodeClaim name and the phase of each rotation in progress. Empty unless there are several."""
 
 
 @dataclass(frozen=True, slots=True)
 class PolicyStatus:
-    """The whole status, and when it may next change by the clock."""
+    """The status of a RotationPolicy, and the delay after which it should be computed again."""
 
     generation: int
     matched: int
     rotating: int
     window_open: bool | None
-    """None: the windows can't be read."""
+    """Whether a maintenance window is open now, or None if the policy is invalid."""
     next_window: datetime | None
     pools: tuple[PoolStatus, ...]
     ready: Ready
     look_again: timedelta
     held_by: tuple[str, ...] = ()
-    """The word of each hold, of the policy or of any of its pools."""
+    """A label, such as "freeze", for each thing that blocks rotations in any of the policy's NodePools."""
 
 
 def status_of(
@@ -82,66 +93,77 @@ def status_of(
     *,
     suspended: bool = False,
 ) -> PolicyStatus:
-    """The status of a policy among ``policies`` (itself one of them); ``shown`` is its condition so far.
+    """Return the status of the RotationPolicy ``policy``.
 
-    ``pools`` may lack those that the policy doesn't select. Their order doesn't matter.
+    ``policies`` are all RotationPolicies, including this one. ``shown`` is the policy's previous Ready
+    condition, if any. ``pools`` can be in any order, and may omit NodePools that the policy does not
+    select.
     """
-    stands = standing(policy, policies, pools)
-    window_open, next_window, edge = None, None, None
-    holds = [hold for pool in stands.governed for hold in pool_holds(pool, policy, now)]
+    policy_standing = standing(policy, policies, pools)
+    window_open, next_window, next_change = None, None, None
+    holds = [hold for pool in policy_standing.governed for hold in pool_holds(pool, policy, now)]
     if isinstance(policy, Policy):
         window_open = open_occurrence(policy.windows, now) is not None
         next_window = next_opening(policy.windows, now)
-        edge = next_gate_edge(policy, now)
+        next_change = next_gate_edge(policy, now)
         holds += policy_holds(policy, now, suspended=suspended)
-    edge = min(filter(None, (edge, *(hold.until for hold in holds))), default=None)
+    next_change = min(filter(None, (next_change, *(hold.until for hold in holds))), default=None)
     return PolicyStatus(
         generation=policy.generation,
-        matched=len(stands.governed),
-        rotating=sum(bool(in_flight(pool)) for pool in stands.governed),
+        matched=len(policy_standing.governed),
+        rotating=sum(bool(in_flight(pool)) for pool in policy_standing.governed),
         window_open=window_open,
         next_window=next_window,
-        pools=_pools(stands, now),
-        ready=ready(stands, shown, now, suspended=suspended),
+        pools=_pool_statuses(policy_standing, now),
+        ready=ready(policy_standing, shown, now, suspended=suspended),
         held_by=tuple(sorted({hold.word for hold in holds})),
-        look_again=LONGEST_WAIT if edge is None else min(edge - now, LONGEST_WAIT),
+        look_again=LONGEST_WAIT if next_change is None else min(next_change - now, LONGEST_WAIT),
     )
 
 
 def phase_of(pool: Pool) -> Phase:
-    """Where the pool's rotation is: draining as soon as its delete is decided."""
+    """Return the phase of the NodePool's rotation.
+
+    The phase is Draining as soon as the decision to delete the NodeClaim is recorded on the NodePool.
+    """
     if pool.anchor is None:
         return Phase.IDLE
     return Phase.DRAINING if pool.delete_decided else Phase.SURGING
 
 
-def _pools(stands: Standing, now: datetime) -> tuple[PoolStatus, ...]:
-    governed = stands.governed[:MOST_POOLS]
-    policy = stands.policy
+def _pool_statuses(policy_standing: Standing, now: datetime) -> tuple[PoolStatus, ...]:
+    governed = policy_standing.governed[:MOST_POOLS]
+    policy = policy_standing.policy
     if isinstance(policy, BrokenPolicy):
-        return tuple(_bare(pool) for pool in governed)
-    return tuple(_with_figures(policy, pool, now) for pool in governed)
+        return tuple(_basic_pool_status(pool) for pool in governed)
+    return tuple(_full_pool_status(policy, pool, now) for pool in governed)
 
 
-def _bare(pool: Pool) -> PoolStatus:
-    ends = (lane.last_rotation_at for lane in lanes_of(pool))
-    rotations = tuple((e.anchor[:_LONGEST_NAME], phase_of(e)) for e in lanes_of(pool) if e.anchor)
+def _basic_pool_status(pool: Pool) -> PoolStatus:
+    rotation_ends = (lane.last_rotation_at for lane in lanes_of(pool))
+    rotations = tuple(
+        (lane_pool.anchor[:_MAX_NAME_LENGTH], phase_of(lane_pool))
+        for lane_pool in lanes_of(pool)
+        if lane_pool.anchor
+    )
     claim, phase = rotations[0] if rotations else (None, Phase.IDLE)
     return PoolStatus(
         name=pool.name,
         phase=phase,
         node_claim=claim,
         rotations=rotations if len(rotations) > 1 else (),
-        last_rotation_at=max((end for end in ends if isinstance(end, datetime)), default=None),
+        last_rotation_at=max(
+            (end for end in rotation_ends if isinstance(end, datetime)), default=None
+        ),
     )
 
 
-def _with_figures(policy: Policy, pool: Pool, now: datetime) -> PoolStatus:
+def _full_pool_status(policy: Policy, pool: Pool, now: datetime) -> PoolStatus:
     schedule = derive(policy, pool, now)
-    found = (*findings(policy, pool, (), schedule, now), *unrotatable(policy, pool))
+    pool_findings = (*findings(policy, pool, (), schedule, now), *unrotatable(policy, pool))
     return replace(
-        _bare(pool),
+        _basic_pool_status(pool),
         age_threshold=schedule.age_threshold,
         capacity=schedule.capacity,
-        findings=tuple(finding.code for finding in found),
+        findings=tuple(finding.code for finding in pool_findings),
     )

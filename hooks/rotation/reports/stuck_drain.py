@@ -1,8 +1,8 @@
-"""What is told of a drain that takes too long, or can't end: who blocks it, and how far it is.
+"""Reports a drain that takes too long or can never finish: which Pods block it, and how far Karpenter is.
 
-Owns the live reads for that, which no normal drain makes. They decide nothing: one that gets no
-answer is told as such, and never fails the pass. Leaves the judgement to
-:mod:`hooks.rotation.checks.drain_blockers`.
+This module reads the Pods, the PodDisruptionBudgets and the NodeClaim from the API server. The reads
+serve only the report, so a read that gets no response never fails the sync. The report of a stuck drain
+says what could not be read. :mod:`hooks.rotation.checks.drain_blockers` decides which Pods are blocking.
 """
 
 from __future__ import annotations
@@ -30,65 +30,73 @@ UNREAD: Final = "could not be read"
 def told_of_drain(
     rotation: Rotation, since: datetime, *, stuck: bool
 ) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
-    """What ``draining`` tells of a drain that is stuck, or else of one that can't end; mostly nothing.
+    """Return the log lines and Events for a drain that is stuck or can never finish.
 
-    ``since`` is when the claim was deleted. The line is written anew when other Pods block it, the
-    Event every half hour.
+    Both tuples are empty for a normal drain. ``since`` is when the NodeClaim was deleted, and ``stuck``
+    is whether the drain has exceeded its expected time. The line is logged again when the blocking Pods
+    change. The Event for a stuck drain is repeated every half hour.
     """
     claim = rotation.claim
     if stuck:
-        return _stuck(rotation, since)
+        return _report_stuck_drain(rotation, since)
     if claim.termination_grace_period is None:
-        return _cannot_end(rotation, since)
+        return _report_endless_drain(rotation, since)
     return (), ()
 
 
-def _stuck(rotation: Rotation, since: datetime) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
+def _report_stuck_drain(
+    rotation: Rotation, since: datetime
+) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
     reader, claim = rotation.reader.briefly(), rotation.claim
-    blockers = _blockers(reader, claim.node_name, rotation.now)
+    blockers = _describe_blockers(reader, claim.node_name, rotation.now)
     try:
-        live = reader.claim(claim.name)
+        current_claim = reader.claim(claim.name)
     except Unanswered:
         progress = UNREAD
     else:
-        if live is None or live.uid != claim.uid:
-            # The request is old: it may have come again long after the drain was over.
+        if current_claim is None or current_claim.uid != claim.uid:
+            # The NodeClaim is gone, so the hook request is stale. It may be a repeat from long ago.
             return (), ()
-        progress = progress_of(live.conditions)
-        blockers = beyond_pods(live.conditions) or blockers
-    # Nothing that changes by the clock alone may stand here: the line is written on each change.
+        progress = progress_of(current_claim.conditions)
+        blockers = beyond_pods(current_claim.conditions) or blockers
+    # The line is logged whenever a field changes, so no field may change merely because time passes.
     fields = (("since", format_stamp(since)), ("blockers", blockers), ("progress", progress))
     line = Report("drain stuck", fields, on_change=True, warning=True)
     return (line,), (drain_stuck(rotation, since, blockers, progress),)
 
 
-def _cannot_end(
+def _report_endless_drain(
     rotation: Rotation, since: datetime
 ) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
-    """What would have kept the delete back has come after it."""
+    """Return a log line and an Event if the draining Node has Pods that can never be evicted.
+
+    The checks before the delete look for such Pods, so the cause must have appeared after the delete.
+    """
     reader, claim = rotation.reader.briefly(), rotation.claim
-    pods = _told(lambda: reader.pods_on(claim.node_name)) or ()
-    budgets = (_told(reader.budgets) or ()) if pods else ()
-    held = listed(_told(lambda: never_evicted(pods, budgets, reader.is_rolled)) or ())
-    if not held:
+    pods = _read_or_none(lambda: reader.pods_on(claim.node_name)) or ()
+    budgets = (_read_or_none(reader.budgets) or ()) if pods else ()
+    blocked_pods = listed(
+        _read_or_none(lambda: never_evicted(pods, budgets, reader.is_rolled)) or ()
+    )
+    if not blocked_pods:
         return (), ()
-    fields = (("since", format_stamp(since)), ("blockers", held))
-    note = f"nothing will ever evict {held}: change that, or delete the Pod"
+    fields = (("since", format_stamp(since)), ("blockers", blocked_pods))
+    note = f"nothing will ever evict {blocked_pods}: change that, or delete the Pod"
     event = of_attempt(rotation.pool, claim, Reason.DRAIN_CANNOT_END, note, rotation.now)
     return (Report("drain can't end", fields, on_change=True, warning=True),), (event,)
 
 
-def _blockers(reader: Reader, node: str, now: datetime) -> str:
-    pods = _told(lambda: reader.pods_on(node))
+def _describe_blockers(reader: Reader, node: str, now: datetime) -> str:
+    pods = _read_or_none(lambda: reader.pods_on(node))
     if pods is None:
         return f"the Pods {UNREAD}"
-    budgets = _told(reader.budgets)
-    held = listed(blocking(pods, budgets or (), now))
-    unread = f"the budgets {UNREAD}" if budgets is None else ""
-    return "; ".join(part for part in (held, unread) if part) or "no Pod is held"
+    budgets = _read_or_none(reader.budgets)
+    blocked_pods = listed(blocking(pods, budgets or (), now))
+    pdb_error = f"the budgets {UNREAD}" if budgets is None else ""
+    return "; ".join(part for part in (blocked_pods, pdb_error) if part) or "no Pod is held"
 
 
-def _told(read: Callable[[], T]) -> T | None:
+def _read_or_none(read: Callable[[], T]) -> T | None:
     try:
         return read()
     except Unanswered:
