@@ -1,1 +1,5 @@
-"""The forecast itself, from values to values. What decides is asked of :mod:`hooks.rotation`."""
+"""Simulate future node rotations from a snapshot of a cluster.
+
+This package does no I/O. The simulation models Karpenter and the clock, and calls the functions of
+:mod:`hooks.rotation` for the decisions that the hook server would make.
+"""

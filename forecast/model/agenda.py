@@ -1,4 +1,4 @@
-"""The clock of a forecast, which leaps from one event to the next."""
+"""The simulated clock of a forecast, which jumps from one scheduled event to the next."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from itertools import count
 from typing import Final, TypeAlias
 
 Progress: TypeAlias = Callable[[float], None]
-"""Is told the share of the time that is played."""
+"""A callback that receives the fraction of the forecast period simulated so far, from 0 to 1."""
 
 MOST_TURNS: Final = 100_000
-"""Attempts and expiries in one forecast."""
-_TOLD_EVERY: Final = 500
+"""The maximum number of rotation attempts and node expiries, added together, in one forecast."""
+_PROGRESS_INTERVAL: Final = 500
 
 
 class TooLarge(Exception):
-    """More would happen than a forecast holds."""
+    """Raised when a forecast would contain more rotation attempts and node expiries than the limit allows."""
 
     def __init__(self) -> None:
         super().__init__(
@@ -26,29 +26,36 @@ class TooLarge(Exception):
 
 
 class Agenda:
-    """Events by time, then by rank, then as they were entered."""
+    """The queue of scheduled events in a simulation, and the current simulated time (``now``).
+
+    Events run in order of time. Events at the same time run in order of rank, and then in the order in
+    which they were scheduled.
+    """
 
     def __init__(self, now: datetime) -> None:
         self.now = now
         self._events: list[tuple[datetime, str, int, Callable[[], None]]] = []
-        self._order = count()
-        self._turns = 0
+        self._sequence = count()
+        self._total_counted = 0
 
     def at(self, moment: datetime, action: Callable[[], None], rank: str = "") -> None:
-        """Enter an event; one of the past happens now."""
-        heappush(self._events, (max(moment, self.now), rank, next(self._order), action))
+        """Schedule ``action`` to run at ``moment``, or immediately if ``moment`` has already passed.
+
+        Among events at the same time, the event with the lower ``rank`` runs first.
+        """
+        heappush(self._events, (max(moment, self.now), rank, next(self._sequence), action))
 
     def count_turn(self) -> None:
-        """Raise :class:`TooLarge` when it is one too many."""
-        self._turns += 1
-        if self._turns > MOST_TURNS:
+        """Count one rotation attempt or node expiry, and raise :class:`TooLarge` above the limit."""
+        self._total_counted += 1
+        if self._total_counted > MOST_TURNS:
             raise TooLarge
 
     def run(self, until: datetime, progress: Progress | None = None) -> None:
-        """Let everything happen that comes before ``until``."""
-        begin = self.now
+        """Run all events scheduled before ``until`` in order, advancing the simulated time to each event."""
+        start_time = self.now
         while self._events and self._events[0][0] < until:
-            self.now, _, number, action = heappop(self._events)
+            self.now, _, sequence_number, action = heappop(self._events)
             action()
-            if progress is not None and number % _TOLD_EVERY == 0:
-                progress((self.now - begin) / (until - begin))
+            if progress is not None and sequence_number % _PROGRESS_INTERVAL == 0:
+                progress((self.now - start_time) / (until - start_time))

@@ -1,4 +1,7 @@
-"""How an attempt goes once it has begun: the part of a forecast that is Karpenter's."""
+"""Predict the outcome and the duration of a rotation attempt after the attempt has started.
+
+This module stands in for Karpenter, which provisions the successor node and drains the old node.
+"""
 
 from __future__ import annotations
 
@@ -13,42 +16,68 @@ from hooks.rotation.model.objects import Mode, Observation, Policy
 from hooks.rotation.policy.schedule import known
 
 TICK: Final = timedelta(seconds=1)
-"""Ages and timeouts count from strictly after their instant."""
+"""The smallest step of simulated time.
+
+An age threshold or a timeout takes effect only strictly after its exact time, so the simulation adds this.
+"""
 
 
 class Attempts:
-    """Those of one pool. What should have been over before the forecast begins is over then."""
+    """Predicts how the rotation attempts of one NodePool end, and when.
+
+    An attempt that should already have ended before the forecast starts ends at the start of the forecast.
+    """
 
     def __init__(self, obs: Observation, policy: Policy, assumed: Assumptions) -> None:
         self.surge_time = assumed.surge_time(policy)
-        self._policy, self._assumed, self._begin = policy, assumed, obs.now
-        self._thawed = obs.pool.freeze if isinstance(obs.pool.freeze, datetime) else obs.now
-        self._chance = Random(f"{assumed.seed} {obs.pool.name}")
+        self._policy, self._assumptions, self._forecast_start = policy, assumed, obs.now
+        self._freeze_end = obs.pool.freeze if isinstance(obs.pool.freeze, datetime) else obs.now
+        self._random = Random(f"{assumed.seed} {obs.pool.name}")
 
-    def begun(self, life: Life, mode: Mode, now: datetime) -> Attempt:
-        """One that starts now."""
+    def begun(self, node: Life, mode: Mode, now: datetime) -> Attempt:
+        """Return the predicted outcome of an attempt to rotate the node that starts at ``now``.
+
+        A surge fails at random, with the assumed failure rate. The other modes delete the node at once.
+        """
         if mode is not Mode.SURGE:
-            return self._drain(life, mode, now, now)
-        return self._surge(life, now, fails=self._chance.random() < self._assumed.failure_rate)
+            return self._simulate_drain(node, mode, now, now)
+        return self._simulate_surge(
+            node, now, fails=self._random.random() < self._assumptions.failure_rate
+        )
 
-    def resumed(self, life: Life, flight: Flight) -> Attempt:
-        """One that is in flight already."""
-        if flight.lane.abort == flight.claim.name and not flight.claim.deleting:
-            return Attempt(flight.lane.mode, flight.start, None, self._begin)
-        if flight.deleted is not None:
-            return self._drain(life, flight.lane.mode, flight.start, flight.deleted)
-        return self._surge(life, flight.start, fails=life.is_stranded)
+    def resumed(self, node: Life, rotation: Flight) -> Attempt:
+        """Return the predicted outcome of a rotation that is already in progress when the forecast starts."""
+        if rotation.lane.abort == rotation.claim.name and not rotation.claim.deleting:
+            return Attempt(rotation.lane.mode, rotation.start, None, self._forecast_start)
+        if rotation.deleted is not None:
+            return self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
+        return self._simulate_surge(node, rotation.start, fails=node.is_stranded)
 
-    def _surge(self, life: Life, start: datetime, *, fails: bool) -> Attempt:
-        ready = max(start + self.surge_time, self._begin, self._thawed)
-        over = start + self._policy.ready_timeout + TICK
-        over = min(over, life.deadline or over)
-        if fails or ready >= over:
-            return Attempt(Mode.SURGE, start, None, max(over, self._begin))
-        return self._drain(life, Mode.SURGE, start, ready)
+    def _simulate_surge(self, node: Life, start: datetime, *, fails: bool) -> Attempt:
+        """Return the outcome of a surge: a drain once the successor node is Ready, or else a rollback.
 
-    def _drain(self, life: Life, mode: Mode, start: datetime, deleted: datetime) -> Attempt:
-        grace = life.claim.termination_grace_period
-        takes = known(grace) if life.load.held else self._assumed.drain_time(self._policy, grace)
-        end = None if takes is None else max(shifted(deleted, takes), self._begin)
+        The surge is rolled back at ``readyTimeout`` or when the old node expires, whichever comes first.
+        """
+        ready_at = max(start + self.surge_time, self._forecast_start, self._freeze_end)
+        timeout_at = start + self._policy.ready_timeout + TICK
+        timeout_at = min(timeout_at, node.deadline or timeout_at)
+        if fails or ready_at >= timeout_at:
+            return Attempt(Mode.SURGE, start, None, max(timeout_at, self._forecast_start))
+        return self._simulate_drain(node, Mode.SURGE, start, ready_at)
+
+    def _simulate_drain(
+        self, node: Life, mode: Mode, start: datetime, deleted: datetime
+    ) -> Attempt:
+        """Return an attempt whose NodeClaim is deleted at ``deleted``, with the predicted end of the drain.
+
+        If a Pod cannot be evicted, the drain lasts for the whole ``terminationGracePeriod``, or forever if
+        the NodeClaim has none.
+        """
+        grace = node.claim.termination_grace_period
+        drain_time = (
+            known(grace) if node.load.held else self._assumptions.drain_time(self._policy, grace)
+        )
+        end = (
+            None if drain_time is None else max(shifted(deleted, drain_time), self._forecast_start)
+        )
         return Attempt(mode, start, deleted, end)

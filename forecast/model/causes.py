@@ -1,4 +1,4 @@
-"""Why a node misses its deadline or goes without a successor, in words, and what to change."""
+"""Explanations and advice for each reason why a node expires or is rotated without a successor."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ OPTED_OUT: Final = "OptedOut"
 NOT_READY: Final = "NodeNotReady"
 OVERDUE: Final = "Overdue"
 
-_PREVIEW: Final = "; --as-if-active shows what would happen then"
+_AS_IF_ACTIVE_HINT: Final = "; --as-if-active shows what would happen then"
 WORDS: Final = MappingProxyType(
     {
         WINDOWS_FULL: (
@@ -74,8 +74,11 @@ WORDS: Final = MappingProxyType(
             "an exclusion covers its windows",
             "shorten the exclusion, or renew the nodes before it: noderotation rotate",
         ),
-        Reason.SUSPENDED: ("rotation is suspended", "end the suspension" + _PREVIEW),
-        Reason.DRY_RUN: ("the policy is a dry run", "set spec.dryRun to false" + _PREVIEW),
+        Reason.SUSPENDED: ("rotation is suspended", "end the suspension" + _AS_IF_ACTIVE_HINT),
+        Reason.DRY_RUN: (
+            "the policy is a dry run",
+            "set spec.dryRun to false" + _AS_IF_ACTIVE_HINT,
+        ),
         Reason.NODE_POOL_NOT_READY: ("the NodePool isn't Ready", "repair it, or its node class"),
         Reason.MALFORMED_STATE: ("an annotation can't be read", "correct or remove it"),
         Reason.FATAL_FINDING: ("the policy doesn't fit the NodePool", "mend the fatal finding"),
@@ -86,19 +89,19 @@ WORDS: Final = MappingProxyType(
         ),
     }
 )
-"""Of each code: what it means, and what to change."""
+"""The explanation and the advice for each cause code, as a pair."""
 
 
 def meaning(code: str) -> str:
-    """What a code says of any node."""
+    """Return the general explanation of a cause code, without details about a particular node."""
     return WORDS[code][0] if code in WORDS else f"starts are held back ({code})"
 
 
 def advice(code: str) -> str:
-    """What to change."""
+    """Return advice on what the user can change to remove the cause with this code."""
     return WORDS[code][1] if code in WORDS else "see noderotation status"
 
 
 def worded(cause: Cause) -> str:
-    """What it says of this node."""
+    """Return the explanation of why a node is late, followed by any details about that node."""
     return meaning(cause.code) + (f": {cause.detail}" if cause.detail else "")

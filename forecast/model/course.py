@@ -1,7 +1,8 @@
-"""The course of one pool: nodes come due, start, drain, fail and expire.
+"""Simulate the rotations of one NodePool: nodes become due, wait in a queue, and are rotated or expire.
 
-Owns the order of events. Whether a node is due, whether a gate is shut, who is first and
-in which mode is asked of the functions that decide it in a cluster.
+This module determines the order of events, and records why each node waits. The functions that the hook
+server uses decide whether a node is due, whether a start check blocks it, which node is next, and which
+rotation mode applies.
 """
 
 from __future__ import annotations
@@ -43,153 +44,182 @@ from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.state.lanes import in_flight
 from hooks.rotation.steps.rollback import UNREADABLE_COUNT
 
-_FAR: Final = timedelta(days=90)
-"""When a node comes due is asked again after this: the core looks only so far ahead."""
-_FULL: Final = Cause(causes.WINDOWS_FULL)
-_FAILING: Final = Cause(causes.ATTEMPTS_FAILED)
-_CAUSES: Final = {
-    Reason.DRAINING: _FULL,
-    Reason.COOLING_DOWN: _FULL,
-    Reason.AWAITING_REPLACEMENT: _FULL,
+_DUE_RECHECK_INTERVAL: Final = timedelta(days=90)
+"""The longest simulated wait before a node's due time is computed again.
+
+The function that computes the due time looks only a limited time ahead.
+"""
+_WINDOWS_FULL: Final = Cause(causes.WINDOWS_FULL)
+_ATTEMPTS_FAILED: Final = Cause(causes.ATTEMPTS_FAILED)
+_CAUSE_BY_REASON: Final = {
+    Reason.DRAINING: _WINDOWS_FULL,
+    Reason.COOLING_DOWN: _WINDOWS_FULL,
+    Reason.AWAITING_REPLACEMENT: _WINDOWS_FULL,
     Reason.OTHER_SURGES_FIRST: Cause(Reason.NO_HEADROOM, "not for all lanes at once"),
-    Reason.FAILURE_PAUSE: _FAILING,
-    Reason.BACKING_OFF: _FAILING,
+    Reason.FAILURE_PAUSE: _ATTEMPTS_FAILED,
+    Reason.BACKING_OFF: _ATTEMPTS_FAILED,
     Reason.FATAL_FINDING: Cause(Reason.FATAL_FINDING),
     Reason.DRY_RUN: Cause(Reason.DRY_RUN),
 }
 
 
 class Course:
-    """One governed pool on the agenda that it shares with all ``courses``."""
+    """Simulates the rotations of one NodePool that has a valid RotationPolicy.
+
+    The simulators of all NodePools share one event queue. Each simulator also sees the other
+    ``simulators``, because rotations in different NodePools wait for each other when they share a workload.
+    """
 
     def __init__(
         self,
         obs: Observation,
         policy: Policy,
         assumed: Assumptions,
-        agenda: Agenda,
-        courses: Sequence[Course],
+        events: Agenda,
+        simulators: Sequence[Course],
     ) -> None:
         self.lives: list[Life] = []
         self.awaited: Life | None = None
-        """The first node that waits for a workload: other pools leave it to an earlier deadline."""
+        """The first node in the queue that waits for a workload that another rotation has reserved.
+
+        A node of another NodePool with a later deadline must leave that workload to this node.
+        """
         self.lanes = Lanes(obs.pool, policy)
         self._obs, self._pool, self._policy = obs, obs.pool, policy
-        self._agenda, self._courses = agenda, courses
+        self._events, self._simulators = events, simulators
         self._attempts = Attempts(obs, policy, assumed)
         self._schedules: dict[date, Schedule] = {}
-        self._line = Line(obs.now)
-        self._looks: set[datetime] = set()
-        coming = (c.created + self._attempts.surge_time for c in obs.claims if not c.ready)
-        self._all_up = max(coming, default=obs.now)
+        self._queue = Line(obs.now)
+        self._sync_times: set[datetime] = set()
+        ready_times = (c.created + self._attempts.surge_time for c in obs.claims if not c.ready)
+        self._all_ready_at = max(ready_times, default=obs.now)
 
-    def begin(self, lives: Sequence[Life]) -> None:
-        """Take the nodes of today, and go on with what is in flight."""
-        by_name = {life.claim.name: life for life in lives}
-        for flight in flights(self._obs):
-            self._resume(by_name[flight.claim.name], flight)
-            heir = by_name.get(flight.successor.name) if flight.successor else None
-            if heir is not None and heir.claim.created >= flight.start:
-                heir.load = by_name[flight.claim.name].load
+    def begin(self, nodes: Sequence[Life]) -> None:
+        """Add the NodePool's existing nodes to the simulation, and resume the rotations in progress."""
+        by_name = {node.claim.name: node for node in nodes}
+        for rotation in flights(self._obs):
+            self._resume(by_name[rotation.claim.name], rotation)
+            successor = by_name.get(rotation.successor.name) if rotation.successor else None
+            if successor is not None and successor.claim.created >= rotation.start:
+                successor.load = by_name[rotation.claim.name].load
         for lane in in_flight(self._pool):
             if lane.delete_decided and lane.anchor not in by_name:
                 self.lanes.cool_down(lane.lane, lane.workloads, self._obs.now)
-        for life in lives:
-            self._add(life, life.claim.created)
+        for node in nodes:
+            self._add_node(node, node.claim.created)
 
     def _schedule(self) -> Schedule:
-        """The figures change with the date alone."""
-        now = self._agenda.now
+        """Return the NodePool's rotation schedule, cached by date because it changes only with the date."""
+        now = self._events.now
         if now.date() not in self._schedules:
             self._schedules[now.date()] = derive(self._policy, self._pool, now)
         return self._schedules[now.date()]
 
-    # --- A node's life ---
+    # --- Node lifecycle ---
 
-    def _add(self, life: Life, ready: datetime) -> None:
-        self.lives.append(life)
-        self._agenda.at(ready, partial(self._ripen, life))
-        if life.deadline is not None:
-            self._agenda.at(life.deadline, partial(self._expire, life))
+    def _add_node(self, node: Life, ready_at: datetime) -> None:
+        """Add a node that becomes Ready at ``ready_at``, and schedule its first due check and its expiry."""
+        self.lives.append(node)
+        self._events.at(ready_at, partial(self._enqueue_when_due, node))
+        if node.deadline is not None:
+            self._events.at(node.deadline, partial(self._expire, node))
 
-    def _ripen(self, life: Life) -> None:
-        if life.turn is not None or life in self.lanes.flying:
+    def _enqueue_when_due(self, node: Life) -> None:
+        """Put the node in the rotation queue if it is due, or else schedule another check for its due time.
+
+        A node that is due only because of drift is also checked again, because it moves forward in the
+        queue once it is due by age.
+        """
+        if node.turn is not None or node in self.lanes.flying:
             return
-        now, policy, pool, claim = self._agenda.now, self._policy, self._pool, life.claim
+        now, policy, pool, claim = self._events.now, self._policy, self._pool, node.claim
         schedule = self._schedule()
         if is_due(policy, pool, claim, schedule, now):
             drifted = has_only_drifted(policy, pool, claim, schedule, now)
-            life.trigger = (
+            node.trigger = (
                 "Drifted" if drifted else "Requested" if is_requested(pool, claim) else "Due"
             )
-            life.due = life.due or now
-            if life.refusal is None:
-                self._line.enter(life, now)
+            node.due = node.due or now
+            if node.refusal is None:
+                self._queue.enter(node, now)
                 self.look_at(now)
             if not drifted:
                 return
             claim = replace(claim, drifted=False)
-        since = due_at(policy, pool, claim, schedule, now)
-        if since is not None:
-            self._agenda.at(min(max(since, now + TICK), now + _FAR), partial(self._ripen, life))
+        due_time = due_at(policy, pool, claim, schedule, now)
+        if due_time is not None:
+            self._events.at(
+                min(max(due_time, now + TICK), now + _DUE_RECHECK_INTERVAL),
+                partial(self._enqueue_when_due, node),
+            )
 
-    def _expire(self, life: Life) -> None:
-        if life.rotation is not None:
+    def _expire(self, node: Life) -> None:
+        """Record that the node missed its deadline and replace the node, unless a rotation has deleted it."""
+        if node.rotation is not None:
             return
-        self._agenda.count_turn()
-        life.missed, life.cause = True, self._why_late(life)
-        self._line.leave(life)
-        self._replace(life)
-        self.look_at(self._agenda.now)
+        self._events.count_turn()
+        node.missed, node.cause = True, self._why_late(node)
+        self._queue.leave(node)
+        self._add_successor(node)
+        self.look_at(self._events.now)
 
-    def _why_late(self, life: Life) -> Cause:
-        if life.deadline is not None and life.deadline < self._obs.now:
+    def _why_late(self, node: Life) -> Cause:
+        """Return the reason why the node was not rotated before its deadline."""
+        if node.deadline is not None and node.deadline < self._obs.now:
             return Cause(causes.OVERDUE)
-        gate = pool_blocker(self._situation(self._pool), POOL_CHECKS)
-        for_good = _cause(gate) if gate is not None and gate.until is None else None
-        refusal = life.refusal or life.no_fallback
-        return refusal or for_good or self._line.why_late(life, self._agenda.now)
+        blocker = pool_blocker(self._situation(self._pool), POOL_CHECKS)
+        lasting_cause = (
+            _cause_of_blocker(blocker) if blocker is not None and blocker.until is None else None
+        )
+        skip_cause = node.refusal or node.no_fallback
+        return skip_cause or lasting_cause or self._queue.why_late(node, self._events.now)
 
-    def _replace(self, life: Life) -> None:
-        if not life.replaced:
-            life.replaced, now = True, self._agenda.now
-            self._all_up = now + self._attempts.surge_time
-            self._add(successor_of(life, self._pool, now), self._all_up)
+    def _add_successor(self, node: Life) -> None:
+        """Add the new node that Karpenter provisions to replace this node, unless one was already added."""
+        if not node.replaced:
+            node.replaced, now = True, self._events.now
+            self._all_ready_at = now + self._attempts.surge_time
+            self._add_node(successor_of(node, self._pool, now), self._all_ready_at)
 
-    # --- A pass ---
+    # --- Simulated syncs ---
 
     def look_at(self, moment: datetime | None) -> None:
-        """Have a pass then."""
-        if moment is not None and moment not in self._looks:
-            self._looks.add(moment)
-            # After all else of that moment; of two pools the first by name keeps its anchor.
-            self._agenda.at(moment, self._look, self._pool.name)
+        """Schedule a simulated sync of the NodePool at ``moment``, or do nothing if ``moment`` is None."""
+        if moment is not None and moment not in self._sync_times:
+            self._sync_times.add(moment)
+            # The rank makes the sync run after all other events at that time, in order of NodePool name.
+            # This matches a real cluster: if two NodePools start at once, the first by name continues.
+            self._events.at(moment, self._sync, self._pool.name)
 
-    def _look(self) -> None:
-        now = self._agenda.now
-        self._looks.discard(now)
-        gate, before, self.awaited = None, self.awaited, None
-        while self._line and gate is None:
+    def _sync(self) -> None:
+        """Simulate one sync: start as many queued rotations as possible, and record what blocks the rest."""
+        now = self._events.now
+        self._sync_times.discard(now)
+        blocker, previously_waiting, self.awaited = None, self.awaited, None
+        while self._queue and blocker is None:
             self.awaited = None
             lane = self.lanes.free()
-            gate = self._busy() if lane is None else self._start_next(lane)
-        for course in self._courses if before not in {None, self.awaited} else ():
-            course.look_at(now)
+            blocker = self._all_lanes_busy_blocker() if lane is None else self._start_next(lane)
+        for simulator in self._simulators if previously_waiting not in {None, self.awaited} else ():
+            simulator.look_at(now)
         is_open = open_occurrence(self._policy.windows, now) is not None
-        self._line.wait_for(_cause(gate) if gate is not None and is_open else None, now)
-        if gate is not None:
-            self.look_at(gate.until)
+        self._queue.wait_for(
+            _cause_of_blocker(blocker) if blocker is not None and is_open else None, now
+        )
+        if blocker is not None:
+            self.look_at(blocker.until)
             self.look_at(next_gate_edge(self._policy, now))
 
     def _situation(self, lane: Pool) -> Situation:
-        return Situation(self._agenda.now, lane, self._policy, self._obs.suspended, None)
+        return Situation(self._events.now, lane, self._policy, self._obs.suspended, None)
 
-    def _busy(self) -> StartBlocker:
-        life = next(reversed(self.lanes.flying))
-        attempt = life.attempts[-1]
+    def _all_lanes_busy_blocker(self) -> StartBlocker:
+        """Return what queued nodes wait for while all lanes are busy, based on the newest attempt."""
+        node = next(reversed(self.lanes.flying))
+        attempt = node.attempts[-1]
         if attempt.end is None:
-            return StartBlocker(Reason.DRAIN_STUCK, detail=f"that of {life.claim.name}")
-        fails = attempt.deleted is None and attempt.end != life.deadline
+            return StartBlocker(Reason.DRAIN_STUCK, detail=f"that of {node.claim.name}")
+        fails = attempt.deleted is None and attempt.end != node.deadline
         return StartBlocker(Reason.BACKING_OFF if fails else Reason.DRAINING)
 
     def _start_next(self, lane: Pool) -> StartBlocker | None:
@@ -199,27 +229,31 @@ class Course:
         if blocker is not None:
             return blocker
         now = situation.now
-        holds = [hold for course in self._courses for hold in course.lanes.holds(now)]
-        waiting = (course.awaited for course in self._courses if course is not self)
+        reservations = [
+            reservation
+            for simulator in self._simulators
+            for reservation in simulator.lanes.holds(now)
+        ]
+        waiting = (simulator.awaited for simulator in self._simulators if simulator is not self)
         sync = SimulatedSync(
             now,
             self._pool,
             self._policy,
             self.lanes,
-            self._all_up,
-            reserved=set[str]().union(*(workloads for workloads, _ in holds)),
-            waiting_elsewhere=[life for life in waiting if life and not life.load.short],
+            self._all_ready_at,
+            reserved=set[str]().union(*(workloads for workloads, _ in reservations)),
+            waiting_elsewhere=[node for node in waiting if node and not node.load.short],
         )
-        life = self._select(situation, sync)
+        node = self._select(situation, sync)
         if self.awaited is not None:
-            self.look_at(min((until for _, until in holds if until), default=None))
-        if not isinstance(life, Life):
-            return life
-        blocker = modelled_blocker(sync, life, CAPACITY_MODELS)
+            self.look_at(min((until for _, until in reservations if until), default=None))
+        if not isinstance(node, Life):
+            return node
+        blocker = modelled_blocker(sync, node, CAPACITY_MODELS)
         if blocker is None:
-            mode = sync.mode(life)
-            life.cause = self._line.why_late(life, now) if mode is Mode.FALLBACK else None
-            self._fly(life, lane, self._attempts.begun(life, mode, now))
+            mode = sync.mode(node)
+            node.cause = self._queue.why_late(node, now) if mode is Mode.FALLBACK else None
+            self._start_attempt(node, lane, self._attempts.begun(node, mode, now))
         return blocker
 
     def _select(self, situation: Situation, sync: SimulatedSync) -> Life | StartBlocker | None:
@@ -229,66 +263,70 @@ class Course:
         """
         too_large: Life | None = None
         skipped: StartBlocker | None = None
-        for life in self._line:
-            if life.no_fallback and sync.mode(life) is Mode.FALLBACK:
+        for node in self._queue:
+            if node.no_fallback and sync.mode(node) is Mode.FALLBACK:
                 continue
-            busy = modelled_blocker(sync, life, WORKLOAD_MODELS) is not None
+            busy = modelled_blocker(sync, node, WORKLOAD_MODELS) is not None
             if busy and self.awaited is not None:
                 continue
-            blocker = claim_blocker(situation, life.claim, CLAIM_CHECKS)
+            blocker = claim_blocker(situation, node.claim, CLAIM_CHECKS)
             if blocker is not None and blocker.skip is SkipReason.TOO_YOUNG:
                 # The node was due because of an exclusion, which is over.
-                self._line.leave(life)
-                self._ripen(life)
+                self._queue.leave(node)
+                self._enqueue_when_due(node)
                 return None
             if blocker is not None:
                 skipped = skipped or blocker
                 self.look_at(blocker.until)
             elif busy:
-                self.awaited = life
+                self.awaited = node
                 # Later nodes must leave the workloads of the first waiting node alone.
-                sync.reserved.update(life.load.workloads if sync.policy.parallelism > 1 else ())
-            elif not life.load.short or sync.mode(life) is Mode.FALLBACK:
-                return too_large if too_large and self.lanes.flying else life
+                sync.reserved.update(node.load.workloads if sync.policy.parallelism > 1 else ())
+            elif not node.load.short or sync.mode(node) is Mode.FALLBACK:
+                return too_large if too_large and self.lanes.flying else node
             else:
-                too_large = too_large or life
+                too_large = too_large or node
         waiting = StartBlocker(Reason.WORKLOAD_BUSY) if self.awaited else skipped
         return too_large or waiting or StartBlocker(Reason.BACKING_OFF)
 
-    # --- An attempt ---
+    # --- Rotation attempts ---
 
-    def _resume(self, life: Life, flight: Flight) -> None:
-        lane, life.due = flight.lane, flight.start
-        life.trigger = "Requested" if is_requested(lane, life.claim) else "Due"
-        life.load = replace(life.load, workloads=life.load.workloads | lane.workloads)
-        drains = flight.deleted is not None and lane.mode is Mode.SURGE
-        life.replaced = drains or flight.successor is not None
-        life.cause = Cause(causes.NO_WINDOW) if lane.mode is Mode.FALLBACK else None
-        self._fly(life, lane, self._attempts.resumed(life, flight))
+    def _resume(self, node: Life, rotation: Flight) -> None:
+        """Continue simulating a rotation that is already in progress when the forecast starts."""
+        lane, node.due = rotation.lane, rotation.start
+        node.trigger = "Requested" if is_requested(lane, node.claim) else "Due"
+        node.load = replace(node.load, workloads=node.load.workloads | lane.workloads)
+        is_draining = rotation.deleted is not None and lane.mode is Mode.SURGE
+        node.replaced = is_draining or rotation.successor is not None
+        node.cause = Cause(causes.NO_WINDOW) if lane.mode is Mode.FALLBACK else None
+        self._start_attempt(node, lane, self._attempts.resumed(node, rotation))
 
-    def _fly(self, life: Life, lane: Pool, attempt: Attempt) -> None:
-        self._agenda.count_turn()
-        self._line.leave(life)
-        self.lanes.flying[life] = lane.lane
-        life.attempts.append(attempt)
-        if attempt.deleted is not None or attempt.end == life.deadline:
-            self._replace(life)
+    def _start_attempt(self, node: Life, lane: Pool, attempt: Attempt) -> None:
+        """Move the node from the queue into ``lane``, and schedule the end of the rotation attempt."""
+        self._events.count_turn()
+        self._queue.leave(node)
+        self.lanes.flying[node] = lane.lane
+        node.attempts.append(attempt)
+        if attempt.deleted is not None or attempt.end == node.deadline:
+            self._add_successor(node)
         if attempt.end is not None:
-            self._agenda.at(attempt.end, partial(self._land, life))
+            self._events.at(attempt.end, partial(self._finish_attempt, node))
 
-    def _land(self, life: Life) -> None:
-        now, claim, lane = self._agenda.now, life.claim, self.lanes.flying.pop(life)
-        if life.rotation is not None:
-            self.lanes.cool_down(lane, life.load.workloads, now)
-        elif life.deadline is None or now < life.deadline:
+    def _finish_attempt(self, node: Life) -> None:
+        """Free the node's lane, and start the cooldown (on success) or the failure pause (on failure)."""
+        now, claim, lane = self._events.now, node.claim, self.lanes.flying.pop(node)
+        if node.rotation is not None:
+            self.lanes.cool_down(lane, node.load.workloads, now)
+        elif node.deadline is None or now < node.deadline:
             count = claim.retry_count if isinstance(claim.retry_count, int) else UNREADABLE_COUNT
-            life.claim = replace(
+            node.claim = replace(
                 claim, state=ClaimState.FAILED, failed_at=now, retry_count=count + 1
             )
             self.lanes.pause(now)
-            self._ripen(life)
+            self._enqueue_when_due(node)
         self.look_at(now)
 
 
-def _cause(gate: StartBlocker) -> Cause:
-    return _CAUSES.get(gate.reason) or Cause(gate.reason, gate.detail)
+def _cause_of_blocker(blocker: StartBlocker) -> Cause:
+    """Convert the reason why a rotation cannot start into the cause that is reported for a late node."""
+    return _CAUSE_BY_REASON.get(blocker.reason) or Cause(blocker.reason, blocker.detail)

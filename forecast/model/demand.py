@@ -1,4 +1,4 @@
-"""Demand against capacity, window by window."""
+"""Compare, for each maintenance window, the number of due nodes with the number of rotations that fit."""
 
 from __future__ import annotations
 
@@ -15,39 +15,47 @@ from hooks.rotation.policy.windows import occurrences, turns
 
 @dataclass(frozen=True, slots=True)
 class Demand:
-    """One opening of the windows; of those that never close, one day."""
+    """The number of due nodes and the rotation capacity in one opening of the maintenance windows.
+
+    If the maintenance windows never close, each day counts as one opening.
+    """
 
     start: datetime
     end: datetime
     due: int
-    """Nodes that wait for their turn at some time in it."""
+    """The number of nodes that wait for rotation at some time during the window."""
     capacity: int
-    """Starts that fit what is left of it, beside exclusions and a freeze."""
+    """The number of rotations that can start in the rest of the window, outside exclusions and a freeze."""
     started: int
 
 
 def demand(
-    obs: Observation, policy: Policy, lives: Sequence[Life], assumed: Assumptions
+    obs: Observation, policy: Policy, nodes: Sequence[Life], assumed: Assumptions
 ) -> Iterator[Demand]:
-    """All windows of the forecast."""
+    """Yield the counts of due nodes, possible starts and actual starts for each maintenance window."""
     now, until, pool = obs.now, obs.now + assumed.span, obs.pool
-    waiting = [life for life in lives if life.due is not None and life.refusal is None]
-    came = sorted(life.due for life in waiting if life.due)
-    went = sorted(life.turn for life in waiting if life.turn)
-    starts = sorted(life.rotation.start for life in waiting if life.rotation)
+    due_nodes = [node for node in nodes if node.due is not None and node.refusal is None]
+    due_times = sorted(node.due for node in due_nodes if node.due)
+    leave_times = sorted(node.turn for node in due_nodes if node.turn)
+    starts = sorted(node.rotation.start for node in due_nodes if node.rotation)
     surge = assumed.surge_time(policy)
     drain = assumed.drain_time(policy, pool.termination_grace_period)
-    rest = drain + policy.cooldown_after
-    service = max(max(surge, rest) if policy.recreate else surge + rest, timedelta(seconds=1))
-    thawed = pool.freeze if isinstance(pool.freeze, datetime) else now
-    for turn in turns(occurrences(policy.windows, now, until)):
-        start, end = max(turn.start, now), min(turn.end, until)
+    drain_and_cooldown = drain + policy.cooldown_after
+    start_interval = max(
+        max(surge, drain_and_cooldown) if policy.recreate else surge + drain_and_cooldown,
+        timedelta(seconds=1),
+    )
+    freeze_end = pool.freeze if isinstance(pool.freeze, datetime) else now
+    for window in turns(occurrences(policy.windows, now, until)):
+        start, end = max(window.start, now), min(window.end, until)
         if start < end:
-            usable = open_time(policy.exclusions, min(max(start, thawed), turn.end), turn.end)
+            usable = open_time(
+                policy.exclusions, min(max(start, freeze_end), window.end), window.end
+            )
             yield Demand(
-                turn.start,
-                turn.end,
-                due=bisect_left(came, end) - bisect_left(went, start),
-                capacity=-(-usable // service) * policy.parallelism,
+                window.start,
+                window.end,
+                due=bisect_left(due_times, end) - bisect_left(leave_times, start),
+                capacity=-(-usable // start_interval) * policy.parallelism,
                 started=bisect_left(starts, end) - bisect_left(starts, start),
             )

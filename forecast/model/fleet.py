@@ -1,4 +1,4 @@
-"""A cluster at one moment, which answers the reads of the core as an API server would."""
+"""An in-memory snapshot of a cluster, which the rotation logic reads in place of the API server."""
 
 from __future__ import annotations
 
@@ -21,24 +21,28 @@ from hooks.rotation.model.objects import (
 
 @dataclass(frozen=True, slots=True)
 class Fleet:
-    """Implements :class:`hooks.rotation.model.reader.Reader`. Each mapping is by name."""
+    """The objects of a cluster at one moment, which a forecast reads in place of the API server.
+
+    This class implements :class:`hooks.rotation.model.reader.Reader`. The mappings are keyed by object
+    name unless noted otherwise.
+    """
 
     policies: tuple[Policy | BrokenPolicy, ...]
     node_pools: Mapping[str, Pool]
     claims: Mapping[str, Claim]
     nodes: Mapping[str, Node]
     pods: Mapping[str, tuple[Pod, ...]] = field(default_factory=dict)
-    """By the name of their Node."""
+    """The Pods on each Node, keyed by Node name."""
     placeholders: Mapping[str, Pod] = field(default_factory=dict)
     disruption_budgets: tuple[Budget, ...] = ()
     daemons: tuple[Pod, ...] = ()
     volumes: Mapping[tuple[str, Volume], Volume] = field(default_factory=dict)
-    """By namespace and what the Pod says of it."""
+    """Volumes with their PersistentVolume details, keyed by namespace and the volume in the Pod spec."""
     graceful_drain: bool = False
     suspended: bool = False
 
     def observation(self, pool: Pool, now: datetime) -> Observation:
-        """What Metacontroller would show the hooks of this pool."""
+        """Return the objects that Metacontroller would send to the sync hook for this NodePool."""
         claims = {name: claim for name, claim in self.claims.items() if claim.pool == pool.name}
         nodes = (self.nodes.get(claim.node_name) for claim in claims.values())
         return Observation(
@@ -52,79 +56,88 @@ class Fleet:
         )
 
     def around(self, node: str) -> Fleet:
-        """Without the budgets that can't cover a Pod there: the core holds each against each Pod."""
+        """Return a copy of the snapshot without the PDBs that cannot match any Pod on the named Node.
+
+        This saves time, because the start checks compare every PDB with every Pod on the Node.
+        """
         pods = self.pods_on(node)
-        spaces, labels = (
+        namespaces, labels = (
             {pod.namespace for pod in pods},
-            {e for pod in pods for e in pod.labels.items()},
+            {label for pod in pods for label in pod.labels.items()},
         )
-        near = (
-            each
-            for each in self.disruption_budgets
-            if each.namespace in spaces
-            and each.selector
-            and labels.issuperset(each.selector.match_labels)
+        relevant = (
+            pdb
+            for pdb in self.disruption_budgets
+            if pdb.namespace in namespaces
+            and pdb.selector
+            and labels.issuperset(pdb.selector.match_labels)
         )
-        return replace(self, disruption_budgets=tuple(near))
+        return replace(self, disruption_budgets=tuple(relevant))
 
     def briefly(self) -> Fleet:
-        """No read takes time here."""
+        """Return this snapshot itself, because reads from memory need no shorter timeout."""
         return self
 
     def pool(self, name: str) -> Pool | None:
-        """The NodePool."""
+        """Return the NodePool with this name, or None if the snapshot has none."""
         return self.node_pools.get(name)
 
     def pools(self) -> tuple[Pool, ...]:
-        """All NodePools."""
+        """Return all NodePools."""
         return tuple(self.node_pools.values())
 
     def claim(self, name: str) -> Claim | None:
-        """The NodeClaim."""
+        """Return the NodeClaim with this name, or None if the snapshot has none."""
         return self.claims.get(name)
 
     def node(self, name: str) -> Node | None:
-        """The Node."""
+        """Return the Node with this name, or None if the snapshot has none."""
         return self.nodes.get(name)
 
     def pods_on(self, node: str) -> tuple[Pod, ...]:
-        """All Pods bound to one Node."""
+        """Return all Pods that are bound to the named Node."""
         return self.pods.get(node, ()) if node else ()
 
     def all_nodes(self) -> tuple[Node, ...]:
-        """All Nodes."""
+        """Return all Nodes."""
         return tuple(self.nodes.values())
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """All Pods of one namespace."""
+        """Return all Pods in the namespace."""
         return tuple(p for pods in self.pods.values() for p in pods if p.namespace == namespace)
 
     def pending_pods(self) -> tuple[Pod, ...]:
-        """All Pods that don't run yet."""
+        """Return all Pods in the Pending phase."""
         return tuple(pod for pods in self.pods.values() for pod in pods if pod.phase == "Pending")
 
     def placeholder(self, name: str) -> Pod | None:
-        """The placeholder Pod."""
+        """Return the placeholder Pod with this name, or None if the snapshot has none."""
         return self.placeholders.get(name)
 
     def budgets(self) -> tuple[Budget, ...]:
-        """All PodDisruptionBudgets."""
+        """Return all PodDisruptionBudgets."""
         return self.disruption_budgets
 
     def daemon_sets(self) -> tuple[Pod, ...]:
-        """Of each DaemonSet the Pod that it would put on a node."""
+        """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node."""
         return self.daemons
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
-        """A Pod's volume with what its PersistentVolume says, if that was read."""
+        """Return the Pod's volume with the details of its PersistentVolume added, if they are known."""
         return self.volumes.get((pod.namespace, volume), volume)
 
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
-        """CSINodes aren't read: they matter of successors only, which aren't there yet."""
+        """Return None, which means that the Node's limits on attached volumes are unknown.
+
+        The snapshot has no CSINodes. The limits matter only for successor nodes, which do not exist yet.
+        """
         del node
         return None
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """A snapshot has no Deployments: each is taken to let the graceful drain roll it."""
+        """Return whether the graceful drain would move the Deployment's Pod with a rolling restart.
+
+        The snapshot has no Deployments, so the result is true whenever the graceful drain is installed.
+        """
         del namespace, deployment
         return self.graceful_drain

@@ -1,4 +1,4 @@
-"""The rotations that are in flight in a pool, as its objects tell."""
+"""Find the rotations that are in progress in a NodePool, from the annotations on the cluster's objects."""
 
 from __future__ import annotations
 
@@ -12,19 +12,26 @@ from hooks.rotation.state.lanes import in_flight, names_claim
 
 @dataclass(frozen=True, slots=True)
 class Flight:
-    """One of them; ``deleted`` is None while it waits for its successor."""
+    """A rotation that is in progress in the cluster snapshot.
+
+    ``deleted`` is when the old NodeClaim was deleted, or None while the rotation waits for the successor.
+    """
 
     claim: Claim
     lane: Pool
-    """The NodePool as its lane sees it."""
+    """The NodePool, with the rotation state of the lane that runs this rotation."""
     start: datetime
     deleted: datetime | None
     successor: Claim | None
 
 
 def flights(obs: Observation) -> tuple[Flight, ...]:
-    """What an anchor names, and drains of ours whose anchor was lost; the earliest first."""
-    lanes, found = {lane.anchor: lane for lane in in_flight(obs.pool)}, []
+    """Return the NodePool's rotations that are in progress, ordered by start time.
+
+    These are the NodeClaims named in an ``active-rotation`` annotation, and the NodeClaims that are still
+    draining after noderotation deleted them, even if that annotation was lost.
+    """
+    lanes, rotations = {lane.anchor: lane for lane in in_flight(obs.pool)}, []
     for claim in obs.claims:
         lane, deleted = lanes.get(claim.name, obs.pool), claim.deleting_since
         if (
@@ -33,22 +40,31 @@ def flights(obs: Observation) -> tuple[Flight, ...]:
             else names_claim(lane, claim.name, claim.uid)
         ):
             if deleted is None and lane.delete_decided:
-                deleted = _or(lane.draining_at, obs.now)
-            start = min(_or(claim.started_at, deleted or obs.now), obs.now)
-            found.append(Flight(claim, lane, start, deleted, None))
-    return tuple(_with_successors(obs, sorted(found, key=lambda flight: flight.start)))
+                deleted = _time_or(lane.draining_at, obs.now)
+            start = min(_time_or(claim.started_at, deleted or obs.now), obs.now)
+            rotations.append(Flight(claim, lane, start, deleted, None))
+    return tuple(_with_successors(obs, sorted(rotations, key=lambda rotation: rotation.start)))
 
 
-def _with_successors(obs: Observation, found: list[Flight]) -> Iterator[Flight]:
-    """One is named only once the placeholder is bound; until then it is the next that has come."""
-    taken = {name for each in found for name in (each.claim.name, each.claim.surge_claim)}
-    living = sorted((c for c in obs.claims if not c.deleting), key=lambda claim: claim.created)
-    for flight in found:
-        named = [claim for claim in living if claim.name == flight.claim.surge_claim]
-        since = named or [c for c in living if c.created >= flight.start and c.name not in taken]
-        taken.update(claim.name for claim in since[:1])
-        yield replace(flight, successor=since[0]) if since else flight
+def _with_successors(obs: Observation, rotations: list[Flight]) -> Iterator[Flight]:
+    """Yield each rotation with its successor NodeClaim filled in, if a successor can be found.
+
+    The old NodeClaim names its successor only after the placeholder Pod is bound to a node. Until then,
+    assume that the successor is the first unassigned NodeClaim created since the rotation started.
+    """
+    taken = {name for other in rotations for name in (other.claim.name, other.claim.surge_claim)}
+    not_deleting = sorted(
+        (c for c in obs.claims if not c.deleting), key=lambda claim: claim.created
+    )
+    for rotation in rotations:
+        named = [claim for claim in not_deleting if claim.name == rotation.claim.surge_claim]
+        matches = named or [
+            c for c in not_deleting if c.created >= rotation.start and c.name not in taken
+        ]
+        taken.update(claim.name for claim in matches[:1])
+        yield replace(rotation, successor=matches[0]) if matches else rotation
 
 
-def _or(stamp: Stamp, otherwise: datetime) -> datetime:
-    return stamp if isinstance(stamp, datetime) else otherwise
+def _time_or(stamp: Stamp, default: datetime) -> datetime:
+    """Return the timestamp, or ``default`` if the timestamp is missing or invalid."""
+    return stamp if isinstance(stamp, datetime) else default

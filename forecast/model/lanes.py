@@ -1,4 +1,4 @@
-"""The lanes of a pool in a forecast: who is in flight in which, and what the others cool down from."""
+"""Track the lanes of a simulated NodePool. A lane runs one of the NodePool's concurrent rotations."""
 
 from __future__ import annotations
 
@@ -13,46 +13,52 @@ from hooks.rotation.state.lanes import in_lane, lanes_of, rested_since
 from hooks.rotation.state.workloads import held_until
 
 Hold: TypeAlias = tuple[frozenset[str], datetime | None]
-"""Workloads from which nobody else may take, and when that may change."""
+"""The workloads that one rotation has reserved, and when the reservation may end (None means never)."""
 
 
 class Lanes:
-    """Each is the NodePool as the core's gates would see it there."""
+    """The lanes (slots for concurrent rotations) of one simulated NodePool, with their cooldowns.
+
+    Each lane is stored as a :class:`Pool` with that lane's state, which is the form that the start checks
+    expect. ``flying`` maps each node that is being rotated to its lane number.
+    """
 
     def __init__(self, pool: Pool, policy: Policy) -> None:
         self.flying: dict[Life, int] = {}
         self._policy = policy
-        self._usable = range(1, policy.parallelism + 1)
-        numbers = {*self._usable, *(each.lane for each in lanes_of(pool))}
-        self._seen = {number: in_lane(pool, number) for number in sorted(numbers)}
+        self._usable_numbers = range(1, policy.parallelism + 1)
+        numbers = {*self._usable_numbers, *(lane_state.lane for lane_state in lanes_of(pool))}
+        self._pool_by_lane = {number: in_lane(pool, number) for number in sorted(numbers)}
 
     @property
     def have_rotated(self) -> bool:
-        """Whether any rotation has ended yet."""
-        return any(lane.last_rotation_at for lane in self._seen.values())
+        """Whether any lane of the NodePool has completed a rotation."""
+        return any(lane.last_rotation_at for lane in self._pool_by_lane.values())
 
     def free(self) -> Pool | None:
-        """The one that has rested longest; None when all are busy."""
-        if len(self.flying) >= len(self._usable):
+        """Return the lane that has been idle the longest, or None if all lanes are running a rotation."""
+        if len(self.flying) >= len(self._usable_numbers):
             return None
         busy = set(self.flying.values())
-        idle = (self._seen[number] for number in self._usable if number not in busy)
+        idle = (self._pool_by_lane[number] for number in self._usable_numbers if number not in busy)
         return min(idle, key=lambda lane: rested_since(lane.last_rotation_at))
 
     def holds(self, now: datetime) -> Iterator[Hold]:
-        """Of the rotations in flight, and of those that cool down."""
-        for life in self.flying:
-            yield life.load.workloads, life.attempts[-1].end
-        for lane in self._seen.values():
+        """Yield the workloads reserved by each rotation that is in progress or still in its cooldown."""
+        for node in self.flying:
+            yield node.load.workloads, node.attempts[-1].end
+        for lane in self._pool_by_lane.values():
             if lane.last_workloads and (until := held_until(lane, self._policy, now)):
                 yield lane.last_workloads, until
 
     def cool_down(self, number: int, workloads: frozenset[str], now: datetime) -> None:
-        """A rotation has ended there."""
-        self._seen[number] = replace(
-            self._seen[number], last_rotation_at=now, last_workloads=workloads
+        """Start the cooldown of lane ``number`` after a rotation that moved ``workloads``."""
+        self._pool_by_lane[number] = replace(
+            self._pool_by_lane[number], last_rotation_at=now, last_workloads=workloads
         )
 
     def pause(self, now: datetime) -> None:
-        """An attempt has failed, which holds all of them."""
-        self._seen = {n: replace(lane, last_failure_at=now) for n, lane in self._seen.items()}
+        """Record that a rotation attempt has failed, which starts the failure pause in all lanes."""
+        self._pool_by_lane = {
+            n: replace(lane, last_failure_at=now) for n, lane in self._pool_by_lane.items()
+        }

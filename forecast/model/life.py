@@ -1,4 +1,4 @@
-"""The vocabulary of a forecast: what it assumes, and what becomes of each node."""
+"""The data types of a forecast: its assumptions, and what happens to each simulated node."""
 
 from __future__ import annotations
 
@@ -14,7 +14,12 @@ from hooks.rotation.policy.schedule import known, t_rot_est
 
 @dataclass(frozen=True, slots=True)
 class Assumptions:
-    """What no object of the cluster tells. A duration that is None is the policy's estimate."""
+    """The inputs of a forecast that cannot be read from the cluster, such as how long a drain takes.
+
+    ``span`` is how far the forecast looks ahead. If ``provisioning`` or ``drain`` is None, the estimate in
+    the RotationPolicy applies. ``failure_rate`` is the fraction of surges that time out, and ``seed``
+    determines which ones.
+    """
 
     span: timedelta = timedelta(days=30)
     provisioning: timedelta | None = None
@@ -23,11 +28,14 @@ class Assumptions:
     seed: int = 0
 
     def surge_time(self, policy: Policy) -> timedelta:
-        """From the start of a rotation until its successor is ready."""
+        """Return the assumed time from the start of a rotation until the successor node is Ready."""
         return t_rot_est(policy, ZERO) if self.provisioning is None else self.provisioning
 
     def drain_time(self, policy: Policy, grace: Span) -> timedelta:
-        """From the delete until the node is gone, where nothing holds its Pods."""
+        """Return the assumed time to drain and remove a node whose Pods can all be evicted.
+
+        The result is capped at ``grace``, the node's ``terminationGracePeriod``.
+        """
         if self.drain is None:
             return t_rot_est(policy, grace) - t_rot_est(policy, ZERO)
         limit = known(grace)
@@ -36,7 +44,10 @@ class Assumptions:
 
 @dataclass(frozen=True, slots=True)
 class Cause:
-    """Why a node is late: a code of :mod:`forecast.model.causes`, and what is special in its case."""
+    """The reason why a node is not rotated in time.
+
+    ``code`` is one of the codes in :mod:`forecast.model.causes`. ``detail`` adds facts about this node.
+    """
 
     code: str
     detail: str = ""
@@ -44,20 +55,28 @@ class Cause:
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """What a node's Pods mean for its rotation. They move on to its successor together."""
+    """The facts about a node's Pods that affect the node's rotation.
+
+    The forecast assumes that all the Pods move to the successor node together, so the successor inherits
+    these facts.
+    """
 
     workloads: frozenset[str] = frozenset()
     held: tuple[str, ...] = ()
-    """The Pods that no eviction removes."""
+    """A description of each Pod that cannot be evicted, for example because of a PDB."""
     short: tuple[str, ...] = ()
-    """The resources of which the pool's limits leave too little for a successor."""
+    """The names of the NodePool limits that a successor node would exceed."""
     size: Resources = field(default_factory=dict)
-    """What a successor counts towards them."""
+    """The resources that a successor node counts towards the NodePool limits."""
 
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """One try at a node. ``deleted`` None: it is rolled back; ``end`` None: its drain never ends."""
+    """One simulated attempt to rotate a node.
+
+    ``deleted`` is when the NodeClaim is deleted, or None if the attempt is rolled back. ``end`` is when the
+    drain or the rollback ends, or None if the drain never ends.
+    """
 
     mode: Mode
     start: datetime
@@ -67,7 +86,12 @@ class Attempt:
 
 @dataclass(slots=True, eq=False)
 class Life:
-    """A node of today, or the ``generation``-th that takes the place of ``origin``."""
+    """One node in a forecast, and what happens to the node during the simulation.
+
+    A node that exists in the cluster has ``generation`` 0. Its future replacement has generation 1, and so
+    on. ``origin`` is the name of the existing NodeClaim at the start of that chain. ``deadline`` is when
+    Karpenter expires the node, or None if the node never expires.
+    """
 
     claim: Claim
     origin: str
@@ -75,37 +99,40 @@ class Life:
     load: Load = field(default_factory=Load)
     generation: int = 0
     refusal: Cause | None = None
-    """Why it is passed over, however long it waits."""
+    """The reason why the node is always skipped, however long it waits. None if the node can be rotated."""
     no_fallback: Cause | None = None
-    """Why it is passed over once it is too late for a surge."""
+    """The reason, if any, why the node is skipped once it is too late to provision a successor first."""
     due: datetime | None = None
     trigger: Literal["Due", "Requested", "Drifted"] = "Due"
     attempts: list[Attempt] = field(default_factory=list)
     replaced: bool = False
-    """Another node has come for it."""
+    """Whether a replacement for this node already exists in the simulation."""
     missed: bool = False
     cause: Cause | None = None
-    """Of a miss or a fallback."""
+    """The reason, if any, why the node misses its deadline or needs a fallback rotation (no successor)."""
 
     @property
     def rotation(self) -> Attempt | None:
-        """The attempt that deletes it."""
+        """The successful attempt, which deletes the NodeClaim, or None if no attempt succeeds."""
         return self.attempts[-1] if self.attempts and self.attempts[-1].deleted else None
 
     @property
     def is_stranded(self) -> bool:
-        """Whether it has Pods that would never reach the next node."""
-        stranding = {Reason.NO_SUCCESSOR_POSSIBLE, Reason.DRAIN_CANNOT_END}
-        return self.refusal is not None and self.refusal.code in stranding
+        """Whether the node is skipped because its Pods fit on no new node or cannot be evicted."""
+        blocking_codes = {Reason.NO_SUCCESSOR_POSSIBLE, Reason.DRAIN_CANNOT_END}
+        return self.refusal is not None and self.refusal.code in blocking_codes
 
     @property
     def failures(self) -> list[Attempt]:
-        """The attempts that are rolled back."""
+        """The rotation attempts that fail and are rolled back."""
         return [attempt for attempt in self.attempts if attempt.deleted is None]
 
     @property
     def turn(self) -> datetime | None:
-        """When it is rotated or expires; None: after the end of the forecast."""
+        """The time at which the node's rotation starts or the node expires.
+
+        None means that neither happens within the forecast period.
+        """
         rotation = self.rotation
         if rotation is not None:
             return rotation.start

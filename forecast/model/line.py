@@ -1,4 +1,4 @@
-"""The due nodes of a pool in the core's order, and what each has spent its waiting on."""
+"""The simulated queue of a NodePool's due nodes, which also records why each node waits."""
 
 from __future__ import annotations
 
@@ -13,14 +13,18 @@ from hooks.rotation.policy.due import order_key
 
 
 class Line:
-    """Keeps account of the time in open windows: a node is late for what took most of its own."""
+    """The nodes of one NodePool that are due for rotation, in the order in which the hook server picks them.
+
+    The queue also adds up how long each cause blocks rotations while a maintenance window is open. The
+    cause that blocked a node the longest is reported as the reason why that node is late.
+    """
 
     def __init__(self, now: datetime) -> None:
         self._lives: list[Life] = []
-        self._spent: Counter[Cause] = Counter()
-        self._on_entry: dict[Life, Counter[Cause]] = {}
+        self._seconds_by_cause: Counter[Cause] = Counter()
+        self._seconds_at_entry: dict[Life, Counter[Cause]] = {}
         self._cause: Cause | None = None
-        self._since = now
+        self._cause_since = now
 
     def __iter__(self) -> Iterator[Life]:
         return iter(self._lives)
@@ -28,30 +32,42 @@ class Line:
     def __len__(self) -> int:
         return len(self._lives)
 
-    def enter(self, life: Life, now: datetime) -> None:
-        """It is due, or due for a better reason: one that has only drifted comes after all others."""
-        self.leave(life)
+    def enter(self, node: Life, now: datetime) -> None:
+        """Add a due node to the queue, or move a queued node to the position that matches its trigger.
+
+        Nodes that are due only because of drift come after all other nodes.
+        """
+        self.leave(node)
         self.wait_for(self._cause, now)
-        self._on_entry.setdefault(life, self._spent.copy())
+        self._seconds_at_entry.setdefault(node, self._seconds_by_cause.copy())
         insort(
-            self._lives, life, key=lambda each: (each.trigger == "Drifted", order_key(each.claim))
+            self._lives,
+            node,
+            key=lambda queued: (queued.trigger == "Drifted", order_key(queued.claim)),
         )
 
-    def leave(self, life: Life) -> None:
-        """It doesn't wait any more, if it ever did."""
-        if life in self._lives:
-            self._lives.remove(life)
+    def leave(self, node: Life) -> None:
+        """Remove the node from the queue, if the node is queued."""
+        if node in self._lives:
+            self._lives.remove(node)
 
     def wait_for(self, cause: Cause | None, now: datetime) -> None:
-        """From now on this is what all of them wait for; None: for a window."""
-        if self._cause is not None:
-            self._spent[self._cause] += int((now - self._since).total_seconds())
-        self._cause, self._since = cause, now
+        """Record that ``cause`` blocks all queued nodes from ``now`` on.
 
-    def why_late(self, life: Life, now: datetime) -> Cause:
-        """What has kept it until now."""
-        if life not in self._on_entry:
+        None means that the nodes wait for a maintenance window. That time is not counted for any cause.
+        """
+        if self._cause is not None:
+            self._seconds_by_cause[self._cause] += int((now - self._cause_since).total_seconds())
+        self._cause, self._cause_since = cause, now
+
+    def why_late(self, node: Life, now: datetime) -> Cause:
+        """Return the cause that has blocked the node the longest since the node first joined the queue.
+
+        The cause is ``DueTooLate`` if the node was never queued, and ``NoWindow`` if the node only waited
+        for a maintenance window.
+        """
+        if node not in self._seconds_at_entry:
             return Cause(causes.DUE_TOO_LATE)
         self.wait_for(self._cause, now)
-        longest = (self._spent - self._on_entry[life]).most_common(1)
+        longest = (self._seconds_by_cause - self._seconds_at_entry[node]).most_common(1)
         return longest[0][0] if longest else Cause(causes.NO_WINDOW)

@@ -1,4 +1,4 @@
-"""The nodes of a forecast: those of today as the core judges them, and those that come for them."""
+"""Build the nodes of a simulation: the nodes that exist in the cluster, and their future replacements."""
 
 from __future__ import annotations
 
@@ -31,28 +31,34 @@ from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.successor.effective import summed
 from hooks.rotation.successor.headroom import instance, short_of
 
-_LAUNCH: Final = timedelta(minutes=15)
-"""For so long Karpenter waits for a node to register: a younger one is taken to be on its way."""
-_LEAVING: Final = frozenset({SkipReason.DELETING, SkipReason.DISRUPTED})
-_DOWN: Final = frozenset({SkipReason.NOT_READY, SkipReason.NO_NODE})
+_REGISTRATION_TIMEOUT: Final = timedelta(minutes=15)
+"""How long Karpenter waits for a new node to register.
+
+The forecast assumes that a younger node that is not Ready is still starting.
+"""
+_BEING_REMOVED: Final = frozenset({SkipReason.DELETING, SkipReason.DISRUPTED})
+_NOT_RUNNING: Final = frozenset({SkipReason.NOT_READY, SkipReason.NO_NODE})
 _DEFAULT_POLICY: Final = Policy("", Selector(), ())
 """The start checks run under this policy when the NodePool's policies conflict or are invalid."""
 
 
-def of_today(whole: Fleet, obs: Observation) -> tuple[Life, ...]:
-    """The pool's nodes, but for those that somebody else is removing."""
-    flying = {flight.claim.name for flight in flights(obs)}
+def of_today(snapshot: Fleet, obs: Observation) -> tuple[Life, ...]:
+    """Return a simulated node for each NodeClaim of the NodePool, with the results of its start checks.
+
+    NodeClaims that a user or another controller is removing are left out.
+    """
+    rotating = {rotation.claim.name for rotation in flights(obs)}
     policy = govern(obs.policies, obs.pool.labels).policy or _DEFAULT_POLICY
     situation = Situation(obs.now, obs.pool, policy, obs.suspended, None)
-    reservations, surging = Reservations(obs, whole), not policy.recreate
-    found = []
+    reservations, surging = Reservations(obs, snapshot), not policy.recreate
+    nodes = []
     for claim in obs.claims:
-        fleet = whole.around(claim.node_name)
+        fleet = snapshot.around(claim.node_name)
         mode = Mode.SURGE if surging else Mode.RECREATE
         candidate = Candidate(obs, situation, fleet, reservations, claim, mode)
         blocker = candidate_blocker(candidate, SNAPSHOT_CHECKS)
-        leaving = blocker is not None and blocker.skip in _LEAVING
-        if (claim.deleting or leaving) and claim.name not in flying:
+        being_removed = blocker is not None and blocker.skip in _BEING_REMOVED
+        if (claim.deleting or being_removed) and claim.name not in rotating:
             continue
         pods = fleet.pods_on(claim.node_name)
         budgets = lasting_budgets(fleet, pods) if surging else fleet.budgets()
@@ -62,20 +68,27 @@ def of_today(whole: Fleet, obs: Observation) -> tuple[Life, ...]:
             short_of(obs, fleet, claim, in_its_place=not surging),
             {**instance(claim), "nodes": Fraction(1)},
         )
-        refusal = _refusal(obs, claim, blocker, load)
-        # A state that no anchor names is a stray, which the hooks take back.
+        skip_cause = _skip_cause(obs, claim, blocker, load)
+        # The hook server clears an in-progress state that no active-rotation annotation refers to.
         state = claim.state if claim.state is ClaimState.FAILED else None
-        up = replace(claim, ready=True, node_name=claim.node_name or claim.name, state=state)
-        life = Life(up, claim.name, deadline(claim), load, refusal=refusal)
-        if policy.fallback and surging and refusal is None:
-            late = candidate_blocker(replace(candidate, mode=Mode.FALLBACK), SNAPSHOT_CHECKS)
-            life.no_fallback = _refusal(obs, claim, late, load)
-        found.append(life)
-    return tuple(found)
+        ready_claim = replace(
+            claim, ready=True, node_name=claim.node_name or claim.name, state=state
+        )
+        node = Life(ready_claim, claim.name, deadline(claim), load, refusal=skip_cause)
+        if policy.fallback and surging and skip_cause is None:
+            fallback_blocker = candidate_blocker(
+                replace(candidate, mode=Mode.FALLBACK), SNAPSHOT_CHECKS
+            )
+            node.no_fallback = _skip_cause(obs, claim, fallback_blocker, load)
+        nodes.append(node)
+    return tuple(nodes)
 
 
 def successor_of(old: Life, pool: Pool, now: datetime) -> Life:
-    """The node that the template makes now. No NodeClaim can have its name."""
+    """Return the simulated node that Karpenter creates from the NodePool's template to replace ``old``.
+
+    The name has the form ``NAME+1``, which cannot collide with the name of a real NodeClaim.
+    """
     name = f"{old.origin}+{old.generation + 1}"
     claim = Claim(
         name=name,
@@ -89,47 +102,64 @@ def successor_of(old: Life, pool: Pool, now: datetime) -> Life:
         termination_grace_period=pool.termination_grace_period,
     )
     load = replace(old.load, held=()) if old.is_stranded else old.load
-    refusal = _of_the_template(pool) or _endless(claim, load)
-    return Life(claim, old.origin, deadline(claim), load, old.generation + 1, refusal)
+    skip_cause = _template_opt_out_cause(pool) or _endless_drain_cause(claim, load)
+    return Life(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
 
 
-def _refusal(
+def _skip_cause(
     obs: Observation, claim: Claim, blocker: StartBlocker | None, load: Load
 ) -> Cause | None:
     """Return why the node is never rotated, given the start check that blocks it in the snapshot."""
     skip = None if blocker is None else blocker.skip
     if skip is SkipReason.OPTED_OUT:
-        return _of_the_template(obs.pool) or Cause(causes.OPTED_OUT, f"Node {claim.node_name}")
+        return _template_opt_out_cause(obs.pool) or Cause(
+            causes.OPTED_OUT, f"Node {claim.node_name}"
+        )
     failed_at = claim.failed_at if claim.state is ClaimState.FAILED else None
     for key, value in (("state", claim.state), ("failed-at", failed_at)):
         if isinstance(value, Malformed):
             return Cause(Reason.MALFORMED_STATE, f"{key} of the NodeClaim is {value.text[:64]!r}")
-    if (not claim.ready or skip in _DOWN) and obs.now - claim.created > _LAUNCH:
+    if (
+        not claim.ready or skip in _NOT_RUNNING
+    ) and obs.now - claim.created > _REGISTRATION_TIMEOUT:
         return Cause(causes.NOT_READY)
-    if blocker is None or skip in _DOWN | _LEAVING:
-        return _endless(claim, load)
-    endless = _endless(claim, load) if skip is SkipReason.ENDLESS_DRAIN else None
-    return endless or Cause(blocker.reason, blocker.detail)
+    if blocker is None or skip in _NOT_RUNNING | _BEING_REMOVED:
+        return _endless_drain_cause(claim, load)
+    endless_drain = _endless_drain_cause(claim, load) if skip is SkipReason.ENDLESS_DRAIN else None
+    return endless_drain or Cause(blocker.reason, blocker.detail)
 
 
-def _of_the_template(pool: Pool) -> Cause | None:
+def _template_opt_out_cause(pool: Pool) -> Cause | None:
+    """Return the ``OptedOut`` cause if the NodePool's template opts its nodes out, or else None."""
     return (
         Cause(causes.OPTED_OUT, "the NodePool's template sets it") if pool.nodes_opt_out else None
     )
 
 
-def _endless(claim: Claim, load: Load) -> Cause | None:
+def _endless_drain_cause(claim: Claim, load: Load) -> Cause | None:
+    """Return the ``DrainCannotEnd`` cause if the node's drain would never end, or else None."""
     if load.held and claim.termination_grace_period is None:
         return Cause(Reason.DRAIN_CANNOT_END, f"nothing evicts {listed(load.held)}")
     return None
 
 
 def at_rest(obs: Observation) -> Observation:
-    """A rotation in flight uses a node too many, which the next one will have again."""
-    doubled = {flight.claim.name for flight in flights(obs) if flight.successor is not None}
-    staying = [claim for claim in obs.claims if not claim.deleting and claim.name not in doubled]
+    """Return the observation with the NodePool's resource usage as it will be after the current rotations.
+
+    A rotation in progress temporarily counts an extra node towards the NodePool's limits. That capacity is
+    available again for the next rotation.
+    """
+    with_successor = {
+        rotation.claim.name for rotation in flights(obs) if rotation.successor is not None
+    }
+    staying = [
+        claim for claim in obs.claims if not claim.deleting and claim.name not in with_successor
+    ]
     if len(staying) == len(obs.claims):
         return obs
-    left = {**summed(map(instance, staying)), "nodes": Fraction(len(staying))}
-    used = {name: min(amount, left.get(name, amount)) for name, amount in obs.pool.used.items()}
+    remaining_usage = {**summed(map(instance, staying)), "nodes": Fraction(len(staying))}
+    used = {
+        name: min(amount, remaining_usage.get(name, amount))
+        for name, amount in obs.pool.used.items()
+    }
     return replace(obs, pool=replace(obs.pool, used=used))

@@ -1,4 +1,4 @@
-"""What will get in the way on the nodes of today, however far off their turn is."""
+"""Find problems that will affect the rotation of existing nodes, even nodes that are not yet due."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ SINGLE_REPLICA: Final = "SingleReplica"
 
 @dataclass(frozen=True, slots=True)
 class Obstacle:
-    """One thing on one node."""
+    """One problem that will prevent or disturb the rotation of one node, with an explanation and advice."""
 
     life: Life
     code: str
@@ -32,7 +32,10 @@ class Obstacle:
 
 
 def single_replicas(fleet: Fleet) -> frozenset[str]:
-    """The Pods that are the only ones of their Deployments, unless the graceful drain is there."""
+    """Return the namespaced names of the Pods that are the only replica of their Deployment.
+
+    The result is empty if the graceful drain is installed, because it moves such Pods without downtime.
+    """
     if fleet.graceful_drain:
         return frozenset()
     owners = {
@@ -41,32 +44,42 @@ def single_replicas(fleet: Fleet) -> frozenset[str]:
         for pod in reschedulable(pods)
         if pod.controller_kind == "ReplicaSet"
     }
-    sizes = Counter(owners.values())
-    return frozenset(key for key, owner in owners.items() if sizes[owner] == 1)
+    replica_counts = Counter(owners.values())
+    return frozenset(key for key, owner in owners.items() if replica_counts[owner] == 1)
 
 
-def obstacles(fleet: Fleet, lives: Sequence[Life], singles: frozenset[str]) -> Iterator[Obstacle]:
-    """All of one pool; ``lives`` are its nodes of today."""
-    for life in lives:
-        if life.refusal is not None:
-            code, detail = life.refusal.code, life.refusal.detail
-            yield Obstacle(life, code, causes.meaning(code), detail, causes.advice(code))
-        grace = known(life.claim.termination_grace_period)
-        if life.load.held and grace is not None:
+def obstacles(
+    fleet: Fleet, nodes: Sequence[Life], single_replica_pods: frozenset[str]
+) -> Iterator[Obstacle]:
+    """Yield the problems that will affect the rotation of one NodePool's existing ``nodes``.
+
+    A problem is a reason to skip the node, a drain that deletes Pods by force, or downtime for a
+    Deployment with a single replica.
+    """
+    for node in nodes:
+        if node.refusal is not None:
+            code, detail = node.refusal.code, node.refusal.detail
+            yield Obstacle(node, code, causes.meaning(code), detail, causes.advice(code))
+        grace = known(node.claim.termination_grace_period)
+        if node.load.held and grace is not None:
             yield Obstacle(
-                life,
+                node,
                 DRAIN_FORCED,
                 f"the drain takes all of terminationGracePeriod ({format_people(grace)}), and then"
                 " Pods are deleted by force",
-                listed(life.load.held),
+                listed(node.load.held),
                 "give each Pod one PodDisruptionBudget that allows an eviction, and no do-not-disrupt",
             )
-        alone = [f"Pod {p.key}" for p in fleet.pods_on(life.claim.node_name) if p.key in singles]
-        if alone:
+        single_replicas_on_node = [
+            f"Pod {p.key}"
+            for p in fleet.pods_on(node.claim.node_name)
+            if p.key in single_replica_pods
+        ]
+        if single_replicas_on_node:
             yield Obstacle(
-                life,
+                node,
                 SINGLE_REPLICA,
                 "a Deployment with a single replica is down while its Pod moves",
-                listed(alone),
+                listed(single_replicas_on_node),
                 "run two replicas, or install noderotation's graceful drain, which starts the new Pod first",
             )

@@ -1,4 +1,4 @@
-"""The answer to ``noderotation rotate``: what blocks the requested nodes, and when they will be rotated.
+"""Predict for ``noderotation rotate`` what blocks the requested nodes, and when they will be rotated.
 
 The estimate comes from the same simulation as ``plan`` and ``status``, without failed attempts.
 """
@@ -29,42 +29,50 @@ from hooks.rotation.reports.held_by import policy_holds, pool_holds
 
 @dataclass(frozen=True, slots=True)
 class Outlook:
-    """With ``done_by``, all obstacles end by themselves, and it counts them."""
+    """What delays or blocks the rotations that a user requested, and when those rotations will be done.
+
+    If ``done_by`` is set, all ``obstacles`` are temporary, and ``done_by`` includes the wait for them.
+    None means that no completion time can be predicted.
+    """
 
     obstacles: tuple[str, ...] = ()
     done_by: datetime | None = None
 
 
 def outlook(fleet: Fleet, pool: Pool, asked: Collection[str], now: datetime) -> Outlook:
-    """Return the outlook for the NodeClaims named in ``asked``, whose request ``fleet`` already shows."""
+    """Return what blocks the rotation of the NodeClaims named in ``asked``, and when they will be rotated.
+
+    The snapshot ``fleet`` must already contain the annotations that request the rotations.
+    """
     governance = govern(fleet.policies, pool.labels)
     policy = governance.policy
     if policy is None:
-        return Outlook((_not_governed(governance),))
+        return Outlook((_explain_missing_policy(governance),))
 
-    def is_asked(life: Life) -> bool:
-        return life.claim.name in asked
+    def is_requested(node: Life) -> bool:
+        return node.claim.name in asked
 
-    holds = (*policy_holds(policy, now, suspended=fleet.suspended), *pool_holds(pool, policy, now))
-    outsets = outsets_of(fleet, now)
-    lives = [life for outset in outsets for life in outset.lives if is_asked(life)]
-    lasting = (*_findings(pool, policy, now), *_never_rotated(lives))
-    obstacles = (*(hold.why for hold in holds), *lasting)
-    if lasting or not lives or any(hold.until is None for hold in holds):
+    pauses = (*policy_holds(policy, now, suspended=fleet.suspended), *pool_holds(pool, policy, now))
+    initial_states = outsets_of(fleet, now)
+    nodes = [node for state in initial_states for node in state.lives if is_requested(node)]
+    lasting_obstacles = (*_blocking_findings(pool, policy, now), *_never_rotated(nodes))
+    obstacles = (*(pause.why for pause in pauses), *lasting_obstacles)
+    if lasting_obstacles or not nodes or any(pause.until is None for pause in pauses):
         return Outlook(obstacles)
-    played = play_until(outsets, now, Assumptions(span=HORIZON), is_asked)
-    lives = [life for life in played.get(pool.name, lives) if is_asked(life)]
-    late = sorted(life.claim.name for life in lives if life.missed)
+    results = play_until(initial_states, now, Assumptions(span=HORIZON), is_requested)
+    nodes = [node for node in results.get(pool.name, nodes) if is_requested(node)]
+    late = sorted(node.claim.name for node in nodes if node.missed)
     if late:
         return Outlook((*obstacles, f"these NodeClaims expire before their turn: {listed(late)}"))
-    ends = [life.rotation.end for life in lives if life.rotation and life.rotation.end]
-    if len(ends) < len(lives):
+    ends = [node.rotation.end for node in nodes if node.rotation and node.rotation.end]
+    if len(ends) < len(nodes):
         why = "the forecast does not finish them in the coming year: noderotation plan shows why"
         return Outlook((*obstacles, why))
     return Outlook(obstacles, max(ends))
 
 
-def _not_governed(governance: Governance) -> str:
+def _explain_missing_policy(governance: Governance) -> str:
+    """Return a message that explains why no RotationPolicy applies to the NodePool."""
     policies = " and ".join(governance.names)
     if governance.kind is Kind.CONFLICT:
         return f"policies {policies} select the NodePool with equally many constraints"
@@ -73,25 +81,26 @@ def _not_governed(governance: Governance) -> str:
     return "no policy selects the NodePool: apply a RotationPolicy that matches its labels"
 
 
-def _findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[str]:
-    for found in findings(policy, pool, (), derive(policy, pool, now), now):
-        if found.severity == "fatal" or found.code == Code.NO_HEADROOM:
-            yield found.message
+def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[str]:
+    """Yield a message for each configuration problem that keeps the NodePool's nodes from being rotated."""
+    for finding in findings(policy, pool, (), derive(policy, pool, now), now):
+        if finding.severity == "fatal" or finding.code == Code.NO_HEADROOM:
+            yield finding.message
     yield from (
-        found.message
-        for found in unrotatable(policy, pool)
-        if found.code != ObjectCode.DRIFT_OUTSIDE_WINDOWS
+        finding.message
+        for finding in unrotatable(policy, pool)
+        if finding.code != ObjectCode.DRIFT_OUTSIDE_WINDOWS
     )
     if pool.static and policy.fallback and not policy.recreate:
         yield "a static NodePool (spec.replicas) gives up a node only just before its deadline"
 
 
-def _never_rotated(lives: Sequence[Life]) -> Iterator[str]:
+def _never_rotated(nodes: Sequence[Life]) -> Iterator[str]:
     """Yield one sentence for each reason why some of the nodes are skipped, with their names."""
     skipped = defaultdict(list)
-    for life in lives:
-        if life.refusal is not None:
-            skipped[life.refusal.code].append(life.claim.name)
+    for node in nodes:
+        if node.refusal is not None:
+            skipped[node.refusal.code].append(node.claim.name)
     wording = {
         causes.OPTED_OUT: f"opted out by {names.DO_NOT_DISRUPT} on the Node",
         causes.NOT_READY: "passed over while not Ready",

@@ -1,4 +1,4 @@
-"""A whole forecast: of each pool its nodes, its windows, what is in the way and what would help."""
+"""Build the result of ``noderotation plan``: each NodePool's rotations, windows, problems and remedies."""
 
 from __future__ import annotations
 
@@ -21,7 +21,11 @@ from hooks.rotation.policy.governance import Kind, govern
 
 @dataclass(frozen=True, slots=True)
 class PoolPlan:
-    """``lives`` are the nodes of today, and those to come to which something happens; by their turn."""
+    """The forecast for one NodePool.
+
+    ``lives`` contains all existing nodes, and the future nodes that have a rotation attempt or expire within
+    the forecast period. The nodes are ordered by the time at which they are rotated or expire.
+    """
 
     pool: Pool
     policy: Policy | None
@@ -33,54 +37,70 @@ class PoolPlan:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """All that starts or expires in ``[now, until)``, in the pools that a policy selects."""
+    """The forecast of all rotations and node expiries in ``[now, until)``.
+
+    Only NodePools that a RotationPolicy selects are included.
+    """
 
     now: datetime
     until: datetime
     assumed: Assumptions
     pools: Sequence[PoolPlan]
     lives: Sequence[Life]
-    """Those of all pools, by their turn."""
+    """The nodes of all NodePools, ordered by the time at which they are rotated or expire."""
 
 
 def outsets_of(fleet: Fleet, now: datetime) -> list[Outset]:
-    """The pools that there is something to plan for."""
-    found = []
+    """Return the initial simulation state of each NodePool that a RotationPolicy selects.
+
+    NodePools that are being deleted are left out.
+    """
+    states = []
     for pool in fleet.pools():
         governance = govern(fleet.policies, pool.labels)
         if governance.kind is not Kind.NONE and not pool.deleting:
             obs = at_rest(fleet.observation(pool, now))
-            found.append(Outset(obs, governance, of_today(fleet, obs)))
-    return found
+            states.append(Outset(obs, governance, of_today(fleet, obs)))
+    return states
 
 
 def plan(
     fleet: Fleet, now: datetime, assumed: Assumptions, progress: Progress | None = None
 ) -> Plan:
-    """Make the forecast; raises :class:`forecast.model.agenda.TooLarge`."""
-    outsets, until = outsets_of(fleet, now), now + assumed.span
-    played = play(outsets, now, assumed, progress)
-    helping, singles = remedies(outsets, played, assumed), single_replicas(fleet)
+    """Simulate the cluster from ``now`` to the end of the forecast period, and return the resulting plan.
+
+    Raise :class:`forecast.model.agenda.TooLarge` if there are too many events to simulate.
+    """
+    initial_states, until = outsets_of(fleet, now), now + assumed.span
+    results = play(initial_states, now, assumed, progress)
+    remedies_by_pool, single_replica_pods = (
+        remedies(initial_states, results, assumed),
+        single_replicas(fleet),
+    )
     pools = []
-    for outset in outsets:
-        pool, policy = outset.obs.pool, outset.governance.policy
-        every = _by_turn(played[pool.name], until)
-        today = [life for life in every if not life.generation]
+    for state in initial_states:
+        pool, policy = state.obs.pool, state.governance.policy
+        all_nodes = _sort_by_rotation_time(results[pool.name], until)
+        existing = [node for node in all_nodes if not node.generation]
         pools.append(
             PoolPlan(
                 pool,
                 policy,
                 lives=[
-                    life for life in every if not life.generation or life.missed or life.attempts
+                    node
+                    for node in all_nodes
+                    if not node.generation or node.missed or node.attempts
                 ],
-                windows=[] if policy is None else list(demand(outset.obs, policy, every, assumed)),
-                obstacles=list(obstacles(fleet, today, singles)),
-                remedies=helping.get(pool.name, ()),
+                windows=[]
+                if policy is None
+                else list(demand(state.obs, policy, all_nodes, assumed)),
+                obstacles=list(obstacles(fleet, existing, single_replica_pods)),
+                remedies=remedies_by_pool.get(pool.name, ()),
             )
         )
-    lives = _by_turn([life for each in pools for life in each.lives], until)
-    return Plan(now, until, assumed, pools, lives)
+    nodes = _sort_by_rotation_time([node for pool_plan in pools for node in pool_plan.lives], until)
+    return Plan(now, until, assumed, pools, nodes)
 
 
-def _by_turn(lives: Sequence[Life], until: datetime) -> list[Life]:
-    return sorted(lives, key=lambda life: (life.turn or until, order_key(life.claim)))
+def _sort_by_rotation_time(nodes: Sequence[Life], until: datetime) -> list[Life]:
+    return sorted(nodes, key=lambda node: (node.turn or until, order_key(node.claim)))

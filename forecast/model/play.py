@@ -1,4 +1,7 @@
-"""All pools of a cluster, played on one clock: they wait for each other where they share workloads."""
+"""Run the simulation for all NodePools of a cluster.
+
+The NodePools share one simulated clock, because rotations that move the same workload wait for each other.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ _SPAN_GROWTH: Final = 8
 
 @dataclass(frozen=True, slots=True)
 class Outset:
-    """A pool that some policy selects, as a forecast finds it."""
+    """The objects, RotationPolicy and nodes of one NodePool at the start of a simulation."""
 
     obs: Observation
     governance: Governance
@@ -29,57 +32,71 @@ class Outset:
 
 
 def play(
-    outsets: Sequence[Outset], now: datetime, assumed: Assumptions, progress: Progress | None = None
+    initial_states: Sequence[Outset],
+    now: datetime,
+    assumed: Assumptions,
+    progress: Progress | None = None,
 ) -> dict[str, list[Life]]:
-    """What becomes of the nodes of each pool; raises :class:`TooLarge`. The outsets stay as they are."""
-    if sum(_fewest_turns(outset, assumed.span) for outset in outsets) > MOST_TURNS:
+    """Simulate the forecast period, and return the existing and future nodes, keyed by NodePool name.
+
+    ``initial_states`` is not modified. Raise :class:`TooLarge` if there are too many rotations and expiries
+    to simulate.
+    """
+    if sum(_min_replacements(state, assumed.span) for state in initial_states) > MOST_TURNS:
         raise TooLarge
-    agenda, until = Agenda(now), now + assumed.span
-    courses: list[Course] = []
-    found = {}
-    for outset in outsets:
-        lives = [replace(life, attempts=[]) for life in outset.lives]
-        policy = outset.governance.policy
+    events, until = Agenda(now), now + assumed.span
+    simulators: list[Course] = []
+    nodes_by_pool = {}
+    for state in initial_states:
+        nodes = [replace(node, attempts=[]) for node in state.lives]
+        policy = state.governance.policy
         if policy is None:
-            _left_to_expire(lives, outset.governance, until)
+            _mark_expiring_nodes(nodes, state.governance, until)
         else:
-            courses.append(Course(outset.obs, policy, assumed, agenda, courses))
-            courses[-1].begin(lives)
-            lives = courses[-1].lives
-        found[outset.obs.pool.name] = lives
-    agenda.run(until, progress)
-    return found
+            simulators.append(Course(state.obs, policy, assumed, events, simulators))
+            simulators[-1].begin(nodes)
+            nodes = simulators[-1].lives
+        nodes_by_pool[state.obs.pool.name] = nodes
+    events.run(until, progress)
+    return nodes_by_pool
 
 
 def play_until(
-    outsets: Sequence[Outset], now: datetime, assumed: Assumptions, watched: Callable[[Life], bool]
+    initial_states: Sequence[Outset],
+    now: datetime,
+    assumed: Assumptions,
+    watched: Callable[[Life], bool],
 ) -> dict[str, list[Life]]:
     """Simulate only until every ``watched`` node has started or expired, and return the nodes by NodePool.
 
     The simulation also ends after ``assumed.span``, and before it would become too large.
     """
     span = timedelta(minutes=1)
-    played: dict[str, list[Life]] = {}
+    results: dict[str, list[Life]] = {}
     with suppress(TooLarge):
         while True:
-            played = play(outsets, now, replace(assumed, span=min(span, assumed.span)))
-            lives = (life for lives in played.values() for life in lives if watched(life))
-            if span >= assumed.span or all(life.turn for life in lives):
+            results = play(initial_states, now, replace(assumed, span=min(span, assumed.span)))
+            nodes = (node for nodes in results.values() for node in nodes if watched(node))
+            if span >= assumed.span or all(node.turn for node in nodes):
                 break
             span *= _SPAN_GROWTH
-    return played
+    return results
 
 
-def _fewest_turns(outset: Outset, span: timedelta) -> int:
-    lifetime, until = known(outset.obs.pool.expire_after), outset.obs.now + span
-    if lifetime is None or outset.governance.policy is None:
+def _min_replacements(state: Outset, span: timedelta) -> int:
+    """Return a lower bound on the number of rotations and node expiries in the NodePool during ``span``."""
+    lifetime, until = known(state.obs.pool.expire_after), state.obs.now + span
+    if lifetime is None or state.governance.policy is None:
         return 0
-    ends = (life.deadline for life in outset.lives if life.deadline and life.deadline < until)
-    return sum(min(until - end, span) // max(lifetime, timedelta(seconds=1)) for end in ends)
+    deadlines = (node.deadline for node in state.lives if node.deadline and node.deadline < until)
+    return sum(
+        min(until - deadline, span) // max(lifetime, timedelta(seconds=1)) for deadline in deadlines
+    )
 
 
-def _left_to_expire(lives: list[Life], governance: Governance, until: datetime) -> None:
+def _mark_expiring_nodes(nodes: list[Life], governance: Governance, until: datetime) -> None:
+    """Mark the nodes that expire before ``until`` as missed, in a NodePool without a usable policy."""
     cause = Cause(NOT_GOVERNED[governance.kind], ", ".join(governance.names))
-    for life in lives:
-        if life.deadline is not None and life.deadline < until and not life.claim.deleting:
-            life.missed, life.cause = True, cause
+    for node in nodes:
+        if node.deadline is not None and node.deadline < until and not node.claim.deleting:
+            node.missed, node.cause = True, cause

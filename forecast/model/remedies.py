@@ -1,4 +1,7 @@
-"""What would help where time runs short: changes of the policy, each tried by planning again."""
+"""Suggest RotationPolicy changes for NodePools whose maintenance windows leave too little time.
+
+Each change is tested by running the simulation again with the changed policy.
+"""
 
 from __future__ import annotations
 
@@ -18,16 +21,22 @@ from hooks.rotation.model.reasons import Reason
 
 SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
 MOST_LIVES: Final = 2000
-"""Nodes of a plan, times the pools that are short of time; beyond it nothing is tried."""
-_DAY: Final = 24 * 60
-_MOST_LANES: Final = 10
-"""No more are suggested."""
-_BRIEF: Final = timedelta(minutes=2)
+"""The size above which no policy changes are tested, because each test repeats the simulation.
+
+The size is the number of simulated nodes multiplied by the number of NodePools that are short of time.
+"""
+_MINUTES_PER_DAY: Final = 24 * 60
+_MAX_SUGGESTED_PARALLELISM: Final = 10
+"""The highest ``surge.parallelism`` that is suggested."""
+_SHORT_COOLDOWN: Final = timedelta(minutes=2)
 
 
 @dataclass(frozen=True, slots=True)
 class Remedy:
-    """A change, and how many of the pool's nodes are late for want of time without it and with it."""
+    """A suggested RotationPolicy change, and its effect on one NodePool.
+
+    ``before`` and ``after`` count the nodes that are late for lack of time, without and with the change.
+    """
 
     change: str
     before: int
@@ -35,67 +44,86 @@ class Remedy:
 
 
 def remedies(
-    outsets: Sequence[Outset], played: Mapping[str, list[Life]], assumed: Assumptions
+    initial_states: Sequence[Outset], results: Mapping[str, list[Life]], assumed: Assumptions
 ) -> dict[str, list[Remedy]]:
-    """By pool, the changes after which fewer nodes of the whole cluster are late; the best first."""
-    short = [outset for outset in outsets if _pressed(played[outset.obs.pool.name])]
-    if len(short) * sum(map(len, played.values())) > MOST_LIVES:
+    """Return the RotationPolicy changes that reduce the number of late nodes, keyed by NodePool name.
+
+    A change must help the cluster as a whole, and the most effective change comes first. The result is empty
+    if the forecast is too large to test changes.
+    """
+    short_of_time = [
+        state for state in initial_states if _count_short_of_time(results[state.obs.pool.name])
+    ]
+    if len(short_of_time) * sum(map(len, results.values())) > MOST_LIVES:
         return {}
     return {
-        outset.obs.pool.name: sorted(
-            _tried(outset, outsets, played, assumed), key=lambda remedy: remedy.after
+        state.obs.pool.name: sorted(
+            _try_changes(state, initial_states, results, assumed), key=lambda remedy: remedy.after
         )
-        for outset in short
+        for state in short_of_time
     }
 
 
-def _tried(
-    own: Outset, outsets: Sequence[Outset], played: Mapping[str, list[Life]], assumed: Assumptions
+def _try_changes(
+    target: Outset,
+    initial_states: Sequence[Outset],
+    results: Mapping[str, list[Life]],
+    assumed: Assumptions,
 ) -> Iterator[Remedy]:
-    name, policy = own.obs.pool.name, own.governance.policy
-    for change, other in () if policy is None else _changes(policy):
+    """Simulate each policy change, and yield those that help ``target`` without making other nodes late."""
+    name, policy = target.obs.pool.name, target.governance.policy
+    for change, changed_policy in () if policy is None else _policy_changes(policy):
         changed = [
-            replace(each, governance=replace(each.governance, policy=other))
-            if each.governance.policy is policy
-            else each
-            for each in outsets
+            replace(other_state, governance=replace(other_state.governance, policy=changed_policy))
+            if other_state.governance.policy is policy
+            else other_state
+            for other_state in initial_states
         ]
         with suppress(TooLarge):
-            again = play(changed, own.obs.now, assumed)
-            before, after = _pressed(played[name]), _pressed(again[name])
-            if after < before and _late(again) <= _late(played) - (before - after):
+            new_results = play(changed, target.obs.now, assumed)
+            before, after = (
+                _count_short_of_time(results[name]),
+                _count_short_of_time(new_results[name]),
+            )
+            if after < before and _count_late(new_results) <= _count_late(results) - (
+                before - after
+            ):
                 yield Remedy(change, before, after)
 
 
-def _changes(policy: Policy) -> Iterator[tuple[str, Policy]]:
-    if not policy.recreate and policy.parallelism < _MOST_LANES:
-        lanes = min(2 * policy.parallelism, _MOST_LANES)
+def _policy_changes(policy: Policy) -> Iterator[tuple[str, Policy]]:
+    """Yield each policy change that is worth testing, as a description and the changed policy."""
+    if not policy.recreate and policy.parallelism < _MAX_SUGGESTED_PARALLELISM:
+        lanes = min(2 * policy.parallelism, _MAX_SUGGESTED_PARALLELISM)
         yield f"set surge.parallelism to {lanes}", replace(policy, parallelism=lanes)
     if policy.age_threshold is None:
-        more = policy.chances + 1
-        yield f"set minRotationChances to {more}", replace(policy, chances=more)
+        chances = policy.chances + 1
+        yield f"set minRotationChances to {chances}", replace(policy, chances=chances)
     else:
         age = timedelta(minutes=policy.age_threshold / 2 // timedelta(minutes=1))
         yield f"set ageThreshold to {format_setting(age)}", replace(policy, age_threshold=age)
-    if policy.cooldown_after > _BRIEF:
-        brief = replace(policy, cooldown_after=_BRIEF)
-        yield f"set surge.cooldownAfter to {format_setting(_BRIEF)}", brief
-    longer = tuple(map(_doubled, policy.windows))
+    if policy.cooldown_after > _SHORT_COOLDOWN:
+        with_short_cooldown = replace(policy, cooldown_after=_SHORT_COOLDOWN)
+        yield f"set surge.cooldownAfter to {format_setting(_SHORT_COOLDOWN)}", with_short_cooldown
+    longer = tuple(map(_double_length, policy.windows))
     if longer != policy.windows:
         ends = ", ".join(f"{window.end // 60:02}:{window.end % 60:02}" for window in longer)
         yield f"let maintenanceWindows end at {ends}", replace(policy, windows=longer)
 
 
-def _doubled(window: Window) -> Window:
-    length = (window.end - window.start) % _DAY or _DAY
-    if 2 * length >= _DAY:
+def _double_length(window: Window) -> Window:
+    """Return the maintenance window at twice its length, or unchanged if that would be 24 hours or more."""
+    length = (window.end - window.start) % _MINUTES_PER_DAY or _MINUTES_PER_DAY
+    if 2 * length >= _MINUTES_PER_DAY:
         return window
-    return replace(window, end=(window.end + length) % _DAY or _DAY)
+    return replace(window, end=(window.end + length) % _MINUTES_PER_DAY or _MINUTES_PER_DAY)
 
 
-def _pressed(lives: Iterable[Life]) -> int:
-    return sum(life.cause is not None and life.cause.code in SHORT_OF_TIME for life in lives)
+def _count_short_of_time(nodes: Iterable[Life]) -> int:
+    """Return the number of nodes that are late because the maintenance windows leave too little time."""
+    return sum(node.cause is not None and node.cause.code in SHORT_OF_TIME for node in nodes)
 
 
-def _late(played: Mapping[str, list[Life]]) -> int:
-    return sum(life.cause is not None for lives in played.values() for life in lives)
+def _count_late(results: Mapping[str, list[Life]]) -> int:
+    """Return the number of nodes in all NodePools that miss their deadline or need a fallback rotation."""
+    return sum(node.cause is not None for nodes in results.values() for node in nodes)

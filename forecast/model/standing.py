@@ -1,4 +1,7 @@
-"""Where a pool stands now. Its reason is that of the very pass that the hooks would make."""
+"""Compute the current status of a NodePool for ``noderotation status`` and the HTML page.
+
+The reported reason comes from running the hook server's own sync logic on the cluster snapshot.
+"""
 
 from __future__ import annotations
 
@@ -26,18 +29,21 @@ from hooks.rotation.state.lanes import turns
 
 @dataclass(frozen=True, slots=True)
 class Underway:
-    """A rotation in flight, in its present phase."""
+    """The current phase of a rotation in progress, and how long the rotation has been in that phase."""
 
     flight: Flight
     phase: Phase
     elapsed: timedelta
     bound: timedelta | None
-    """readyTimeout of a surge, terminationGracePeriod of a drain."""
+    """The time limit of the phase: ``readyTimeout`` for a surge, ``terminationGracePeriod`` for a drain.
+
+    None means that there is no known limit.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """One pool."""
+    """The current status of one NodePool: its active rotations, what blocks it, and its due nodes."""
 
     pool: str
     policy: Policy | None
@@ -48,46 +54,64 @@ class Standing:
     candidates: int
     blockers: Sequence[str]
     next_edge: datetime | None
-    """When the clock alone next changes something."""
+    """The next time at which a timer changes the status, such as a window opening or a cooldown ending."""
     left: int
-    """Nodes that are due or in flight."""
+    """The number of nodes that are due for rotation or are being rotated."""
     missing: int
-    """Those of them that will expire first."""
+    """The number of due nodes that will expire before they are rotated."""
     done: datetime | None
-    """When the last of the others is gone; None when the forecast doesn't reach that far."""
+    """When the last due node that does not expire will have been rotated.
+
+    None means that there is no such node, or that the forecast does not reach that time.
+    """
 
     @property
     def phase(self) -> Phase:
-        """That of its first rotation."""
+        """The phase of the NodePool's oldest rotation in progress, or ``Idle`` if there is none."""
         return self.rotations[0].phase if self.rotations else Phase.IDLE
 
 
-def standing(fleet: Fleet, pool: Pool, now: datetime, lives: Sequence[Life]) -> Standing:
-    """Look at a pool; ``lives`` are its forecast from ``now`` on."""
+def standing(fleet: Fleet, pool: Pool, now: datetime, nodes: Sequence[Life]) -> Standing:
+    """Return the status of the NodePool at ``now``.
+
+    ``nodes`` are the NodePool's nodes from a simulation that starts at ``now``.
+    """
     obs = fleet.observation(pool, now)
-    # The free lane, where there is one, knows why nothing more starts.
+    # The last lane is the free one, if any is free. Its decision explains why no further rotation starts.
     lane = turns(obs)[-1]
     decision, governed = decide(lane, fleet), View(lane, fleet).governed
     policy = None if governed is None else governed.policy
-    rotations = [_underway(flight, policy, now) for flight in flights(obs)]
-    edges: list[datetime | None] = [
-        shifted(now, each.bound - each.elapsed) for each in rotations if each.bound
+    rotations = [_rotation_status(active, policy, now) for active in flights(obs)]
+    change_times: list[datetime | None] = [
+        shifted(now, rotation.bound - rotation.elapsed) for rotation in rotations if rotation.bound
     ]
-    left = [life for life in lives if not life.generation and life.due and life.due <= now]
+    remaining = [node for node in nodes if not node.generation and node.due and node.due <= now]
     eligible: set[str] = set()
     if governed is not None:
-        due, _, edge = rotation_queue(obs, governed.situation)
-        eligible = {claim.name for claim in due} - {each.flight.claim.name for each in rotations}
-        gate = governed.pool_blocker
-        edges += [next_gate_edge(governed.policy, now), edge] if gate is None else [gate.until]
-    held = [
+        due, _, change_time = rotation_queue(obs, governed.situation)
+        eligible = {claim.name for claim in due} - {
+            rotation.flight.claim.name for rotation in rotations
+        }
+        pool_blocker = governed.pool_blocker
+        change_times += (
+            [next_gate_edge(governed.policy, now), change_time]
+            if pool_blocker is None
+            else [pool_blocker.until]
+        )
+    blocker_messages = [
         blocker
-        for each in rotations
-        if each.phase is Phase.DRAINING
-        for blocker in blockers(fleet.pods_on(each.flight.claim.node_name), fleet.budgets(), now)
+        for rotation in rotations
+        if rotation.phase is Phase.DRAINING
+        for blocker in blockers(
+            fleet.pods_on(rotation.flight.claim.node_name), fleet.budgets(), now
+        )
     ]
-    held += [f"{e.claim.name}: {causes.worded(e.refusal)}" for e in left if e.refusal]
-    ends = [life.rotation.end if life.rotation else None for life in left if not life.missed]
+    blocker_messages += [
+        f"{due_node.claim.name}: {causes.worded(due_node.refusal)}"
+        for due_node in remaining
+        if due_node.refusal
+    ]
+    ends = [node.rotation.end if node.rotation else None for node in remaining if not node.missed]
     return Standing(
         pool=pool.name,
         policy=policy,
@@ -95,18 +119,21 @@ def standing(fleet: Fleet, pool: Pool, now: datetime, lives: Sequence[Life]) -> 
         rotations=rotations,
         reason=decision.reason,
         detail=decision.detail,
-        candidates=sum(life.claim.name in eligible and life.refusal is None for life in left),
-        blockers=held,
-        next_edge=min((edge for edge in edges if edge and edge > now), default=None),
-        left=len(left),
-        missing=len(left) - len(ends),
+        candidates=sum(node.claim.name in eligible and node.refusal is None for node in remaining),
+        blockers=blocker_messages,
+        next_edge=min(
+            (change_time for change_time in change_times if change_time and change_time > now),
+            default=None,
+        ),
+        left=len(remaining),
+        missing=len(remaining) - len(ends),
         done=max(filter(None, ends), default=None) if all(ends) else None,
     )
 
 
-def _underway(flight: Flight, policy: Policy | None, now: datetime) -> Underway:
-    if flight.deleted is None:
+def _rotation_status(active: Flight, policy: Policy | None, now: datetime) -> Underway:
+    if active.deleted is None:
         bound = None if policy is None else policy.ready_timeout
-        return Underway(flight, Phase.SURGING, elapsed(flight.start, now), bound)
-    grace = known(flight.claim.termination_grace_period)
-    return Underway(flight, Phase.DRAINING, elapsed(flight.deleted, now), grace)
+        return Underway(active, Phase.SURGING, elapsed(active.start, now), bound)
+    grace = known(active.claim.termination_grace_period)
+    return Underway(active, Phase.DRAINING, elapsed(active.deleted, now), grace)
