@@ -1,5 +1,7 @@
-"""What will happen to the nodes of a cluster, and when: ``plan``, ``status`` and ``page``.
+"""This package forecasts which nodes of a cluster will be rotated, and when.
 
-It runs on an operator's machine and only reads. The servers import none of it, and their image
-leaves it out.
+The package implements the ``plan``, ``status`` and ``page`` commands, which run on an administrator's
+machine and only read from the cluster. It also contains the ``rotate`` command, which writes an
+annotation and then prints a forecast. The servers do not import this package, and their container image
+does not include it.
 """

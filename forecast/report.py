@@ -1,4 +1,4 @@
-"""All that is shown of a cluster: its plan, where its pools stand, and what ``check`` finds."""
+"""Combine the rotation forecast for a cluster with the findings of ``noderotation check``."""
 
 from __future__ import annotations
 
@@ -16,13 +16,19 @@ from forecast.snapshot import Snapshot
 from hooks.cli import check_report
 from hooks.rotation.model.codes import Code
 
-_ESTIMATES: Final = frozenset({Code.THROUGHPUT_BELOW_ARRIVAL, Code.THROUGHPUT_BURST_SHORTFALL})
-"""Left out where the plan counts the same node by node; otherwise they may warn of what lies beyond it."""
+_THROUGHPUT_CODES: Final = frozenset(
+    {Code.THROUGHPUT_BELOW_ARRIVAL, Code.THROUGHPUT_BURST_SHORTFALL}
+)
+"""The codes of the findings with which ``check`` estimates that the maintenance windows are too short.
+
+These findings are omitted for a NodePool whose forecast already shows individual nodes running out of
+time. For other NodePools they are kept, because they may warn of a shortage after the forecast ends.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """What text, JSON and page are made from."""
+    """A rotation forecast with its findings and notes: the input of the text, JSON and HTML outputs."""
 
     fleet: Fleet
     plan: Plan
@@ -31,20 +37,39 @@ class Report:
 
     @property
     def is_bad(self) -> bool:
-        """Whether a node misses its deadline, or a finding is fatal."""
+        """Whether the forecast has a node that expires before it is rotated, or a fatal finding."""
         fatal = any(row.finding.severity == "fatal" for row in self.findings)
         return fatal or any(life.missed for life in self.plan.lives)
 
 
 def report(
-    read: Snapshot, now: datetime, assumed: Assumptions, progress: Progress | None = None
+    cluster: Snapshot, now: datetime, assumed: Assumptions, progress: Progress | None = None
 ) -> Report:
-    """Plan and check; raises :class:`forecast.model.agenda.TooLarge`."""
-    made, checked = plan(read.fleet, now, assumed, progress), check_report.report(read.inputs, now)
-    full = {e.claim.pool for e in made.lives if e.cause and e.cause.code in SHORT_OF_TIME}
-    findings = [r for r in checked.rows if r.finding.code not in _ESTIMATES or r.pool not in full]
-    planned = {each.pool.name for each in made.pools}
-    there = sum(claim.pool in planned for claim in read.inputs.claims)
-    leaving = there - sum(not life.generation for life in made.lives)
-    notes = [f"NodeClaims that others are removing are left out: {leaving}"] if leaving else []
-    return Report(read.fleet, made, findings, [*checked.notes, *notes])
+    """Forecast the rotations in a cluster snapshot, validate its RotationPolicies, and return both results.
+
+    Raise :class:`forecast.model.agenda.TooLarge` if the forecast has too many rotations and expiries to
+    simulate.
+    """
+    forecast, check_result = (
+        plan(cluster.fleet, now, assumed, progress),
+        check_report.report(cluster.inputs, now),
+    )
+    overloaded_pools = {
+        node.claim.pool
+        for node in forecast.lives
+        if node.cause and node.cause.code in SHORT_OF_TIME
+    }
+    findings = [
+        row
+        for row in check_result.rows
+        if row.finding.code not in _THROUGHPUT_CODES or row.pool not in overloaded_pools
+    ]
+    planned_pools = {pool_plan.pool.name for pool_plan in forecast.pools}
+    claim_count = sum(claim.pool in planned_pools for claim in cluster.inputs.claims)
+    omitted_count = claim_count - sum(not life.generation for life in forecast.lives)
+    notes = (
+        [f"NodeClaims that others are removing are left out: {omitted_count}"]
+        if omitted_count
+        else []
+    )
+    return Report(cluster.fleet, forecast, findings, [*check_result.notes, *notes])

@@ -1,4 +1,7 @@
-"""From the objects of a dump or of a cluster to a :class:`Fleet`, with a note for all that is lacking."""
+"""Parse Kubernetes objects from files or from a cluster into a :class:`Fleet`, the input of a forecast.
+
+If a kind of object is missing from the input, a note tells the user what the forecast cannot know.
+"""
 
 from __future__ import annotations
 
@@ -27,8 +30,11 @@ _PARSERS: Final[Mapping[tuple[str, str], Callable[[Any], object] | None]] = {
     ("v1", "PersistentVolume"): None,
     ("metacontroller.k8s.io/v1alpha1", "DecoratorController"): None,
 }
-"""The kinds beside those of ``check``; one without a parser is kept as a document."""
-_STAMPS: Final = (
+"""The parser for each (apiVersion, kind) that a forecast reads in addition to what ``check`` reads.
+
+Objects whose parser is None are kept as unparsed documents.
+"""
+_TIMESTAMP_ANNOTATIONS: Final = (
     names.LAST_ROTATION_AT,
     names.LAST_FAILURE_AT,
     names.STARTED_AT,
@@ -38,7 +44,12 @@ _STAMPS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """A cluster as it was read; ``newest`` is the latest time that any of its objects tells of."""
+    """The parsed objects of a cluster at one point in time.
+
+    ``fleet`` is the input of the forecast, and ``inputs`` is the input of ``noderotation check``.
+    ``newest`` is the latest timestamp found in the objects, which shows roughly when a dump was taken. It
+    is None if the objects have no valid timestamp.
+    """
 
     fleet: Fleet
     inputs: Inputs
@@ -46,100 +57,125 @@ class Snapshot:
 
 
 def snapshot(objects: Iterable[Document]) -> Snapshot:
-    """Read them; raises :class:`hooks.cli.documents.UnreadableError`.
+    """Parse Kubernetes objects into a :class:`Snapshot`.
 
-    A policy of a later file takes the place of an earlier one's, so that a change can be tried.
+    If two RotationPolicies have the same name, the later one wins. The user can therefore try out a
+    change by passing an edited policy after a dump of the cluster. Raise
+    :class:`hooks.cli.documents.UnreadableError` if an object cannot be parsed.
     """
-    read: defaultdict[str, dict[tuple[str, str], Any]] = defaultdict(dict)
+    by_kind: defaultdict[str, dict[tuple[str, str], Any]] = defaultdict(dict)
     policies: dict[str, Document] = {}
-    others, notes, stamps = [], [], set[str]()
+    others, notes, timestamps = [], [], set[str]()
     for document in objects:
         value = document.value
-        meta, kind = _part(value, "metadata"), str(value.get("kind"))
-        name, typed = str(meta.get("name")), (str(value.get("apiVersion")), kind)
-        stamps.update(_times(value))
-        if typed in _PARSERS:
-            parse, key = _PARSERS[typed], (str(meta.get("namespace") or ""), name)
-            read[kind][key] = document if parse is None else parsed(parse, document)
-        elif kind == names.POLICY_KIND and typed[0].startswith(names.POLICY_GROUP):
+        meta, kind = _mapping_at(value, "metadata"), str(value.get("kind"))
+        name, type_key = str(meta.get("name")), (str(value.get("apiVersion")), kind)
+        timestamps.update(_past_timestamps(value))
+        if type_key in _PARSERS:
+            parse, key = _PARSERS[type_key], (str(meta.get("namespace") or ""), name)
+            by_kind[kind][key] = document if parse is None else parsed(parse, document)
+        elif kind == names.POLICY_KIND and type_key[0].startswith(names.POLICY_GROUP):
             if name in policies:
                 notes.append(f"policy {name} is given twice: the last counts, of {document.source}")
             policies[name] = document
         else:
             others.append(document)
     inputs = inputs_of((*policies.values(), *others))
-    notes += _lacking(inputs, read)
-    newest = max((at for at in map(parse_stamp, stamps) if isinstance(at, datetime)), default=None)
-    return Snapshot(_fleet(inputs, read), replace(inputs, notes=(*notes, *inputs.notes)), newest)
+    notes += _missing_input_notes(inputs, by_kind)
+    newest = max(
+        (at for at in map(parse_stamp, timestamps) if isinstance(at, datetime)), default=None
+    )
+    return Snapshot(
+        _build_fleet(inputs, by_kind), replace(inputs, notes=(*notes, *inputs.notes)), newest
+    )
 
 
-def _fleet(inputs: Inputs, read: Mapping[str, dict[tuple[str, str], Any]]) -> Fleet:
-    pods: list[Pod] = [read["Pod"][key] for key in sorted(read["Pod"])]
-    on_node = defaultdict(list)
+def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> Fleet:
+    pods: list[Pod] = [by_kind["Pod"][key] for key in sorted(by_kind["Pod"])]
+    pods_by_node = defaultdict(list)
     for pod in pods:
-        on_node[pod.node_name].append(pod)
-    claims, nodes = inputs.claims, list(read["Node"].values())
-    if _are_bare(claims):
+        pods_by_node[pod.node_name].append(pod)
+    claims, nodes = inputs.claims, list(by_kind["Node"].values())
+    if _are_handwritten(claims):
         claims = tuple(replace(c, ready=True, node_name=c.node_name or c.name) for c in claims)
     if not nodes:
-        opting = {pool.name: names.TRUE for pool in inputs.pools if pool.nodes_opt_out}
-        nodes = [Node(c.node_name, ready=True, do_not_disrupt=opting.get(c.pool)) for c in claims]
-    served = any(pod.controller_name.startswith(f"{names.EVICTION_SERVER}-") for pod in pods)
+        do_not_disrupt_by_pool = {
+            pool.name: names.TRUE for pool in inputs.pools if pool.nodes_opt_out
+        }
+        nodes = [
+            Node(c.node_name, ready=True, do_not_disrupt=do_not_disrupt_by_pool.get(c.pool))
+            for c in claims
+        ]
+    has_eviction_server = any(
+        pod.controller_name.startswith(f"{names.EVICTION_SERVER}-") for pod in pods
+    )
     return Fleet(
         policies=inputs.policies,
         node_pools={pool.name: pool for pool in inputs.pools},
         claims={claim.name: claim for claim in claims},
         nodes={node.name: node for node in nodes},
-        pods={node: tuple(there) for node, there in on_node.items()},
+        pods={node: tuple(node_pods) for node, node_pods in pods_by_node.items()},
         placeholders={pod.name: pod for pod in pods if pod.surge_for is not None},
-        disruption_budgets=tuple(read["PodDisruptionBudget"].values()),
-        daemons=tuple(read["DaemonSet"].values()),
-        volumes=dict(_volumes(pods, read)),
-        graceful_drain=served or ("", names.DRAIN_CONTROLLER) in read["DecoratorController"],
+        disruption_budgets=tuple(by_kind["PodDisruptionBudget"].values()),
+        daemons=tuple(by_kind["DaemonSet"].values()),
+        volumes=dict(_resolve_volumes(pods, by_kind)),
+        graceful_drain=has_eviction_server
+        or ("", names.DRAIN_CONTROLLER) in by_kind["DecoratorController"],
         suspended=inputs.suspended,
     )
 
 
-def _volumes(
-    pods: Iterable[Pod], read: Mapping[str, dict[tuple[str, str], Any]]
+def _resolve_volumes(
+    pods: Iterable[Pod], by_kind: Mapping[str, dict[tuple[str, str], Any]]
 ) -> Iterator[tuple[tuple[str, Volume], Volume]]:
     for pod in pods:
         for volume in pod.volumes:
-            name = read["PersistentVolumeClaim"].get((pod.namespace, volume.claim), "")
-            document = read["PersistentVolume"].get(("", name))
+            name = by_kind["PersistentVolumeClaim"].get((pod.namespace, volume.claim), "")
+            document = by_kind["PersistentVolume"].get(("", name))
             if document is not None:
                 yield (pod.namespace, volume), parsed(partial(parse_volume, volume), document)
 
 
-def _are_bare(claims: tuple[Claim, ...]) -> bool:
-    """Whether they were written by hand: Karpenter gives each its conditions at once."""
+def _are_handwritten(claims: tuple[Claim, ...]) -> bool:
+    """Return whether the NodeClaims appear to be written by hand, because none has status conditions.
+
+    Karpenter sets conditions on every NodeClaim as soon as the NodeClaim is created.
+    """
     return not any(claim.conditions for claim in claims)
 
 
-def _lacking(inputs: Inputs, read: Mapping[str, dict[tuple[str, str], Any]]) -> Iterator[str]:
+def _missing_input_notes(
+    inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]
+) -> Iterator[str]:
     if not inputs.claims:
         yield "no NodeClaims were read, so there is nothing to plan"
         return
-    if _are_bare(inputs.claims):
+    if _are_handwritten(inputs.claims):
         yield "the NodeClaims have no conditions: all are taken to be Ready"
-    if not read["Node"]:
+    if not by_kind["Node"]:
         yield "no Nodes were read: which are opted out or not Ready is unknown"
-    if not read["Pod"]:
+    if not by_kind["Pod"]:
         yield "no Pods were read: sizes and blockers are unknown"
-    elif not read["PodDisruptionBudget"]:
+    elif not by_kind["PodDisruptionBudget"]:
         yield "there are no PodDisruptionBudgets in what was read, so none blocks a drain"
 
 
-def _times(value: Json) -> Iterator[str]:
-    """The times in an object that lay in the past when it was read."""
-    meta, conditions = _part(value, "metadata"), _part(value, "status").get("conditions")
-    found = [meta.get("creationTimestamp"), *map(_part(meta, "annotations").get, _STAMPS)]
-    for each in conditions if isinstance(conditions, list) else ():
-        if isinstance(each, dict):
-            found += [each.get("lastTransitionTime"), each.get("lastHeartbeatTime")]
-    return (text for text in found if isinstance(text, str))
+def _past_timestamps(value: Json) -> Iterator[str]:
+    """Yield the timestamps in a Kubernetes object that record past events, such as the object's creation."""
+    meta, conditions = (
+        _mapping_at(value, "metadata"),
+        _mapping_at(value, "status").get("conditions"),
+    )
+    values = [
+        meta.get("creationTimestamp"),
+        *map(_mapping_at(meta, "annotations").get, _TIMESTAMP_ANNOTATIONS),
+    ]
+    for condition in conditions if isinstance(conditions, list) else ():
+        if isinstance(condition, dict):
+            values += [condition.get("lastTransitionTime"), condition.get("lastHeartbeatTime")]
+    return (text for text in values if isinstance(text, str))
 
 
-def _part(value: Json, key: str) -> Json:
+def _mapping_at(value: Json, key: str) -> Json:
     part = value.get(key)
     return part if isinstance(part, dict) else {}

@@ -1,1 +1,4 @@
-"""The commands, which :mod:`hooks.cli.main` loads by name."""
+"""This package implements the ``plan``, ``status``, ``page`` and ``rotate`` subcommands.
+
+:mod:`hooks.cli.main` imports each subcommand's module by name.
+"""

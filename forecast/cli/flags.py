@@ -1,4 +1,8 @@
-"""The flags that the three commands share, handed to them as two values."""
+"""Define the command-line flags that the ``plan``, ``status`` and ``page`` commands share.
+
+A command receives the flags as two objects: a :class:`Source` (what to read) and an :class:`Assumptions`
+(what the forecast assumes).
+"""
 
 from __future__ import annotations
 
@@ -21,55 +25,57 @@ Callback: TypeAlias = Callable[..., None]
 LONGEST: Final = timedelta(days=1100)
 
 
-def _duration(_context: click.Context, flag: click.Parameter, text: str | None) -> timedelta | None:
+def _parse_duration(
+    _context: click.Context, flag: click.Parameter, text: str | None
+) -> timedelta | None:
     if text is None:
         return None
     try:
         span = parse_flag_duration(text)
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
-    least = timedelta(seconds=1 if flag.name == "span" else 0)
-    if not least <= span <= LONGEST:
-        bounds = f"{format_people(least)} to {format_people(LONGEST)}"
+    minimum = timedelta(seconds=1 if flag.name == "span" else 0)
+    if not minimum <= span <= LONGEST:
+        bounds = f"{format_people(minimum)} to {format_people(LONGEST)}"
         raise click.BadParameter(f"{text!r} is out of range: write a duration from {bounds}")
     return span
 
 
-def _share(_context: click.Context, _flag: click.Parameter, share: float) -> float:
-    if not 0 <= share <= 1:
-        raise click.BadParameter(f"{share:g} is no share from 0 to 1: for one in ten write 0.1")
-    return share
+def _validate_fraction(_context: click.Context, _flag: click.Parameter, fraction: float) -> float:
+    if not 0 <= fraction <= 1:
+        raise click.BadParameter(f"{fraction:g} is no share from 0 to 1: for one in ten write 0.1")
+    return fraction
 
 
-_TIMES: Final = (
+_DURATION_FLAGS: Final = (
     click.option(
         "--for",
         "span",
         default="30d",
         show_default=True,
         metavar="DURATION",
-        callback=_duration,
+        callback=_parse_duration,
         help=f"How far to look ahead, {format_people(LONGEST)} at most.",
     ),
     click.option(
         "--provisioning",
         metavar="DURATION",
-        callback=_duration,
+        callback=_parse_duration,
         help="How long a new node takes; otherwise the policy's provisioningEstimate, or 5m.",
     ),
     click.option(
         "--drain",
         metavar="DURATION",
-        callback=_duration,
+        callback=_parse_duration,
         help="How long a drain takes; otherwise the policy's drainEstimate, or 10m.",
     ),
 )
-_WHAT_IF: Final = (
+_WHAT_IF_FLAGS: Final = (
     click.option(
         "--failure-rate",
         default=0.0,
         metavar="SHARE",
-        callback=_share,
+        callback=_validate_fraction,
         help="The share of attempts that get no successor in time, from 0 to 1.",
     ),
     click.option("--seed", default=0, show_default=True, help="Chooses which attempts fail."),
@@ -79,29 +85,42 @@ _WHAT_IF: Final = (
 
 
 def what_if_flags(command: Callback) -> Callback:
-    """Add what ``plan`` and ``page`` take beyond :func:`forecast_flags`."""
-    for flag in reversed(_WHAT_IF):
+    """Add ``--failure-rate``, ``--seed``, ``--as-if-active`` and the FILE arguments to a click command.
+
+    ``plan`` and ``page`` use this decorator in addition to :func:`forecast_flags`.
+    """
+    for flag in reversed(_WHAT_IF_FLAGS):
         command = flag(command)
     return command
 
 
 def forecast_flags(command: Callback) -> Callback:
-    """Add the flags from which a command gets its ``source`` and what is ``assumed``."""
+    """Add the flags for input files, cluster access and assumed durations to a click command.
+
+    The command receives the values grouped into two arguments, ``source`` and ``assumed``. If the
+    forecast is too large to simulate, the wrapper raises a usage error that suggests a shorter ``--for``.
+    """
 
     @wraps(command)
-    def gathered(**flags: object) -> None:
-        given: dict[str, Any] = dict(flags)
-        given["files"] += given.pop("more", ())
+    def wrapper(**flags: object) -> None:
+        values: dict[str, Any] = dict(flags)
+        values["files"] += values.pop("more", ())
         source, assumed = (
-            kind(**{each.name: given.pop(each.name) for each in fields(kind) if each.name in given})
-            for kind in (Source, Assumptions)
+            cls(
+                **{
+                    field.name: values.pop(field.name)
+                    for field in fields(cls)
+                    if field.name in values
+                }
+            )
+            for cls in (Source, Assumptions)
         )
         try:
-            command(source=source, assumed=assumed, **given)
+            command(source=source, assumed=assumed, **values)
         except TooLarge as error:
             raise click.UsageError(f"{error}: look less far ahead with --for") from None
 
-    flagged: Callback = connection_flags(gathered)
-    for flag in reversed(_TIMES):
-        flagged = flag(flagged)
-    return file_flags(flagged)
+    decorated: Callback = connection_flags(wrapper)
+    for flag in reversed(_DURATION_FLAGS):
+        decorated = flag(decorated)
+    return file_flags(decorated)

@@ -1,4 +1,4 @@
-"""``noderotation page``: the plan in a browser, kept up to date."""
+"""Implement ``noderotation page``, which serves the rotation forecast as a web page that updates itself."""
 
 from __future__ import annotations
 
@@ -23,21 +23,23 @@ from forecast.report import report
 def command(*, source: Source, assumed: Assumptions, port: int) -> None:
     """Serve the plan as a live page on 127.0.0.1, until Ctrl-C. It only reads."""
 
-    def page() -> str:
+    def render_page() -> str:
         return document(report(*source.read(), assumed), live=True)
 
     with suppress(KeyboardInterrupt), ExitStack() as stack:
         rounds = source.rounds()
         next(rounds)
-        live = LivePage(page(), "the files" if source.files else "the cluster")
+        server = LivePage(render_page(), "the files" if source.files else "the cluster")
         try:
-            address = stack.enter_context(live.serving(port))
+            address = stack.enter_context(server.serving(port))
         except OSError as error:
-            why = f"{port}: {os.strerror(error.errno or 0)}; leave the flag out to get a free one"
-            raise click.BadParameter(why, param_hint="--port") from None
+            message = (
+                f"{port}: {os.strerror(error.errno or 0)}; leave the flag out to get a free one"
+            )
+            raise click.BadParameter(message, param_hint="--port") from None
         click.echo(f"The page is at {address} (Ctrl-C ends it)")
         for _ in rounds:
             try:
-                live.publish(page())
+                server.publish(render_page())
             except (click.ClickException, TooLarge) as error:
-                live.fail(str(error))
+                server.fail(str(error))

@@ -1,4 +1,4 @@
-"""``noderotation plan``: which node is rotated when and how, and what misses its deadline."""
+"""Implement ``noderotation plan``, which forecasts when each node is rotated and which nodes expire first."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from forecast.output.data import plan_json
 from forecast.output.text import plan_text
 from forecast.report import report
 
-_EVERY: Final = {True: 0.5, False: 5.0}
-"""Seconds between two words of progress, on a terminal and elsewhere."""
+_PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
+"""The seconds between progress messages, keyed by whether standard error is a terminal."""
 
 
 @click.command(name="plan", epilog=f"\b\nA dump to plan from:\n{DUMP}")
@@ -39,38 +39,46 @@ def command(*, source: Source, assumed: Assumptions, output: str) -> None:
 
     It only reads. Exit status 1 when a node misses its deadline, or a finding is fatal.
     """
-    with _progress() as progress:
-        made = report(*source.read(), assumed, progress)
+    with _progress_reporter() as progress:
+        result = report(*source.read(), assumed, progress)
     if output in {"html", "svg"}:
-        # Only who asks for the page waits for its template engine.
+        # Imported here so that text and JSON output do not have to wait for Jinja to load.
         page = importlib.import_module("forecast.page.document")
-        click.echo((page.document(made) if output == "html" else page.picture(made.plan)).encode())
+        click.echo(
+            (page.document(result) if output == "html" else page.picture(result.plan)).encode()
+        )
     else:
-        click.echo(json.dumps(plan_json(made), indent=2) if output == "json" else plan_text(made))
-    if made.is_bad:
+        click.echo(
+            json.dumps(plan_json(result), indent=2) if output == "json" else plan_text(result)
+        )
+    if result.is_bad:
         raise click.exceptions.Exit(1)
 
 
 @contextmanager
-def _progress() -> Iterator[Progress]:
-    """Tell on standard error how far a run is, once it takes long."""
-    terminal = sys.stderr is not None and sys.stderr.isatty()
-    doing, over = "reading", threading.Event()
+def _progress_reporter() -> Iterator[Progress]:
+    """Print progress to standard error periodically while the ``with`` block runs.
 
-    def advance(share: float) -> None:
+    Yield a callback that takes the completed fraction of the forecast. A short run shows no progress
+    message.
+    """
+    is_terminal = sys.stderr is not None and sys.stderr.isatty()
+    doing, finished = "reading", threading.Event()
+
+    def advance(fraction: float) -> None:
         nonlocal doing
-        doing = f"planning: {share:.0%}"
+        doing = f"planning: {fraction:.0%}"
 
-    def tell() -> None:
-        while not over.wait(_EVERY[terminal]):
-            click.echo(f"\r{doing}" if terminal else doing, err=True, nl=not terminal)
-        if terminal:
+    def print_progress() -> None:
+        while not finished.wait(_PROGRESS_INTERVALS[is_terminal]):
+            click.echo(f"\r{doing}" if is_terminal else doing, err=True, nl=not is_terminal)
+        if is_terminal:
             click.echo("\r\x1b[K", err=True, nl=False)
 
-    teller = threading.Thread(target=tell)
-    teller.start()
+    thread = threading.Thread(target=print_progress)
+    thread.start()
     try:
         yield advance
     finally:
-        over.set()
-        teller.join()
+        finished.set()
+        thread.join()

@@ -1,6 +1,7 @@
-"""``noderotation rotate``: asks for nodes to be renewed in the coming windows.
+"""Implement ``noderotation rotate``, which requests that nodes be rotated in the next maintenance windows.
 
-Writes the requests ``due-before`` and ``due``; windows, gates and order stay as they are.
+The command only writes the ``due-before`` annotation on a NodePool or the ``due`` annotation on a
+NodeClaim. The maintenance windows, the start checks and the order of rotations still apply.
 """
 
 from __future__ import annotations
@@ -50,29 +51,30 @@ def command(
         if created_before is not None:
             raise click.UsageError("--created-before goes with a POOL")
         with reached(kubeconfig, context) as cluster:
-            more, text = _request_claim(cluster, claim, cancel=cancel)
-        show(output, {"nodeClaim": claim, "due": not cancel, **more}, text)
+            fields, text = _request_claim(cluster, claim, cancel=cancel)
+        show(output, {"nodeClaim": claim, "due": not cancel, **fields}, text)
         return
     if (created_before is None) != cancel:
         raise click.UsageError("give --created-before TIME, or --cancel")
-    before = None if created_before is None else _past(created_before)
+    before = None if created_before is None else _parse_created_before(created_before)
     with reached(kubeconfig, context) as cluster:
-        more, text = _request_pool(cluster, str(pool), before)
+        fields, text = _request_pool(cluster, str(pool), before)
     show(
         output,
-        {"nodePool": pool, "createdBefore": before and format_stamp(before), **more},
+        {"nodePool": pool, "createdBefore": before and format_stamp(before), **fields},
         text,
     )
 
 
-def _past(text: str) -> datetime:
+def _parse_created_before(text: str) -> datetime:
     time = parse_stamp(text)
     if not isinstance(time, datetime):
         raise click.UsageError(f"--created-before {text!r} is not an RFC 3339 time with its zone")
-    # Creation times are whole seconds, and so is the annotation: rounding down would miss some.
+    # Creation timestamps and the annotation have whole seconds. Round up, because rounding down would
+    # miss the NodeClaims created earlier in the same second.
     time = shifted(time.replace(microsecond=0), timedelta(seconds=1 if time.microsecond else 0))
     if time > datetime.now(UTC):
-        # The successors would be due as well, again and again until that time has come.
+        # Each successor node would also be due, so nodes would be rotated repeatedly until that time.
         raise click.UsageError("--created-before lies in the future")
     return time
 
@@ -82,53 +84,64 @@ def _request_pool(cluster: OperatorCluster, pool: str, before: datetime | None) 
     cluster.annotate_nodepool(pool, lambda _: {names.DUE_BEFORE: stamp})
     if before is None:
         return {"nodeClaims": []}, f"NodePool {pool}: no request stands any more"
-    claims = [_read(claim) for claim in cluster.list_nodeclaims(pool)]
+    claims = [_parse_claim(claim) for claim in cluster.list_nodeclaims(pool)]
     due = sorted(claim.name for claim in claims if claim.created < before and not claim.deleting)
-    ahead = _outlook(cluster, pool, due)
+    forecast = _forecast_request(cluster, pool, due)
     text = f"NodePool {pool}: {len(due)} of {len(claims)} nodes were created before {stamp} and are"
-    return {"nodeClaims": due, **_as_json(ahead)}, f"{text} {_for_people(ahead)}"
+    return {"nodeClaims": due, **_as_json(forecast)}, f"{text} {_as_text(forecast)}"
 
 
 def _request_claim(cluster: OperatorCluster, name: str, *, cancel: bool) -> tuple[Json, str]:
     pool = ""
 
-    def wanted(live: Json) -> dict[str, str | None]:
+    def compute_annotations(claim_json: Json) -> dict[str, str | None]:
         nonlocal pool
-        pool = _read(live).pool
-        if not cancel and _read(live).deleting:
+        pool = _parse_claim(claim_json).pool
+        if not cancel and _parse_claim(claim_json).deleting:
             raise click.ClickException(f"NodeClaim {name} is being deleted already")
         return {names.DUE: None if cancel else names.TRUE}
 
-    cluster.annotate_nodeclaim(name, wanted)
+    cluster.annotate_nodeclaim(name, compute_annotations)
     if cancel:
         return {}, f"NodeClaim {name}: no request stands any more"
-    ahead = _outlook(cluster, pool, [name]) if pool else Outlook(("it belongs to no NodePool",))
-    return _as_json(ahead), f"NodeClaim {name} is {_for_people(ahead)}"
+    forecast = (
+        _forecast_request(cluster, pool, [name])
+        if pool
+        else Outlook(("it belongs to no NodePool",))
+    )
+    return _as_json(forecast), f"NodeClaim {name} is {_as_text(forecast)}"
 
 
-def _outlook(cluster: OperatorCluster, pool: str, asked: list[str]) -> Outlook:
-    """The request stands by now, so a read that is refused fails nothing."""
+def _forecast_request(cluster: OperatorCluster, pool: str, requested: list[str]) -> Outlook:
+    """Return what blocks the rotation of the requested NodeClaims, and when the rotations should finish.
+
+    The request annotation is already written at this point. A failure to read the cluster is therefore
+    reported in the result and does not fail the command.
+    """
     try:
         fleet = read_cluster(cluster, []).fleet
     except (ClusterError, UnreadableError) as error:
         return Outlook((f"what is in the way can't be read: {error}",))
-    found = fleet.pool(pool)
-    if found is None:
+    node_pool = fleet.pool(pool)
+    if node_pool is None:
         return Outlook((f"NodePool {pool} does not exist",))
-    return outlook(fleet, found, frozenset(asked), datetime.now(UTC))
+    return outlook(fleet, node_pool, frozenset(requested), datetime.now(UTC))
 
 
-def _as_json(ahead: Outlook) -> Json:
-    return {"obstacles": ahead.obstacles, "doneBy": ahead.done_by and format_stamp(ahead.done_by)}
+def _as_json(forecast: Outlook) -> Json:
+    return {
+        "obstacles": forecast.obstacles,
+        "doneBy": forecast.done_by and format_stamp(forecast.done_by),
+    }
 
 
-def _for_people(ahead: Outlook) -> str:
-    lines = ["due, but" if ahead.obstacles else "due in the coming windows"]
-    lines += [f"  {obstacle}" for obstacle in ahead.obstacles]
-    if ahead.done_by is not None:
-        lines.append(f"done by about {format_stamp(ahead.done_by)}, if no attempt fails")
+def _as_text(forecast: Outlook) -> str:
+    lines = ["due, but" if forecast.obstacles else "due in the coming windows"]
+    lines += [f"  {obstacle}" for obstacle in forecast.obstacles]
+    if forecast.done_by is not None:
+        lines.append(f"done by about {format_stamp(forecast.done_by)}, if no attempt fails")
     return "\n".join(lines)
 
 
-def _read(live: Json) -> Claim:
-    return parse_live(parse_nodeclaim, f"NodeClaim {live['metadata']['name']}", live)
+def _parse_claim(claim_json: Json) -> Claim:
+    return parse_live(parse_nodeclaim, f"NodeClaim {claim_json['metadata']['name']}", claim_json)

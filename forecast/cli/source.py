@@ -1,4 +1,4 @@
-"""Where a command reads from, files or a cluster, and which moment it takes for now."""
+"""Read the input of a forecast from files or from a cluster, and choose the time at which it starts."""
 
 from __future__ import annotations
 
@@ -28,17 +28,20 @@ if TYPE_CHECKING:
     from hooks.cluster.operator import OperatorCluster
 
 DUMP: Final = "kubectl get nodepools,nodeclaims,nodes,pods,pdb,rotationpolicies -A -o json"
-_STALE: Final = timedelta(hours=1)
-_YEARS: Final = range(1970, 3000)
-_PAUSE: Final = 2.0
-_REST: Final = 4
-"""After a round it rests so many times as long as that took: a large cluster is asked less often."""
-_NEEDED: Final = {
+_STALE_AFTER: Final = timedelta(hours=1)
+_VALID_YEARS: Final = range(1970, 3000)
+_MIN_POLL_PAUSE: Final = 2.0
+_POLL_PAUSE_FACTOR: Final = 4
+"""The pause between two polls of the input, as a multiple of how long the last poll took.
+
+A large cluster is therefore read less often.
+"""
+_REQUIRED_KINDS: Final = {
     names.POLICY_KIND: resources.ROTATIONPOLICIES,
     "NodePool": resources.NODEPOOLS,
     "NodeClaim": resources.NODECLAIMS,
 }
-_HELPFUL: Final = {
+_OPTIONAL_KINDS: Final = {
     "Node": resources.NODES,
     "Pod": resources.PODS,
     "PodDisruptionBudget": resources.PODDISRUPTIONBUDGETS,
@@ -51,7 +54,7 @@ _HELPFUL: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """The flags that say what to look at."""
+    """The command-line flags that select the input of a forecast: files or a cluster, and the start time."""
 
     files: tuple[str, ...]
     recursive: bool
@@ -61,11 +64,16 @@ class Source:
     as_if_active: bool = False
 
     def read(self) -> tuple[Snapshot, datetime]:
-        """Raise a ClickException: exit status 2 for files, 1 for a cluster."""
+        """Read the files or the cluster, and return the snapshot and the time at which the forecast starts.
+
+        The start time is ``--at``, or else the current time. Without ``--at``, if the newest timestamp in
+        the files is more than an hour from the current time, that timestamp is used instead. Raise a
+        ClickException on failure, with exit status 2 for files and 1 for a cluster.
+        """
         now, notes = moment(self.at).replace(microsecond=0), list[str]()
-        read = self._from_files(notes) if self.files else self._from_cluster(notes)
-        newest = read.newest if self.files and self.at is None else None
-        if newest is not None and abs(now - newest) > _STALE and newest.year in _YEARS:
+        loaded = self._from_files(notes) if self.files else self._from_cluster(notes)
+        newest = loaded.newest if self.files and self.at is None else None
+        if newest is not None and abs(now - newest) > _STALE_AFTER and newest.year in _VALID_YEARS:
             age = "old" if newest < now else "ahead"
             notes.append(
                 f"the files are {roughly(abs(now - newest))} {age}, so their newest time, "
@@ -73,31 +81,39 @@ class Source:
             )
             now = newest.replace(microsecond=0)
         if self.as_if_active:
-            read = _activated(read)
+            loaded = _as_if_active(loaded)
             notes.append("planned as if nothing were suspended or a dry run")
-        return replace(read, inputs=replace(read.inputs, notes=(*notes, *read.inputs.notes))), now
+        return replace(
+            loaded, inputs=replace(loaded.inputs, notes=(*notes, *loaded.inputs.notes))
+        ), now
 
     def rounds(self) -> Iterator[int]:
-        """Count for ever, with a pause after each round."""
+        """Yield 0, 1, 2 and so on forever to drive a polling loop, and sleep between iterations.
+
+        The pause lasts from 2 to 60 seconds, depending on how long the iteration took. Raise UsageError
+        if the input is standard input, which can be read only once.
+        """
         if STDIN in self.files:
             raise click.UsageError("standard input can't be read again and again: name a file")
-        number = 0
+        iteration = 0
         while True:
-            began = time.monotonic()
-            yield number
-            time.sleep(min(max(_PAUSE, _REST * (time.monotonic() - began)), 60))
-            number += 1
+            started = time.monotonic()
+            yield iteration
+            time.sleep(
+                min(max(_MIN_POLL_PAUSE, _POLL_PAUSE_FACTOR * (time.monotonic() - started)), 60)
+            )
+            iteration += 1
 
     def _from_files(self, notes: list[str]) -> Snapshot:
-        with _uncollected():
-            read = snapshot(
+        with _gc_disabled():
+            loaded = snapshot(
                 document
                 for path, listed in files_of(self.files, recursive=self.recursive)
                 for document in documents(path, listed=listed, limited=True)
             )
         for kind, found in (
-            ("NodePool", read.inputs.pools),
-            (names.POLICY_KIND, read.inputs.policies),
+            ("NodePool", loaded.inputs.pools),
+            (names.POLICY_KIND, loaded.inputs.policies),
         ):
             if not found:
                 where = ", ".join(self.files)
@@ -106,7 +122,7 @@ class Source:
                 )
         if not self.recursive:
             notes += [f"folder {folder} not entered (-R does)" for folder in subfolders(self.files)]
-        return read
+        return loaded
 
     def _from_cluster(self, notes: list[str]) -> Snapshot:
         if self.recursive:
@@ -119,43 +135,51 @@ class Source:
 
 
 def read_cluster(cluster: OperatorCluster, notes: list[str]) -> Snapshot:
-    """Read everything that a forecast needs, and add a note for each kind that the user may not list."""
-    with _uncollected():
-        return snapshot(_listed(cluster, notes))
+    """List the objects that a forecast needs from the API server, and return them as a snapshot.
+
+    RotationPolicies, NodePools and NodeClaims are required. If the user lacks permission to list another
+    kind, that kind is skipped and a message is appended to ``notes``.
+    """
+    with _gc_disabled():
+        return snapshot(_list_objects(cluster, notes))
 
 
-def _listed(cluster: OperatorCluster, notes: list[str]) -> Iterator[Document]:
-    for kind, resource in (_NEEDED | _HELPFUL).items():
+def _list_objects(cluster: OperatorCluster, notes: list[str]) -> Iterator[Document]:
+    for kind, resource in (_REQUIRED_KINDS | _OPTIONAL_KINDS).items():
         version = resource.group_path.split("/", 2)[2]
         try:
             for item in cluster.connection.items(resource.every()):
                 yield Document("the cluster", {**item, "kind": kind, "apiVersion": version})
         except NotServed as error:
-            if kind in _NEEDED:
+            if kind in _REQUIRED_KINDS:
                 raise NotServed(
                     f"the cluster does not serve {resource.plural} of {version}"
                 ) from error
         except Refused as error:
-            if kind in _NEEDED or error.status != HTTPStatus.FORBIDDEN:
+            if kind in _REQUIRED_KINDS or error.status != HTTPStatus.FORBIDDEN:
                 raise
             notes.append(f"you may not list {resource.plural}, so they are left out")
 
 
-def _activated(read: Snapshot) -> Snapshot:
+def _as_if_active(loaded: Snapshot) -> Snapshot:
     policies = tuple(
         replace(policy, suspend=False, dry_run=False) if isinstance(policy, Policy) else policy
-        for policy in read.fleet.policies
+        for policy in loaded.fleet.policies
     )
     return replace(
-        read,
-        fleet=replace(read.fleet, policies=policies, suspended=False),
-        inputs=replace(read.inputs, policies=policies, suspended=False),
+        loaded,
+        fleet=replace(loaded.fleet, policies=policies, suspended=False),
+        inputs=replace(loaded.inputs, policies=policies, suspended=False),
     )
 
 
 @contextmanager
-def _uncollected() -> Iterator[None]:
-    """A large dump is millions of objects without a cycle, which the collector would walk in vain."""
+def _gc_disabled() -> Iterator[None]:
+    """Disable Python's cyclic garbage collector during the ``with`` block.
+
+    Parsing a large cluster dump creates millions of objects without reference cycles, and the collector
+    would waste time scanning them.
+    """
     gc.disable()
     try:
         yield

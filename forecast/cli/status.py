@@ -1,4 +1,8 @@
-"""``noderotation status``: where each pool stands, why it waits, and when it will be done."""
+"""Implement ``noderotation status``, which shows the current rotation state of each NodePool.
+
+The output lists the rotations in progress, why no rotation starts, and when the due nodes will be
+rotated.
+"""
 
 from __future__ import annotations
 
@@ -41,14 +45,14 @@ def command(
     the last of them will be rotated.
     """
     if not watch:
-        click.echo(_status(source, assumed, pool, output, watching=False))
+        click.echo(_render_status(source, assumed, pool, output, watching=False))
         return
     with suppress(KeyboardInterrupt):
-        for number in source.rounds():
+        for iteration in source.rounds():
             try:
-                text = _status(source, assumed, pool, output, watching=True)
+                text = _render_status(source, assumed, pool, output, watching=True)
             except click.ClickException as error:
-                if not number:
+                if not iteration:
                     raise
                 click.echo(f"{printable(error.message)}; trying again", err=True)
                 continue
@@ -57,21 +61,21 @@ def command(
             click.echo(text)
 
 
-def _status(
-    source: Source, assumed: Assumptions, only: str | None, output: str, *, watching: bool
+def _render_status(
+    source: Source, assumed: Assumptions, pool_name: str | None, output: str, *, watching: bool
 ) -> str:
-    read, now = source.read()
-    fleet, notes = read.fleet, read.inputs.notes
-    if only is not None and only not in fleet.node_pools:
-        there = printable(listed(list(fleet.node_pools))) or "none"
-        raise click.ClickException(f"there is no NodePool {only!r}; there are: {there}")
-    played = play_until(
+    loaded, now = source.read()
+    fleet, notes = loaded.fleet, loaded.inputs.notes
+    if pool_name is not None and pool_name not in fleet.node_pools:
+        known_pools = printable(listed(list(fleet.node_pools))) or "none"
+        raise click.ClickException(f"there is no NodePool {pool_name!r}; there are: {known_pools}")
+    simulated = play_until(
         outsets_of(fleet, now), now, assumed, lambda life: life.due is not None and life.due <= now
     )
     pools = [
-        standing(fleet, pool, now, played.get(pool.name, ()))
+        standing(fleet, pool, now, simulated.get(pool.name, ()))
         for pool in fleet.pools()
-        if only in {None, pool.name}
+        if pool_name in {None, pool.name}
     ]
     if output == "json":
         return json.dumps(status_json(pools, now, notes), indent=None if watching else 2)

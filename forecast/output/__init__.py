@@ -1,1 +1,1 @@
-"""A forecast as text and as JSON."""
+"""This package formats a rotation forecast as terminal text and as JSON."""

@@ -1,4 +1,7 @@
-"""The plan and the status in the shapes that programs rely on."""
+"""Build the JSON output of ``noderotation plan`` and ``noderotation status``.
+
+Other programs rely on the names and the structure of the JSON fields.
+"""
 
 from __future__ import annotations
 
@@ -19,14 +22,18 @@ Members: TypeAlias = dict[str, object]
 
 
 def plan_json(report: Report) -> Members:
-    """What ``plan --output json`` prints."""
+    """Return the JSON object that ``noderotation plan --output json`` prints."""
     plan = report.plan
-    rotations = [_attempt(life, life.rotation) | _why(life) for life in plan.lives if life.rotation]
-    missed = [_node(life) | _why(life) for life in plan.lives if life.missed]
-    failed = [_attempt(life, attempt) for life in plan.lives for attempt in life.failures]
+    rotations = [
+        _attempt_fields(life, life.rotation) | _reason_fields(life)
+        for life in plan.lives
+        if life.rotation
+    ]
+    missed = [_node_fields(life) | _reason_fields(life) for life in plan.lives if life.missed]
+    failed = [_attempt_fields(life, attempt) for life in plan.lives for attempt in life.failures]
     return {
-        "at": _stamp(plan.now),
-        "until": _stamp(plan.until),
+        "at": _format_timestamp(plan.now),
+        "until": _format_timestamp(plan.until),
         "summary": {
             "rotations": len(rotations),
             "missed": len(missed),
@@ -34,55 +41,57 @@ def plan_json(report: Report) -> Members:
         },
         "rotations": rotations,
         "missed": missed,
-        "staying": [_node(life) | _why(life) for life in plan.lives if life.turn is None],
-        "failedAttempts": sorted(failed, key=lambda each: str(each["start"])),
+        "staying": [
+            _node_fields(life) | _reason_fields(life) for life in plan.lives if life.turn is None
+        ],
+        "failedAttempts": sorted(failed, key=lambda entry: str(entry["start"])),
         "windows": [
             {
-                "nodePool": each.pool.name,
-                "start": _stamp(window.start),
-                "end": _stamp(window.end),
+                "nodePool": pool.pool.name,
+                "start": _format_timestamp(window.start),
+                "end": _format_timestamp(window.end),
                 "demand": window.due,
                 "capacity": window.capacity,
                 "rotations": window.started,
             }
-            for each in plan.pools
-            for window in each.windows
+            for pool in plan.pools
+            for window in pool.windows
         ],
         "findings": list(_findings(report)),
         "remedies": [
             {
-                "nodePool": each.pool.name,
-                "change": r.change,
-                "lateBefore": r.before,
-                "lateAfter": r.after,
+                "nodePool": pool.pool.name,
+                "change": remedy.change,
+                "lateBefore": remedy.before,
+                "lateAfter": remedy.after,
             }
-            for each in plan.pools
-            for r in each.remedies
+            for pool in plan.pools
+            for remedy in pool.remedies
         ],
         "notes": list(report.notes),
     }
 
 
-def _node(life: Life) -> Members:
+def _node_fields(life: Life) -> Members:
     return {
         "nodePool": life.claim.pool,
         "nodeClaim": life.claim.name,
         "generation": life.generation,
-        "created": _stamp(life.claim.created),
-        "deadline": _stamp(life.deadline),
+        "created": _format_timestamp(life.claim.created),
+        "deadline": _format_timestamp(life.deadline),
     }
 
 
-def _attempt(life: Life, attempt: Attempt) -> Members:
-    return _node(life) | {
+def _attempt_fields(life: Life, attempt: Attempt) -> Members:
+    return _node_fields(life) | {
         "mode": attempt.mode.value,
-        "start": _stamp(attempt.start),
-        "drainStart": _stamp(attempt.deleted),
-        "end": _stamp(attempt.end),
+        "start": _format_timestamp(attempt.start),
+        "drainStart": _format_timestamp(attempt.deleted),
+        "end": _format_timestamp(attempt.end),
     }
 
 
-def _why(life: Life) -> Members:
+def _reason_fields(life: Life) -> Members:
     cause = life.cause or life.refusal
     if cause is None:
         code = life.trigger if life.due else "NotDue"
@@ -105,57 +114,61 @@ def _findings(report: Report) -> Iterator[Members]:
             "message": row.finding.message,
         }
     for pool in report.plan.pools:
-        for each in pool.obstacles:
+        for obstacle in pool.obstacles:
             yield {
                 "severity": "warning",
-                "code": each.code,
+                "code": obstacle.code,
                 "policy": None if pool.policy is None else pool.policy.name,
                 "nodePool": pool.pool.name,
-                "nodeClaim": each.life.claim.name,
-                "message": ": ".join(filter(None, (each.meaning, each.detail)))
-                + f"; {each.advice}",
+                "nodeClaim": obstacle.life.claim.name,
+                "message": ": ".join(filter(None, (obstacle.meaning, obstacle.detail)))
+                + f"; {obstacle.advice}",
             }
 
 
 def status_json(pools: Sequence[Standing], now: datetime, notes: Sequence[str]) -> Members:
-    """What ``status --output json`` prints; ``phase`` and ``nodeClaim`` are of the first rotation."""
+    """Return the JSON object that ``noderotation status --output json`` prints.
+
+    If a NodePool has several rotations in progress, its ``phase`` and ``nodeClaim`` fields describe the
+    first one.
+    """
     return {
-        "at": _stamp(now),
+        "at": _format_timestamp(now),
         "pools": [
             {
-                "nodePool": each.pool,
-                "policy": None if each.policy is None else each.policy.name,
-                "windowOpen": each.window_open,
-                "phase": each.phase.value,
-                "nodeClaim": each.rotations[0].flight.claim.name if each.rotations else None,
-                "rotations": list(map(_underway, each.rotations)),
-                "reason": each.reason.value,
-                "detail": each.detail or None,
-                "candidates": each.candidates,
-                "blockers": list(each.blockers),
-                "nextEdge": _stamp(each.next_edge),
-                "left": each.left,
-                "willExpire": each.missing,
-                "doneAt": _stamp(each.done),
+                "nodePool": status.pool,
+                "policy": None if status.policy is None else status.policy.name,
+                "windowOpen": status.window_open,
+                "phase": status.phase.value,
+                "nodeClaim": status.rotations[0].flight.claim.name if status.rotations else None,
+                "rotations": list(map(_rotation_fields, status.rotations)),
+                "reason": status.reason.value,
+                "detail": status.detail or None,
+                "candidates": status.candidates,
+                "blockers": list(status.blockers),
+                "nextEdge": _format_timestamp(status.next_edge),
+                "left": status.left,
+                "willExpire": status.missing,
+                "doneAt": _format_timestamp(status.done),
             }
-            for each in pools
+            for status in pools
         ],
         "notes": list(notes),
     }
 
 
-def _underway(each: Underway) -> Members:
-    flight, second = each.flight, timedelta(seconds=1)
+def _rotation_fields(rotation: Underway) -> Members:
+    flight, second = rotation.flight, timedelta(seconds=1)
     return {
         "nodeClaim": flight.claim.name,
         "mode": flight.lane.mode.value,
-        "phase": each.phase.value,
-        "start": _stamp(flight.start),
-        "elapsedSeconds": each.elapsed // second,
-        "boundSeconds": None if each.bound is None else each.bound // second,
+        "phase": rotation.phase.value,
+        "start": _format_timestamp(flight.start),
+        "elapsedSeconds": rotation.elapsed // second,
+        "boundSeconds": None if rotation.bound is None else rotation.bound // second,
         "successor": None if flight.successor is None else flight.successor.name,
     }
 
 
-def _stamp(at: datetime | None) -> str | None:
+def _format_timestamp(at: datetime | None) -> str | None:
     return None if at is None else format_stamp(at)

@@ -1,4 +1,7 @@
-"""The plan and the status for a terminal. Tables are plain columns, so that grep works on them."""
+"""Format the output of ``noderotation plan`` and ``noderotation status`` for a terminal.
+
+Tables are plain columns without borders, so that grep works on them.
+"""
 
 from __future__ import annotations
 
@@ -17,23 +20,27 @@ if TYPE_CHECKING:
     from forecast.model.standing import Standing
 
 WIDTH: Final = 80
-_MISLEADING: Final = {
+_REASON_EXPLANATIONS: Final = {
     Reason.FAILURE_PAUSE: "an attempt failed or was aborted, so starts pause for surge.failurePause",
     Reason.ROTATION_STARTED: "a rotation starts with the server's next pass; if this stays, see "
     "whether noderotation and Metacontroller run",
     Reason.SURGE_UNSCHEDULABLE: "no node has room yet, so Karpenter brings one: normal for a few minutes",
 }
-"""Reasons whose names alone say too little, or something else."""
-_MOST_ALIKE: Final = 8
-_MOST_NAMED: Final = 10
-_SHORTEST_NAME: Final = 8
+"""The explanations that ``status`` prints for reason codes whose names are unclear or misleading alone."""
+_MAX_SIMILAR_ROWS: Final = 8
+_MAX_LISTED: Final = 10
+_MIN_NAME_WIDTH: Final = 8
 
 
 def plan_text(report: Report) -> str:
-    """Nodes, windows, what is in the way; the verdict last, where the eye is when the output ends."""
+    """Return the text that ``noderotation plan`` prints.
+
+    The text lists the nodes, the maintenance windows, and the problems. The summary comes last, because
+    the end of the output is what the user sees first in a terminal.
+    """
     plan = report.plan
-    blocks = [_nodes(plan), *(_windows(pool, plan) for pool in plan.pools)]
-    blocks += [list(_troubles(pool)) for pool in plan.pools]
+    blocks = [_node_table(plan), *(_window_table(pool, plan) for pool in plan.pools)]
+    blocks += [list(_problem_lines(pool)) for pool in plan.pools]
     blocks.append(
         [
             f"{row.finding.severity} {row.finding.code} ({row.pool or row.policy}): {row.finding.message}"
@@ -45,8 +52,8 @@ def plan_text(report: Report) -> str:
     return "\n\n".join("\n".join(map(words.printable, block)) for block in blocks if block)
 
 
-def _nodes(plan: Plan) -> list[str]:
-    zones = {each.pool.name: words.zone_of(each.policy) for each in plan.pools}
+def _node_table(plan: Plan) -> list[str]:
+    zones = {pool.pool.name: words.zone_of(pool.policy) for pool in plan.pools}
     rows = [
         (
             life.claim.pool,
@@ -64,104 +71,120 @@ def _nodes(plan: Plan) -> list[str]:
     return lines
 
 
-def _folded(alike: list[tuple[str, ...]]) -> list[tuple[str, ...]]:
-    """Many windows in a row that say the same are one line."""
-    if len(alike) <= _MOST_ALIKE:
-        return alike
-    *first, remark = alike[0]
-    more = f"the same in {len(alike) - 1} more, the last {alike[-1][0]}"
+def _collapse_rows(similar_rows: list[tuple[str, ...]]) -> list[tuple[str, ...]]:
+    """Collapse a long run of maintenance window rows that differ only in their start time into one row.
+
+    A short run is returned unchanged.
+    """
+    if len(similar_rows) <= _MAX_SIMILAR_ROWS:
+        return similar_rows
+    *first, remark = similar_rows[0]
+    more = f"the same in {len(similar_rows) - 1} more, the last {similar_rows[-1][0]}"
     return [(*first, f"{remark}; {more}" if remark else more)]
 
 
-def _windows(pool: PoolPlan, plan: Plan) -> list[str]:
+def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
     if pool.policy is None:
         return []
-    place = words.zone_of(pool.policy)
+    time_zone = words.zone_of(pool.policy)
     rows: list[tuple[str, ...]] = [
         (
-            words.local(each.start, place),
-            words.roughly(each.end - each.start),
-            *map(str, (each.due, each.capacity, each.started)),
-            "more are due than fit" if each.due > each.capacity else "",
+            words.local(window.start, time_zone),
+            words.roughly(window.end - window.start),
+            *map(str, (window.due, window.capacity, window.started)),
+            "more are due than fit" if window.due > window.capacity else "",
         )
-        for each in pool.windows
-        if each.due
+        for window in pool.windows
+        if window.due
     ]
-    idle = len(pool.windows) - len(rows)
-    rows = [row for _, alike in groupby(rows, lambda row: row[1:]) for row in _folded(list(alike))]
+    idle_count = len(pool.windows) - len(rows)
+    rows = [
+        row
+        for _, similar_rows in groupby(rows, lambda row: row[1:])
+        for row in _collapse_rows(list(similar_rows))
+    ]
     return [
         f"NodePool {pool.pool.name}, policy {pool.policy.name}: {'; '.join(words.windows_of(pool.policy))}",
         words.assumed_for(pool, plan.assumed),
         *_table(("WINDOW", "FOR", "DEMAND", "CAPACITY", "ROTATED", ""), rows),
-        *([f"In {words.counted(idle, 'window')} no node waits."] if idle else []),
+        *([f"In {words.counted(idle_count, 'window')} no node waits."] if idle_count else []),
     ]
 
 
-def _troubles(pool: PoolPlan) -> Iterator[str]:
+def _problem_lines(pool: PoolPlan) -> Iterator[str]:
     for trouble in words.troubles(pool):
         yield f"NodePool {pool.pool.name}, {trouble.title}: {trouble.meaning}"
         named = [(life, detail) for life, detail in trouble.nodes if detail or not trouble.fate]
-        for life, detail in named[:_MOST_NAMED]:
+        for life, detail in named[:_MAX_LISTED]:
             yield f"  {life.claim.name}  {detail}".rstrip()
-        if len(named) > _MOST_NAMED:
-            yield f"  and {len(named) - _MOST_NAMED} more (--output json has all)"
+        if len(named) > _MAX_LISTED:
+            yield f"  and {len(named) - _MAX_LISTED} more (--output json has all)"
         yield f"  to change: {trouble.advice}"
         yield from (f"  tried: {remedy}" for remedy in trouble.tried)
 
 
 def status_text(pools: Sequence[Standing], now: datetime, notes: Sequence[str]) -> str:
-    """A line a pool; below them what is in flight or in the way."""
-    head = ("POOL", "PHASE", "REASON", "NEXT", "LEFT", "DONE (UTC)")
+    """Return the text that ``noderotation status`` prints.
+
+    The text is a table with one row for each NodePool, followed by the rotations in progress and by
+    whatever blocks rotations.
+    """
+    header = ("POOL", "PHASE", "REASON", "NEXT", "LEFT", "DONE (UTC)")
     rows = [
         (
-            words.printable(each.pool),
-            each.phase.value,
-            each.reason.value,
-            "-" if each.next_edge is None else f"in {words.roughly(each.next_edge - now)}",
-            str(each.left),
-            _soon(each.done, now),
+            words.printable(status.pool),
+            status.phase.value,
+            status.reason.value,
+            "-" if status.next_edge is None else f"in {words.roughly(status.next_edge - now)}",
+            str(status.left),
+            _format_done_time(status.done, now),
         )
-        for each in pools
+        for status in pools
     ]
-    rest = max(map(len, _table(head[1:], [row[1:] for row in rows])), default=0)
-    room = max(WIDTH - rest - 2, _SHORTEST_NAME)
-    lines = _table(head, [(_cut(row[0], room), *row[1:]) for row in rows]) or ["No NodePools."]
-    for each in pools:
-        told = list(_details(each, whole=len(pools) == 1))
-        if told:
-            lines += ["", *_wrapped(f"{each.pool}:", "")]
-            lines += [line for text in told for line in _wrapped(text, "  ")]
-    return "\n".join(lines + [line for note in notes for line in _wrapped(f"note: {note}", "")])
+    other_columns_width = max(map(len, _table(header[1:], [row[1:] for row in rows])), default=0)
+    name_width = max(WIDTH - other_columns_width - 2, _MIN_NAME_WIDTH)
+    lines = _table(header, [(_shorten_name(row[0], name_width), *row[1:]) for row in rows]) or [
+        "No NodePools."
+    ]
+    for status in pools:
+        details = list(_details(status, show_policy=len(pools) == 1))
+        if details:
+            lines += ["", *_wrap_text(f"{status.pool}:", "")]
+            lines += [line for text in details for line in _wrap_text(text, "  ")]
+    return "\n".join(lines + [line for note in notes for line in _wrap_text(f"note: {note}", "")])
 
 
-def _details(each: Standing, *, whole: bool) -> Iterator[str]:
-    if whole and each.policy is not None:
-        windows = "; ".join(words.windows_of(each.policy))
-        yield f"policy {each.policy.name}: {windows} ({'open' if each.window_open else 'closed'})"
-    yield from map(words.underway, each.rotations)
-    if each.reason in _MISLEADING:
-        yield _MISLEADING[each.reason]
-    if each.detail:
-        yield each.detail
-    yield from (f"blocked: {blocker}" for blocker in each.blockers[:_MOST_NAMED])
-    if len(each.blockers) > _MOST_NAMED:
-        yield f"and {len(each.blockers) - _MOST_NAMED} more (--output json has all)"
-    if each.missing:
-        yield f"as things stand {each.missing} of the {each.left} will expire first: see noderotation plan"
+def _details(pool: Standing, *, show_policy: bool) -> Iterator[str]:
+    if show_policy and pool.policy is not None:
+        windows = "; ".join(words.windows_of(pool.policy))
+        yield f"policy {pool.policy.name}: {windows} ({'open' if pool.window_open else 'closed'})"
+    yield from map(words.underway, pool.rotations)
+    if pool.reason in _REASON_EXPLANATIONS:
+        yield _REASON_EXPLANATIONS[pool.reason]
+    if pool.detail:
+        yield pool.detail
+    yield from (f"blocked: {blocker}" for blocker in pool.blockers[:_MAX_LISTED])
+    if len(pool.blockers) > _MAX_LISTED:
+        yield f"and {len(pool.blockers) - _MAX_LISTED} more (--output json has all)"
+    if pool.missing:
+        yield f"as things stand {pool.missing} of the {pool.left} will expire first: see noderotation plan"
 
 
-def _soon(at: datetime | None, now: datetime) -> str:
+def _format_done_time(at: datetime | None, now: datetime) -> str:
     near = at is not None and at - now < timedelta(days=6)
     return words.local(at, UTC, "%a %H:%M" if near else "%b %d %H:%M")
 
 
-def _cut(name: str, room: int) -> str:
-    """Names of pools differ at either end."""
-    half = room // 2 - 1
-    return name if len(name) <= room else f"{name[:half]}..{name[-half:]}"
+def _shorten_name(name: str, max_length: int) -> str:
+    """Shorten a NodePool name to fit in ``max_length`` characters by replacing its middle with dots.
+
+    Both ends are kept, because NodePool names can differ at either end.
+    """
+    half = max_length // 2 - 1
+    return name if len(name) <= max_length else f"{name[:half]}..{name[-half:]}"
 
 
-def _wrapped(text: str, indent: str) -> list[str]:
+def _wrap_text(text: str, indent: str) -> list[str]:
     return wrap(
         words.printable(text),
         WIDTH,
@@ -171,6 +194,6 @@ def _wrapped(text: str, indent: str) -> list[str]:
     )
 
 
-def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
-    widths = [max(map(len, column)) for column in zip(head, *rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in (head, *rows) if rows]
+def _table(header: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
+    widths = [max(map(len, column)) for column in zip(header, *rows, strict=True)]
+    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in (header, *rows) if rows]

@@ -1,4 +1,4 @@
-"""The words that the terminal and the page share."""
+"""Build the phrases about a rotation forecast that both the terminal output and the HTML page display."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from forecast.model.standing import Standing, Underway
 
 EXPIRED, FALLBACK, STAYS = "expired", "fallback", "stays"
-_RANKS: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
-_IDLE: Final = {
+_OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
+_IDLE_DESCRIPTIONS: Final = {
     Reason.OUTSIDE_WINDOW: "the window is closed",
     Reason.COOLING_DOWN: "cooling down",
     Reason.FAILURE_PAUSE: "pausing after a failed attempt",
@@ -33,7 +33,7 @@ _IDLE: Final = {
     Reason.FORCEFUL_FALLBACK: "a fallback can start",
     Reason.ROTATION_COMPLETED: "a rotation has just ended",
 }
-_TIMED: Final = frozenset(
+_REASONS_WITH_END_TIME: Final = frozenset(
     {
         Reason.OUTSIDE_WINDOW,
         Reason.COOLING_DOWN,
@@ -42,13 +42,19 @@ _TIMED: Final = frozenset(
         Reason.FROZEN,
     }
 )
-_LAST: Final = datetime(9999, 12, 30, tzinfo=UTC)
-"""Later times don't exist in every zone."""
+_MAX_CONVERTIBLE_TIME: Final = datetime(9999, 12, 30, tzinfo=UTC)
+"""The time from which timestamps are not converted to a local time zone, because the year could overflow."""
 
 
 @dataclass(slots=True)
 class Trouble:
-    """Nodes of one pool that have the same thing in their way; ``fate`` is empty where they make it."""
+    """A group of nodes in one NodePool that the forecast shows to have the same problem.
+
+    ``fate`` is "expired" if the nodes expire before they are rotated, "fallback" if they are drained
+    without a successor node for lack of time, and empty if the problem is only a warning. ``meaning``
+    describes the problem, ``advice`` says what to change, and ``tried`` lists simulated policy changes
+    that would help.
+    """
 
     fate: str
     meaning: str
@@ -58,42 +64,59 @@ class Trouble:
 
     @property
     def title(self) -> str:
-        """How many, and what happens to them."""
-        what = {EXPIRED: " will expire", FALLBACK: " will go without a successor"}
-        return counted(len(self.nodes), "node") + what.get(self.fate, "")
+        """The heading for this group of nodes, such as "3 nodes will expire"."""
+        suffixes = {EXPIRED: " will expire", FALLBACK: " will go without a successor"}
+        return counted(len(self.nodes), "node") + suffixes.get(self.fate, "")
 
 
 def troubles(pool: PoolPlan) -> list[Trouble]:
-    """Misses, fallbacks, and then the other obstacles."""
-    found: dict[tuple[str, str], Trouble] = {}
-    tried = [f"{r.change}: saves {r.before - r.after} of {r.before}" for r in pool.remedies]
+    """Return the problems in a NodePool's forecast, each with the nodes that it affects.
+
+    Nodes that will expire come first, then nodes that will be drained without a successor node for lack
+    of time, and then other warnings.
+    """
+    groups: dict[tuple[str, str], Trouble] = {}
+    tried = [
+        f"{remedy.change}: saves {remedy.before - remedy.after} of {remedy.before}"
+        for remedy in pool.remedies
+    ]
     for life in worst_first(pool.lives):
         if life.cause is not None:
             code = life.cause.code
             key = (fate(life), causes.meaning(code))
-            new = Trouble(*key, causes.advice(code), tried if code in SHORT_OF_TIME else ())
-            found.setdefault(key, new).nodes.append((life, life.cause.detail))
-    for each in pool.obstacles:
-        if each.life.cause is None or each.life.cause.code != each.code:
-            new = Trouble("", each.meaning, each.advice)
-            found.setdefault(("", each.meaning), new).nodes.append((each.life, each.detail))
-    return list(found.values())
+            group = Trouble(*key, causes.advice(code), tried if code in SHORT_OF_TIME else ())
+            groups.setdefault(key, group).nodes.append((life, life.cause.detail))
+    for obstacle in pool.obstacles:
+        if obstacle.life.cause is None or obstacle.life.cause.code != obstacle.code:
+            group = Trouble("", obstacle.meaning, obstacle.advice)
+            groups.setdefault(("", obstacle.meaning), group).nodes.append(
+                (obstacle.life, obstacle.detail)
+            )
+    return list(groups.values())
 
 
 def fate(life: Life) -> str:
-    """What becomes of it, in one word."""
+    """Return one word for a node's forecast outcome: "expired", "stays", or the mode of its rotation.
+
+    The modes are "surge", "fallback" and "recreate". "stays" means that the node is neither rotated nor
+    expires within the forecast.
+    """
     if life.rotation is None:
         return EXPIRED if life.missed else STAYS
     return FALLBACK if life.rotation.mode is Mode.FALLBACK else life.rotation.mode.value
 
 
 def worst_first(lives: Iterable[Life]) -> list[Life]:
-    """Misses and fallbacks on top; otherwise as they are."""
-    return sorted(lives, key=lambda life: _RANKS.get(fate(life), 0))
+    """Return the nodes sorted by forecast outcome, with the worst outcome first.
+
+    The order is: nodes that expire, fallback rotations (no time for a successor node), other rotations,
+    and nodes that stay. Nodes of the same rank keep their order.
+    """
+    return sorted(lives, key=lambda life: _OUTCOME_ORDER.get(fate(life), 0))
 
 
 def reason(life: Life) -> str:
-    """Why it goes then, and in that way."""
+    """Return a phrase that explains why the forecast rotates a node, lets it expire, or leaves it running."""
     cause, rotation = life.cause or life.refusal, life.rotation
     if cause is not None:
         return causes.meaning(cause.code)
@@ -112,101 +135,121 @@ def reason(life: Life) -> str:
 
 
 def verdict(plan: Plan) -> str:
-    """The plan in one sentence."""
+    """Return one sentence that says whether any node in the forecast will expire before it is rotated."""
     if not plan.lives:
         return "There is no node to plan for"
     fates = Counter(map(fate, plan.lives))
     if fates[EXPIRED]:
-        whose = "its" if fates[EXPIRED] == 1 else "their"
-        later = sum(life.missed and life.generation > 0 for life in plan.lives)
-        among = f" ({counted(later, 'future node')} included)" if later else ""
-        return f"{counted(fates[EXPIRED], 'node')} will miss {whose} deadline{among}"
-    but = f", but {fates[FALLBACK]} will go without a successor" if fates[FALLBACK] else ""
-    return f"No node will miss its deadline in the next {format_people(plan.assumed.span)}{but}"
+        pronoun = "its" if fates[EXPIRED] == 1 else "their"
+        future_count = sum(life.missed and life.generation > 0 for life in plan.lives)
+        future_note = f" ({counted(future_count, 'future node')} included)" if future_count else ""
+        return f"{counted(fates[EXPIRED], 'node')} will miss {pronoun} deadline{future_note}"
+    fallback_note = (
+        f", but {fates[FALLBACK]} will go without a successor" if fates[FALLBACK] else ""
+    )
+    return f"No node will miss its deadline in the next {format_people(plan.assumed.span)}{fallback_note}"
 
 
 def sums(plan: Plan) -> str:
-    """The plan in figures."""
+    """Return one line with the forecast's period and its numbers of nodes, NodePools and rotations."""
     fates = Counter(map(fate, plan.lives))
-    today = sum(not life.generation for life in plan.lives)
-    late = f" ({counted(fates[FALLBACK], 'fallback')})" if fates[FALLBACK] else ""
+    existing_count = sum(not life.generation for life in plan.lives)
+    fallback_note = f" ({counted(fates[FALLBACK], 'fallback')})" if fates[FALLBACK] else ""
     return (
-        f"{counted(today, 'node')} in {counted(len(plan.pools), 'NodePool')}; "
-        f"{counted(len(plan.lives) - fates[EXPIRED] - fates[STAYS], 'rotation')}{late}"
+        f"{counted(existing_count, 'node')} in {counted(len(plan.pools), 'NodePool')}; "
+        f"{counted(len(plan.lives) - fates[EXPIRED] - fates[STAYS], 'rotation')}{fallback_note}"
         f" in the {format_people(plan.assumed.span)} from {plan.now:%a %Y-%m-%d %H:%M} UTC"
     )
 
 
 def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
-    """The durations that a pool is planned with."""
+    """Return a phrase that lists the parallelism, durations and failure rate assumed for a NodePool."""
     policy = pool.policy
     if policy is None:
         return "no policy governs it"
     drain = assumed.drain_time(policy, pool.pool.termination_grace_period)
-    failing = f"; {assumed.failure_rate * 100:g} % of the attempts fail (seed {assumed.seed})"
+    failure_note = f"; {assumed.failure_rate * 100:g} % of the attempts fail (seed {assumed.seed})"
     return (
         f"{counted(policy.parallelism, 'node')} at a time, "
         f"assuming {format_people(assumed.surge_time(policy))} for a new node and "
         f"{format_people(drain)} for a drain, then {format_people(policy.cooldown_after)} cooldown"
-        + (failing if assumed.failure_rate else "")
+        + (failure_note if assumed.failure_rate else "")
     )
 
 
 def windows_of(policy: Policy) -> Iterator[str]:
-    """Each window as it was written, in its own zone."""
+    """Yield each maintenance window of a RotationPolicy as text, such as "daily 02:00-06:00 UTC".
+
+    Each window is shown in the time zone that the policy specifies for that window.
+    """
     for window in policy.windows:
         days = ", ".join(DAYS[day] for day in sorted(window.days))
         hours = "-".join(f"{at // 60:02}:{at % 60:02}" for at in (window.start, window.end))
         yield f"{'daily' if len(window.days) == len(DAYS) else days} {hours} {window.timezone}"
 
 
-def doing(pool: Standing, place: tzinfo) -> str:
-    """What a pool does now, or what it waits for."""
+def doing(pool: Standing, time_zone: tzinfo) -> str:
+    """Return a phrase that says how many rotations a NodePool has in progress, or what it is waiting for."""
     if pool.rotations:
         text = f"{counted(len(pool.rotations), 'rotation')} in flight"
     else:
-        text = _IDLE.get(pool.reason) or causes.meaning(pool.reason)
-    if pool.reason in _TIMED and pool.next_edge is not None and not pool.rotations:
-        text += f" until {local(pool.next_edge, place, '%a %d %b %H:%M')}"
+        text = _IDLE_DESCRIPTIONS.get(pool.reason) or causes.meaning(pool.reason)
+    if pool.reason in _REASONS_WITH_END_TIME and pool.next_edge is not None and not pool.rotations:
+        text += f" until {local(pool.next_edge, time_zone, '%a %d %b %H:%M')}"
     return f"{text} ({pool.detail})" if pool.detail else text
 
 
-def underway(each: Underway) -> str:
-    """A rotation in flight, in one line."""
-    flight = each.flight
-    bound = "without a bound" if each.bound is None else f"of at most {format_people(each.bound)}"
-    none = "no successor yet" if flight.deleted is None else "no new node"
-    successor = none if flight.successor is None else f"successor {flight.successor.name}"
+def underway(rotation: Underway) -> str:
+    """Return one line about a rotation in progress: NodeClaim, phase, elapsed time and successor node."""
+    flight = rotation.flight
+    bound = (
+        "without a bound"
+        if rotation.bound is None
+        else f"of at most {format_people(rotation.bound)}"
+    )
+    no_successor = "no successor yet" if flight.deleted is None else "no new node"
+    successor = no_successor if flight.successor is None else f"successor {flight.successor.name}"
     if flight.lane.mode is not Mode.SURGE:
         successor = f"no successor first ({flight.lane.mode})"
-    return f"{flight.claim.name}: {each.phase.lower()} {roughly(each.elapsed)} {bound}, {successor}"
+    return f"{flight.claim.name}: {rotation.phase.lower()} {roughly(rotation.elapsed)} {bound}, {successor}"
 
 
 def zone_of(policy: Policy | None) -> tzinfo:
-    """The zone in which a pool's times are told: that of its first window."""
+    """Return the time zone for displaying a NodePool's times: that of the policy's first maintenance window.
+
+    Return UTC if there is no policy or no window.
+    """
     return zone(policy.windows[0].timezone) if policy is not None and policy.windows else UTC
 
 
-def local(at: datetime | None, place: tzinfo, form: str = "%a %Y-%m-%d %H:%M %Z") -> str:
-    """A time as a clock there shows it."""
+def local(at: datetime | None, time_zone: tzinfo, time_format: str = "%a %Y-%m-%d %H:%M %Z") -> str:
+    """Format a time in the given time zone, or return "-" for None.
+
+    A time at either end of the datetime range is not converted, because the conversion could overflow.
+    """
     if at is None:
         return "-"
-    return (at.astimezone(place) if at.year > 1 and at < _LAST else at).strftime(form)
+    return (
+        at.astimezone(time_zone) if at.year > 1 and at < _MAX_CONVERTIBLE_TIME else at
+    ).strftime(time_format)
 
 
 def roughly(span: timedelta) -> str:
-    """A duration in its two largest units."""
+    """Format a duration, rounded down to its two largest units, such as days and hours."""
     unit = 3600 if span >= timedelta(days=1) else 60 if span >= timedelta(hours=1) else 1
     return format_people(span - span % timedelta(seconds=unit))
 
 
-def counted(number: int, what: str) -> str:
-    """A number with its noun."""
-    return f"{number:,} {what}" + ("" if number == 1 else "s")
+def counted(number: int, noun: str) -> str:
+    """Return a number followed by a noun in singular or plural, such as "1 node" or "3 nodes"."""
+    return f"{number:,} {noun}" + ("" if number == 1 else "s")
 
 
 def printable(text: str) -> str:
-    """Text of the cluster can neither steer a terminal nor begin a line of its own."""
+    """Return the text with each unprintable character replaced by its escape sequence.
+
+    This stops text from the cluster from sending control codes to the terminal or starting a new line.
+    """
     if text.isprintable():
         return text
     return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)

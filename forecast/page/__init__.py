@@ -1,1 +1,1 @@
-"""A forecast as one HTML document, as a picture, and live on loopback."""
+"""This package renders a rotation forecast as HTML or SVG, and serves the HTML page on localhost."""

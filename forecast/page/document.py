@@ -1,4 +1,8 @@
-"""The page and the picture. Jinja escapes all that comes from a cluster, and no other script may run."""
+"""Render a rotation forecast as an HTML page or an SVG image.
+
+Jinja escapes all text that comes from the cluster, and the page's Content-Security-Policy allows only the
+page's own script to run.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ from forecast.page.timeline import Timeline
 from forecast.report import Report
 
 MOST_TO_COME: Final = 500
-"""Rows for nodes that aren't there yet; each node of today has one."""
+"""The maximum number of table rows for future nodes. Every node that already exists always gets a row."""
 _TEMPLATES: Final = Environment(
     loader=PackageLoader("forecast.page"),
     autoescape=True,
@@ -28,32 +32,38 @@ _TEMPLATES.globals.update(words=words, Timeline=Timeline)
 
 
 def document(report: Report, *, live: bool = False) -> str:
-    """One self-contained HTML document; a ``live`` one asks its server for news."""
+    """Return the forecast report as one self-contained HTML document.
+
+    If ``live`` is true, the page's script polls the server of ``noderotation page`` for updates.
+    """
     plan, script = report.plan, _TEMPLATES.get_template("page.js").render()
     page = _TEMPLATES.get_template("page.html").render(
         report=report,
         plan=plan,
         live=live,
         script_hash=b64encode(sha256(script.encode()).digest()).decode(),
-        rows=_rows(plan),
+        rows=_row_ids(plan),
         standings={
             p.pool.name: standing(report.fleet, p.pool, plan.now, p.lives) for p in plan.pools
         },
     )
-    # JSON can spell half of a character, and UTF-8 can't.
+    # JSON input can contain unpaired surrogates, which UTF-8 cannot encode, so replace them.
     return page.encode(errors="replace").decode()
 
 
 def picture(plan: Plan) -> str:
-    """The timelines of today's nodes alone, as an SVG file."""
+    """Return an SVG image with a timeline for each existing node. Future nodes are not drawn."""
     return _TEMPLATES.get_template("picture.svg").render(plan=plan)
 
 
-def _rows(plan: Plan) -> dict[Life, str]:
-    """The nodes that get a row, each with an id that stays the same while the page is renewed."""
-    today = [life for life in plan.lives if not life.generation]
-    to_come = words.worst_first(life for life in plan.lives if life.generation)[:MOST_TO_COME]
+def _row_ids(plan: Plan) -> dict[Life, str]:
+    """Return the nodes that get a table row on the page, each mapped to the HTML id of its row.
+
+    The id is derived from the NodeClaim's name, so the id stays the same when the live page is refreshed.
+    """
+    existing = [life for life in plan.lives if not life.generation]
+    future = words.worst_first(life for life in plan.lives if life.generation)[:MOST_TO_COME]
     return {
         life: "n" + sha256(ascii(life.claim.name).encode()).hexdigest()[:12]
-        for life in (*today, *to_come)
+        for life in (*existing, *future)
     }

@@ -1,4 +1,8 @@
-"""The live page on loopback. It hands out what it was given last; no request reaches the cluster."""
+"""Serve the forecast page over HTTP on 127.0.0.1.
+
+The server returns the page that was most recently published to it. An HTTP request never causes a call to
+the Kubernetes API server.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ from typing_extensions import override
 from werkzeug.serving import WSGIRequestHandler, make_server
 
 HOST: Final = "127.0.0.1"
-_OWN_NAMES: Final = frozenset({HOST, "localhost"})
+_ALLOWED_HOSTS: Final = frozenset({HOST, "localhost"})
 _HEADERS: Final = {
     "Cache-Control": "no-store",
     "Content-Security-Policy": "frame-ancestors 'none'",
@@ -26,58 +30,77 @@ _HEADERS: Final = {
 
 
 @dataclass(frozen=True, slots=True)
-class _Edition:
+class _PageVersion:
     page: str
     heard: float
     error: str = ""
 
 
 class LivePage:
-    """One thread publishes, others serve; ``source`` says for people where the news come from."""
+    """A local web server for the latest version of the forecast page.
+
+    One thread publishes new versions while other threads serve requests. ``source`` is shown on the page
+    to say where the data comes from, for example "the cluster".
+    """
 
     def __init__(self, page: str, source: str) -> None:
-        self._edition = _Edition(page, time.time())
+        self._current = _PageVersion(page, time.time())
         self._source = source
         self.app = Flask(__name__, static_folder=None)
         self.app.before_request(_refuse_foreign_hosts)
         self.app.after_request(_with_headers)
-        self.app.add_url_rule("/", "page", lambda: self._edition.page)
+        self.app.add_url_rule("/", "page", lambda: self._current.page)
         self.app.add_url_rule("/state", "state", self._state)
 
     def publish(self, page: str) -> None:
-        """The source has answered."""
-        self._edition = _Edition(page, time.time())
+        """Serve ``page`` from now on, record the time of this update, and clear any earlier error."""
+        self._current = _PageVersion(page, time.time())
 
     def fail(self, error: str) -> None:
-        """It hasn't: the last page stays, and says so."""
-        self._edition = replace(self._edition, error=error)
+        """Record that an update failed. The previous page is still served, and displays ``error``."""
+        self._current = replace(self._current, error=error)
 
     @contextmanager
     def serving(self, port: int) -> Iterator[str]:
-        """Give the address; raises OSError when the port can't be had. 0 takes any."""
-        with create_server((HOST, port)) as bound:
+        """Run the HTTP server in a background thread during the ``with`` block, and yield its URL.
+
+        Port 0 selects any free port. Raise OSError if the port cannot be bound.
+        """
+        with create_server((HOST, port)) as listener:
             server = make_server(
-                HOST, port, self.app, threaded=True, request_handler=_Quiet, fd=bound.fileno()
+                HOST,
+                port,
+                self.app,
+                threaded=True,
+                request_handler=_QuietRequestHandler,
+                fd=listener.fileno(),
             )
             thread = threading.Thread(target=server.serve_forever, daemon=True)
             thread.start()
             try:
-                yield f"http://{HOST}:{bound.getsockname()[1]}/"
+                yield f"http://{HOST}:{listener.getsockname()[1]}/"
             finally:
                 server.shutdown()
                 thread.join()
 
     def _state(self) -> Response:
-        now = self._edition
+        current = self._current
         return jsonify(
-            version=str(hash(now.page)), heard=now.heard, error=now.error, source=self._source
+            version=str(hash(current.page)),
+            heard=current.heard,
+            error=current.error,
+            source=self._source,
         )
 
 
 def _refuse_foreign_hosts() -> Response | None:
-    """A web site could let a name of its own lead here, and read the page. Tunnels change the port."""
+    """Return a 403 response unless the Host header is 127.0.0.1 or localhost; None accepts the request.
+
+    This prevents DNS rebinding, in which a website points its own host name at 127.0.0.1 to read the
+    page. Any port number is accepted, because a tunnel may forward the page from a different port.
+    """
     name, colon, port = request.headers.get("Host", "").partition(":")
-    if name.lower() in _OWN_NAMES and (port.isdecimal() or not colon):
+    if name.lower() in _ALLOWED_HOSTS and (port.isdecimal() or not colon):
         return None
     text = f"This page answers only as {HOST} or localhost.\n"
     return Response(text, HTTPStatus.FORBIDDEN, mimetype="text/plain")
@@ -88,9 +111,9 @@ def _with_headers(response: Response) -> Response:
     return response
 
 
-class _Quiet(WSGIRequestHandler):
+class _QuietRequestHandler(WSGIRequestHandler):
     timeout = 30
 
     @override
     def log(self, type: str, message: str, *args: object) -> None:
-        """The page asks every second, which is no news."""
+        """Discard the log line, because the browser polls every second and would flood the terminal."""

@@ -1,4 +1,7 @@
-"""The geometry of a timeline. Its unit is the minute, counted from the beginning of the plan."""
+"""Compute the coordinates of the node timelines that the forecast page and the SVG image draw.
+
+An x coordinate is the number of minutes since the start of the forecast.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from forecast.output import words
 
 _MINUTE: Final = timedelta(minutes=1)
 _DAY: Final = 24 * 60
-_STEPS: Final = (
+_TICK_INTERVALS: Final = (
     1,
     5,
     15,
@@ -24,14 +27,17 @@ _STEPS: Final = (
     720,
     *(_DAY * n for n in (1, 2, 4, 7, 14, 28, 91, 364)),
 )
-_PAST: Final = timedelta(days=400)
-_MOST_TICKS: Final = 6
-_MOST_ZOOMS: Final = 14
+_MAX_LOOKBACK: Final = timedelta(days=400)
+_MAX_TICKS: Final = 6
+_MAX_WINDOW_ZOOMS: Final = 14
 
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """A span, or where ``width`` is None a moment; ``kind`` is its class in the style sheet."""
+    """A bar (a period) or a marker (a point in time) on a node's timeline.
+
+    ``width`` is None for a marker. ``kind`` is the CSS class of the shape.
+    """
 
     kind: str
     x: float
@@ -40,7 +46,11 @@ class Shape:
 
 @dataclass(frozen=True, slots=True)
 class Zoom:
-    """A part of the time that fills the width; its ticks stand at so many percent of that."""
+    """A time range that the user can select to fill the width of the timeline.
+
+    ``box`` is the SVG viewBox of the range. Each entry of ``ticks`` is the position of an axis label, as
+    a percentage of the width, and the label's text.
+    """
 
     name: str
     box: str
@@ -48,40 +58,47 @@ class Zoom:
 
 
 class Timeline:
-    """That of one pool."""
+    """The drawing data for one NodePool's timeline: zoom levels, maintenance windows and node shapes."""
 
     def __init__(self, plan: Plan, pool: PoolPlan) -> None:
         self._now, self._until, self._pool = plan.now, plan.until, pool
-        born = min((life.claim.created for life in pool.lives), default=plan.now)
-        self._from = max(min(born, plan.now), plan.now - _PAST)
+        first_created = min((life.claim.created for life in pool.lives), default=plan.now)
+        self._earliest = max(min(first_created, plan.now), plan.now - _MAX_LOOKBACK)
         self.zone = words.zone_of(pool.policy)
-        busy = [each for each in pool.windows if each.started][:_MOST_ZOOMS]
-        ends = (e.deadline or plan.until for e in pool.lives if e.cause or not e.generation)
+        busy_windows = [window for window in pool.windows if window.started][:_MAX_WINDOW_ZOOMS]
+        ends = (
+            node.deadline or plan.until for node in pool.lives if node.cause or not node.generation
+        )
         ahead = max(max(ends, default=plan.until) - plan.now, plan.assumed.span / 100)
         ahead = min(ahead * 1.08, plan.assumed.span)
         self.zooms = [
             self._zoom("Until the deadlines", plan.now - ahead / 8, plan.now + ahead),
-            self._zoom("Whole lives, whole plan", self._from, plan.until),
+            self._zoom("Whole lives, whole plan", self._earliest, plan.until),
         ]
-        for each in busy:
-            margin = (each.end - each.start) / 8
-            name = f"Window of {words.local(each.start, self.zone, '%a %d %b %H:%M')}"
-            self.zooms.append(self._zoom(name, each.start - margin, each.end + margin))
+        for window in busy_windows:
+            margin = (window.end - window.start) / 8
+            name = f"Window of {words.local(window.start, self.zone, '%a %d %b %H:%M')}"
+            self.zooms.append(self._zoom(name, window.start - margin, window.end + margin))
 
     @property
     def windows(self) -> str:
-        """The open windows, as the data of one path."""
-        return self._path([(each.start, each.end) for each in self._pool.windows])
+        """The SVG path data that shades the periods in which a maintenance window is open."""
+        return self._path([(window.start, window.end) for window in self._pool.windows])
 
     @property
     def held(self) -> str:
-        """Exclusions and the freeze, likewise."""
+        """The SVG path data that shades the policy's exclusion periods and the NodePool's freeze."""
         policy, freeze = self._pool.policy, self._pool.pool.freeze
-        spans = [(each.start, each.end) for each in policy.exclusions] if policy else []
+        spans = (
+            [(exclusion.start, exclusion.end) for exclusion in policy.exclusions] if policy else []
+        )
         return self._path([*spans, (self._now, freeze)] if isinstance(freeze, datetime) else spans)
 
     def shapes(self, life: Life) -> Iterator[Shape]:
-        """A node from its birth to its deadline, back to front."""
+        """Yield the shapes that show one node from its creation to its expiry deadline.
+
+        The shapes are in drawing order, so later shapes cover earlier ones.
+        """
         deadline, rotation = life.deadline or self._until, life.rotation
         yield self._span("spare", life.claim.created, deadline)
         yield self._span("life", life.claim.created, life.due or life.turn or deadline)
@@ -97,7 +114,7 @@ class Timeline:
             yield Shape(words.fate(life), self._x(rotation.start))
 
     def _x(self, at: datetime) -> float:
-        return round((min(max(at, self._from), self._until) - self._now) / _MINUTE, 1)
+        return round((min(max(at, self._earliest), self._until) - self._now) / _MINUTE, 1)
 
     def _span(self, kind: str, start: datetime, end: datetime) -> Shape:
         return Shape(kind, self._x(start), max(round(self._x(end) - self._x(start), 1), 0))
@@ -108,15 +125,21 @@ class Timeline:
 
     def _zoom(self, name: str, start: datetime, end: datetime) -> Zoom:
         width = (end - start) / _MINUTE
-        step = next((each for each in _STEPS if width / each <= _MOST_TICKS), _STEPS[-1])
-        form = "%d %b" if step >= _DAY else "%a %H:%M" if width > _DAY else "%H:%M"
+        step = next(
+            (interval for interval in _TICK_INTERVALS if width / interval <= _MAX_TICKS),
+            _TICK_INTERVALS[-1],
+        )
+        time_format = "%d %b" if step >= _DAY else "%a %H:%M" if width > _DAY else "%H:%M"
         margin, ticks = (end - start) / 16, []
         at = start.astimezone(self.zone).replace(hour=0, minute=0, second=0, microsecond=0)
         while at < end - margin:
             if at > start + margin:
-                share = (at.astimezone(UTC) - start) / (end - start)
+                fraction = (at.astimezone(UTC) - start) / (end - start)
                 ticks.append(
-                    (round(100 * share, 2), at.strftime("%b %Y" if step == _STEPS[-1] else form))
+                    (
+                        round(100 * fraction, 2),
+                        at.strftime("%b %Y" if step == _TICK_INTERVALS[-1] else time_format),
+                    )
                 )
             at += step * _MINUTE
         return Zoom(name, f"{(start - self._now) / _MINUTE:.2f} 0 {width:.2f} 24", ticks)
