@@ -86,8 +86,8 @@ def _create_one(connection: Connection, names: Singleton) -> None:
 
 
 def _create(connection: Connection, resource: Resource, body: Json, status: Json) -> Json:
-    created = connection.create(resource.every(NAMESPACE), body)
-    path = resource.one(created["metadata"]["name"], NAMESPACE)
+    created = connection.create(resource.collection_path(NAMESPACE), body)
+    path = resource.object_path(created["metadata"]["name"], NAMESPACE)
     connection.patch(f"{path}/status", [{"op": "replace", "path": "/status", "value": status}])
     return created
 

@@ -30,7 +30,7 @@ from benchmarks.runs import BUILDING, median_of_runs
 from benchmarks.singletons import NAMESPACE, NODE, PODS, Singleton, create
 from hooks import names
 from hooks.cluster.connection import Connection
-from hooks.cluster.drain import DrainVerbs
+from hooks.cluster.drain import DrainApiClient
 from hooks.cluster.errors import ClusterError
 from tests.e2e.programs import programs
 from tests.support.singleton import review
@@ -60,7 +60,7 @@ def evict(connection: Connection, one: Singleton, **options: object) -> str:
         "deleteOptions": options,
     }
     try:
-        connection.create(f"{PODS.one(one.pod, NAMESPACE)}/eviction", body)
+        connection.create(f"{PODS.object_path(one.pod, NAMESPACE)}/eviction", body)
     except ClusterError as error:
         return str(error)
     return EVICTED
@@ -76,7 +76,7 @@ def ask(post: Callable[[bytes], bytes], one: Singleton) -> str:
 
 def read(connection: Connection, one: Singleton) -> str:
     """Read what a review of this Pod reads; returns the Deployment's resourceVersion."""
-    api = DrainVerbs(connection)
+    api = DrainApiClient(connection)
     assert api.get_pod(NAMESPACE, one.pod) is not None
     assert api.get_replicaset(NAMESPACE, one.replicaset) is not None
     deployment = api.get_deployment(NAMESPACE, one.deployment)
@@ -89,7 +89,9 @@ def read_and_patch(connection: Connection, one: Singleton) -> str:
     """Read the same, and write one annotation if the Deployment is still as it was read."""
     version = {"op": "test", "path": "/metadata/resourceVersion", "value": read(connection, one)}
     change = {"op": "add", "path": "/metadata/annotations/benchmark", "value": "patched"}
-    patched = DrainVerbs(connection).patch_deployment(NAMESPACE, one.deployment, [version, change])
+    patched = DrainApiClient(connection).patch_deployment(
+        NAMESPACE, one.deployment, [version, change]
+    )
     return str(patched["metadata"]["resourceVersion"])
 
 

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from forecast.model.agenda import Progress
+from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
-from forecast.model.life import Assumptions
-from forecast.model.plan import Plan, plan
+from forecast.model.plan import Plan, build_plan
 from forecast.model.remedies import SHORT_OF_TIME
+from forecast.model.simulated_node import Assumptions
 from forecast.snapshot import Snapshot
 from hooks.cli import check_report
 from hooks.rotation.model.codes import Code
@@ -42,17 +42,17 @@ class Report:
         return fatal or any(life.missed for life in self.plan.lives)
 
 
-def report(
-    cluster: Snapshot, now: datetime, assumed: Assumptions, progress: Progress | None = None
+def build_report(
+    cluster: Snapshot, now: datetime, assumed: Assumptions, progress: ProgressCallback | None = None
 ) -> Report:
     """Forecast the rotations in a cluster snapshot, validate its RotationPolicies, and return both results.
 
-    Raise :class:`forecast.model.agenda.TooLarge` if the forecast has too many rotations and expiries to
-    simulate.
+    Raise :class:`forecast.model.event_queue.ForecastTooLarge` if the forecast has too many rotations and
+    expiries to simulate.
     """
     forecast, check_result = (
-        plan(cluster.fleet, now, assumed, progress),
-        check_report.report(cluster.inputs, now),
+        build_plan(cluster.fleet, now, assumed, progress),
+        check_report.build_check_report(cluster.inputs, now),
     )
     overloaded_pools = {
         node.claim.pool

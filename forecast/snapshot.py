@@ -15,16 +15,16 @@ from typing import Any, Final
 from forecast.model.fleet import Fleet
 from hooks import names
 from hooks.cli.documents import Document, Json
-from hooks.cli.inputs import Inputs, inputs_of, parsed
-from hooks.protocol.core import parse_any_pod, parse_budget, parse_daemon_set, parse_node
+from hooks.cli.inputs import Inputs, inputs_of, parse_document
+from hooks.protocol.core import parse_daemon_set, parse_node, parse_pdb, parse_pod_leniently
 from hooks.protocol.storage import parse_volume, parse_volume_name
-from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.objects import Claim, Node, Pod, Volume
 
 _PARSERS: Final[Mapping[tuple[str, str], Callable[[Any], object] | None]] = {
     ("v1", "Node"): parse_node,
-    ("v1", "Pod"): parse_any_pod,
-    ("policy/v1", "PodDisruptionBudget"): parse_budget,
+    ("v1", "Pod"): parse_pod_leniently,
+    ("policy/v1", "PodDisruptionBudget"): parse_pdb,
     ("apps/v1", "DaemonSet"): parse_daemon_set,
     ("v1", "PersistentVolumeClaim"): parse_volume_name,
     ("v1", "PersistentVolume"): None,
@@ -56,12 +56,12 @@ class Snapshot:
     newest: datetime | None
 
 
-def snapshot(objects: Iterable[Document]) -> Snapshot:
+def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
     """Parse Kubernetes objects into a :class:`Snapshot`.
 
     If two RotationPolicies have the same name, the later one wins. The user can therefore try out a
     change by passing an edited policy after a dump of the cluster. Raise
-    :class:`hooks.cli.documents.UnreadableError` if an object cannot be parsed.
+    :class:`hooks.cli.documents.InputError` if an object cannot be parsed.
     """
     by_kind: defaultdict[str, dict[tuple[str, str], Any]] = defaultdict(dict)
     policies: dict[str, Document] = {}
@@ -73,7 +73,7 @@ def snapshot(objects: Iterable[Document]) -> Snapshot:
         timestamps.update(_past_timestamps(value))
         if type_key in _PARSERS:
             parse, key = _PARSERS[type_key], (str(meta.get("namespace") or ""), name)
-            by_kind[kind][key] = document if parse is None else parsed(parse, document)
+            by_kind[kind][key] = document if parse is None else parse_document(parse, document)
         elif kind == names.POLICY_KIND and type_key[0].startswith(names.POLICY_GROUP):
             if name in policies:
                 notes.append(f"policy {name} is given twice: the last counts, of {document.source}")
@@ -83,7 +83,7 @@ def snapshot(objects: Iterable[Document]) -> Snapshot:
     inputs = inputs_of((*policies.values(), *others))
     notes += _missing_input_notes(inputs, by_kind)
     newest = max(
-        (at for at in map(parse_stamp, timestamps) if isinstance(at, datetime)), default=None
+        (at for at in map(parse_timestamp, timestamps) if isinstance(at, datetime)), default=None
     )
     return Snapshot(
         _build_fleet(inputs, by_kind), replace(inputs, notes=(*notes, *inputs.notes)), newest
@@ -133,7 +133,10 @@ def _resolve_volumes(
             name = by_kind["PersistentVolumeClaim"].get((pod.namespace, volume.claim), "")
             document = by_kind["PersistentVolume"].get(("", name))
             if document is not None:
-                yield (pod.namespace, volume), parsed(partial(parse_volume, volume), document)
+                yield (
+                    (pod.namespace, volume),
+                    parse_document(partial(parse_volume, volume), document),
+                )
 
 
 def _are_handwritten(claims: tuple[Claim, ...]) -> bool:

@@ -82,7 +82,7 @@ DUE_BEFORE: Final = PREFIX + "due-before"
 RENEWED_BEFORE: Final = PREFIX + "renewed-before"
 """The ``due-before`` value for which the RenewalCompleted Event has already been emitted."""
 
-CLEARED_AT_THE_END: Final = (
+ACTIVE_ROTATION_KEYS: Final = (
     ACTIVE_ROTATION,
     ACTIVE_ROTATION_UID,
     ACTIVE_ROTATION_STATE,
@@ -93,12 +93,12 @@ CLEARED_AT_THE_END: Final = (
     ABORT,
 )
 """The NodePool annotations that are removed when a rotation ends."""
-OF_A_LANE: Final = (*CLEARED_AT_THE_END, LAST_ROTATION_AT, LAST_WORKLOADS)
+PER_LANE_KEYS: Final = (*ACTIVE_ROTATION_KEYS, LAST_ROTATION_AT, LAST_WORKLOADS)
 """The NodePool annotations of which each concurrent rotation (lane) has its own copy.
 
 :func:`lane_key` returns the key that a lane uses.
 """
-MOST_LANES: Final = 50
+MAX_LANES: Final = 50
 
 
 def lane_key(lane: int, key: str) -> str:
@@ -107,11 +107,11 @@ def lane_key(lane: int, key: str) -> str:
     Lanes after the first add the prefix ``lane-N.``. The key is unchanged for the first lane, and for
     annotations that all lanes share.
     """
-    return f"lane-{lane}.{key}" if lane > 1 and key in OF_A_LANE else key
+    return f"lane-{lane}.{key}" if lane > 1 and key in PER_LANE_KEYS else key
 
 
 LANE_KEYS: Final[Mapping[str, tuple[int, str]]] = MappingProxyType(
-    {lane_key(lane, key): (lane, key) for lane in range(2, MOST_LANES + 1) for key in OF_A_LANE}
+    {lane_key(lane, key): (lane, key) for lane in range(2, MAX_LANES + 1) for key in PER_LANE_KEYS}
 )
 """Maps each ``lane-N.`` annotation key to its lane number and to the key without that prefix."""
 
@@ -259,8 +259,8 @@ NORMAL_EVENTS: Final = frozenset(
 )
 """The reasons of the rotation Events that have type Normal. All other rotation Events are Warnings."""
 
-POOL: Final = "NodePool"
-CLAIM: Final = "NodeClaim"
+NODEPOOL_KIND: Final = "NodePool"
+NODECLAIM_KIND: Final = "NodeClaim"
 EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
     dict.fromkeys(
         (
@@ -288,7 +288,7 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             "NoHeadroom",
             "ExclusionShortensLead",
         ),
-        (POOL,),
+        (NODEPOOL_KIND,),
     )
     | dict.fromkeys(
         (
@@ -307,9 +307,9 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             SURGE_CLAMP_BAND_EXCEEDED,
             "DrainStuck",
         ),
-        (CLAIM,),
+        (NODECLAIM_KIND,),
     )
-    | {"MalformedState": (POOL, CLAIM)}
+    | {"MalformedState": (NODEPOOL_KIND, NODECLAIM_KIND)}
 )
 """Maps the reason of each rotation Event to the kinds of object that the Event can refer to."""
 
@@ -320,7 +320,7 @@ DRAIN_IMPOSSIBLE: Final = "GracefulDrainImpossible"
 DRAIN_REVERTED: Final = "GracefulDrainReverted"
 DRAIN_NODE_TOLERATED: Final = "GracefulDrainNodeTolerated"
 DRAIN_MISPLACED: Final = "GracefulDrainMisplaced"
-DEPLOYMENT: Final = "Deployment"
+DEPLOYMENT_KIND: Final = "Deployment"
 DRAIN_EVENTS: Final[Mapping[str, str]] = MappingProxyType(
     {
         DRAIN_TRIGGERED: "Normal",

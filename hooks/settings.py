@@ -21,13 +21,13 @@ from hooks.rotation.model.durations import parse_flag_duration
 from hooks.rotation.model.quantity import parse_quantity
 
 PREFIX: Final = "NODEROTATION_"
-WRITES_END_BEFORE: Final = timedelta(seconds=2)
+WRITE_DEADLINE_MARGIN: Final = timedelta(seconds=2)
 """The period before the hook timeout in which a sync sends no more writes to the API server.
 
 A write sent in this period might take effect after the next sync has started.
 """
-LARGEST_BODY: Final = 2**31 - 1
-MOST_THREADS: Final = 256
+MAX_BODY_LIMIT: Final = 2**31 - 1
+MAX_THREADS: Final = 256
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 METRICS_PORT: Final = 8080
 """The default port of the eviction server's metrics and health endpoints."""
@@ -86,7 +86,7 @@ class Settings:
     @property
     def write_time(self) -> timedelta:
         """The time after a hook request arrives during which the sync may write to the API server."""
-        return self.hook_timeout - WRITES_END_BEFORE
+        return self.hook_timeout - WRITE_DEADLINE_MARGIN
 
 
 class SettingsError(Exception):
@@ -164,8 +164,8 @@ def _check_address(text: str) -> None:
 
 
 def _parse_threads(text: str) -> int:
-    if not re.fullmatch("[0-9]{1,3}", text) or not 1 <= int(text) <= MOST_THREADS:
-        raise ValueError(f"must be a whole number from 1 to {MOST_THREADS}")
+    if not re.fullmatch("[0-9]{1,3}", text) or not 1 <= int(text) <= MAX_THREADS:
+        raise ValueError(f"must be a whole number from 1 to {MAX_THREADS}")
     return int(text)
 
 
@@ -174,8 +174,8 @@ def _parse_body_limit(text: str) -> int:
         size = parse_quantity(text)
     except ValueError:
         raise ValueError("must be a size, like 64Mi") from None
-    if size.denominator != 1 or not 1 <= size <= LARGEST_BODY:
-        raise ValueError(f"must be a whole number of bytes from 1 to {LARGEST_BODY}")
+    if size.denominator != 1 or not 1 <= size <= MAX_BODY_LIMIT:
+        raise ValueError(f"must be a whole number of bytes from 1 to {MAX_BODY_LIMIT}")
     return int(size)
 
 
@@ -196,7 +196,7 @@ def _parse_hook_timeout(text: str) -> timedelta:
         timeout = parse_flag_duration(text)
     except ValueError:
         raise ValueError("must be a duration, like 10s") from None
-    if not WRITES_END_BEFORE < timeout <= timedelta(hours=1):
+    if not WRITE_DEADLINE_MARGIN < timeout <= timedelta(hours=1):
         raise ValueError(
             "must be longer than 2s, after which no time to write is left, and at most 1h"
         )

@@ -2,7 +2,7 @@
 
 The builders map each route to its handler and give the handlers one connection to the API server. The
 clock is a parameter, so that the simulated in-memory cluster can supply its own. Before the hook server
-starts, :func:`prepare` checks the cluster and then removes what earlier rotations left behind.
+starts, :func:`prepare_cluster` checks the cluster and then removes what earlier rotations left behind.
 
 The HTTP servers that run the applications are in :mod:`hooks.server` and :mod:`simulator`.
 """
@@ -20,10 +20,10 @@ from hooks import names
 from hooks.admission.eviction import EvictionReview
 from hooks.app.routes import WsgiApp, create_app
 from hooks.cluster.connection import Connection
-from hooks.cluster.drain import DrainVerbs
+from hooks.cluster.drain import DrainApiClient
 from hooks.cluster.preflight import is_ready, preflight
 from hooks.cluster.sweep import sweep_stale
-from hooks.cluster.verbs import Verbs
+from hooks.cluster.verbs import ApiClient
 from hooks.customize import nodepool as customize_nodepool
 from hooks.customize import rotationpolicy as customize_rotationpolicy
 from hooks.settings import Settings
@@ -31,11 +31,11 @@ from hooks.sync import rotationpolicy as sync_rotationpolicy
 from hooks.sync.deployment import DeploymentSync
 from hooks.sync.nodepool import NodePoolSync
 from hooks.telemetry.calls import CountedApi
-from hooks.telemetry.certificate import CertificateEnd
-from hooks.telemetry.drains import CountedDrainApi, Evictions, Rollouts
+from hooks.telemetry.certificate import CertificateExpiryMetric
+from hooks.telemetry.drain_metrics import CountedDrainApi, EvictionMetrics, RolloutMetrics
 from hooks.telemetry.metrics import Metrics
 
-READY_TIME: Final = 2.0
+READINESS_TIMEOUT: Final = 2.0
 """The seconds that ``/readyz`` waits for the API server. The kubelet's probe times out after 3 seconds."""
 
 
@@ -43,7 +43,7 @@ def _wall_clock() -> datetime:
     return datetime.now(UTC)
 
 
-def build(
+def build_hook_app(
     settings: Settings, connection: Connection, clock: Callable[[], datetime] = _wall_clock
 ) -> WsgiApp:
     """Return the WSGI application that serves Metacontroller's sync and customize hooks.
@@ -51,10 +51,10 @@ def build(
     ``clock`` returns the current time, which the hooks compare with maintenance windows and deadlines
     and use to compute node ages.
     """
-    metrics, rollouts = Metrics(), Rollouts()
+    metrics, rollouts = Metrics(), RolloutMetrics()
     metrics.add(rollouts)
-    api = CountedApi(Verbs(connection), metrics)
-    drain_api = CountedDrainApi(DrainVerbs(connection), metrics)
+    api = CountedApi(ApiClient(connection), metrics)
+    drain_api = CountedDrainApi(DrainApiClient(connection), metrics)
     return create_app(
         settings,
         {
@@ -73,7 +73,7 @@ def build(
     )
 
 
-def build_eviction(
+def build_eviction_app(
     settings: Settings,
     connection: Connection,
     clock: Callable[[], datetime] = _wall_clock,
@@ -85,10 +85,10 @@ def build_eviction(
     track a delayed eviction. ``not_after`` returns the expiry time of the serving certificate as a Unix
     timestamp, or None if there is no certificate.
     """
-    metrics, evictions = Metrics(), Evictions()
+    metrics, evictions = Metrics(), EvictionMetrics()
     metrics.add(evictions)
-    metrics.add(CertificateEnd(not_after))
-    api = CountedDrainApi(DrainVerbs(connection), metrics)
+    metrics.add(CertificateExpiryMetric(not_after))
+    api = CountedDrainApi(DrainApiClient(connection), metrics)
     return create_app(
         settings,
         {},
@@ -98,7 +98,7 @@ def build_eviction(
     )
 
 
-def prepare(settings: Settings, connection: Connection, now: datetime) -> str | None:
+def prepare_cluster(settings: Settings, connection: Connection, now: datetime) -> str | None:
     """Check that the hook server can work in this cluster, then remove leftovers of earlier rotations.
 
     Return a one-line message if the check fails, for example because a CRD or a permission is missing.
@@ -119,6 +119,6 @@ def prepare(settings: Settings, connection: Connection, now: datetime) -> str | 
 
 def _not_ready_reason(connection: Connection) -> str | None:
     """Return the reason why ``/readyz`` fails, or None if the API server responds in time."""
-    if is_ready(connection.within(time.monotonic() + READY_TIME)):
+    if is_ready(connection.within(time.monotonic() + READINESS_TIMEOUT)):
         return None
     return "the API server gives no answer"

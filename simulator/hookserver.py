@@ -21,10 +21,10 @@ from typing_extensions import override
 from hooks import names
 from hooks.app.routes import WsgiApp
 from hooks.cluster.connection import Connection, connect
-from hooks.cluster.credentials import open_access
-from hooks.cluster.errors import OutOfTime
+from hooks.cluster.credentials import unauthenticated_access
+from hooks.cluster.errors import DeadlineExceeded
 from hooks.settings import Only, Settings, read_settings
-from hooks.wiring import build, build_eviction, prepare
+from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster
 from simulator.cluster.httpapi import ApiServer
 from simulator.wsgiserver import WsgiServer
 
@@ -48,7 +48,7 @@ class _InProcess(ABC):
         self._api_server = api_server
         self._folder = tempfile.TemporaryDirectory(prefix="noderotation-")
         self._killed = False
-        self._connection = connect(open_access(url or api_server.url), clock=self._pulse)
+        self._connection = connect(unauthenticated_access(url or api_server.url), clock=self._pulse)
         self._clock = clock
         self._settings = self._read(Path(self._folder.name), settings or {})
         self._server = self._serving(self._settings, self._connection, port)
@@ -91,7 +91,7 @@ class _InProcess(ABC):
         # Asked before each call: threads that outlive the server send nothing more, not even the
         # repeat of a read whose connection was cut.
         if self._killed:
-            raise OutOfTime("this server was killed, nothing more is sent")
+            raise DeadlineExceeded("this server was killed, nothing more is sent")
         return time.monotonic()
 
     @abstractmethod
@@ -126,7 +126,7 @@ class HookServer(_InProcess):
 
         Raises RuntimeError for a cluster that can't be worked with.
         """
-        missing = prepare(self._settings, self._connection, self._clock())
+        missing = prepare_cluster(self._settings, self._connection, self._clock())
         if missing is not None:
             raise RuntimeError(missing)
         return super().__enter__()
@@ -145,7 +145,7 @@ class HookServer(_InProcess):
 
     @override
     def _serving(self, settings: Settings, connection: Connection, port: int) -> WsgiServer:
-        app: WsgiApp = build(settings, connection, self._clock)
+        app: WsgiApp = build_hook_app(settings, connection, self._clock)
         return WsgiServer(app, port=port)
 
 
@@ -165,5 +165,5 @@ class EvictionServer(_InProcess):
 
     @override
     def _serving(self, settings: Settings, connection: Connection, port: int) -> WsgiServer:
-        app: WsgiApp = build_eviction(settings, connection, self._clock)
+        app: WsgiApp = build_eviction_app(settings, connection, self._clock)
         return WsgiServer(app, port=port, https=True)

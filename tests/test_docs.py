@@ -44,7 +44,7 @@ def test_the_table_of_steps_is_the_table_of_the_code() -> None:
     text = section((DEVELOPMENT / "rotation.md").read_text(), "The table of steps")
     told = re.findall(r"^\| `([a-z-]+)` \| (.*) \|$", text, re.MULTILINE)
     first_lines = [
-        (row.step, (row.decides.__doc__ or "").splitlines()[0])
+        (row.step, (row.action.__doc__ or "").splitlines()[0])
         for part in TABLE
         for row in part.rows
     ]
@@ -145,10 +145,13 @@ def test_the_docs_tell_every_log_line_of_the_drain_and_its_level() -> None:
     found = re.findall(r"^\| `([a-z ]+)` \| (.*?) \|", section, re.MULTILINE)
     told = {event: set(re.findall("info|warning", levels)) for event, levels in found}
     other = {"tracking cleared", "rollout started", "annotation unusable"}
-    assert told.keys() == {*drainlog.EVENTS.values(), *drainlog.ENDS.values()} | other
+    assert (
+        told.keys()
+        == {*drainlog.EVICTION_LOG_EVENTS.values(), *drainlog.OUTCOME_LOG_EVENTS.values()} | other
+    )
     for outcome in Outcome:
-        event = drainlog.ENDS.get(outcome, "tracking cleared")
-        assert ("warning" if outcome in drainlog.WARNINGS else "info") in told[event]
+        event = drainlog.OUTCOME_LOG_EVENTS.get(outcome, "tracking cleared")
+        assert ("warning" if outcome in drainlog.WARNING_OUTCOMES else "info") in told[event]
 
 
 def test_that_page_tells_the_settings_of_the_config_map_and_their_defaults() -> None:

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from hooks import names
-from hooks.cluster.connection import CONNECTIONS
+from hooks.cluster.connection import MAX_IDLE_CONNECTIONS
 from hooks.settings import OPTIONS, Only, Settings, read_settings
 from tests.manifest_files import (
     EVICTION,
@@ -277,4 +277,4 @@ def test_every_image_is_pinned_in_one_place() -> None:
 
 
 def test_the_webhook_has_a_thread_for_each_connection_that_is_kept() -> None:
-    assert settings(EVICTION).threads == CONNECTIONS
+    assert settings(EVICTION).threads == MAX_IDLE_CONNECTIONS

@@ -12,13 +12,13 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from hooks import names
 from hooks.drain.reasons import Outcome
-from hooks.rotation.model.decision import Decision, Figures, Step
+from hooks.rotation.model.decision import Decision, PoolGauges, Step
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, SUCCESS, SURGE_WAIT
 from hooks.telemetry import definitions
-from hooks.telemetry.certificate import CertificateEnd
-from hooks.telemetry.drainlog import ENDS, EVENTS
-from hooks.telemetry.drains import Evictions, Rollouts
+from hooks.telemetry.certificate import CertificateExpiryMetric
+from hooks.telemetry.drain_metrics import EvictionMetrics, RolloutMetrics
+from hooks.telemetry.drainlog import EVICTION_LOG_EVENTS, OUTCOME_LOG_EVENTS
 from hooks.telemetry.metrics import Metrics
 from tests.manifest_files import ROOT
 from tests.monitoring_files import (
@@ -36,7 +36,7 @@ from tests.monitoring_files import (
 from tests.promql import grouped_by, selectors
 from tests.protocol.policies import crd, schema
 
-KNOWN = (*definitions.METRICS_OF_HOOKS, *definitions.METRICS_OF_EVICTION)
+KNOWN = (*definitions.HOOK_SERVER_METRICS, *definitions.EVICTION_SERVER_METRICS)
 SERIES = {name: labels for metric in KNOWN for name, labels in series_of(metric).items()}
 RECORDED = {
     "nodepool_outcome:noderotation_completed:increase1h": ("nodepool", "outcome"),
@@ -72,30 +72,30 @@ def exported(metrics: Metrics) -> set[str]:
 
 def test_the_hook_server_that_has_seen_one_of_everything_exports_what_names_says() -> None:
     metrics = Metrics()
-    metrics.add(Rollouts())
-    metrics.show("api", Figures(period=timedelta(days=1)), Reason.NO_CANDIDATE)
+    metrics.add(RolloutMetrics())
+    metrics.set_pool_gauges("api", PoolGauges(period=timedelta(days=1)), Reason.NO_CANDIDATE)
     metrics.count("api", Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED), frozenset())
-    metrics.answered(names.SYNC_NODEPOOL, 200, 0.01, 10)
-    metrics.called("get", "nodes", "ok")
+    metrics.observe_hook_call(names.SYNC_NODEPOOL, 200, 0.01, 10)
+    metrics.count_api_call("get", "nodes", "ok")
     assert exported(metrics) == {
-        name for one in definitions.METRICS_OF_HOOKS for name in series_of(one)
+        name for one in definitions.HOOK_SERVER_METRICS for name in series_of(one)
     }
 
 
 def test_the_eviction_server_exports_what_names_says_beside_its_hooks_and_calls() -> None:
     metrics = Metrics()
-    metrics.add(Evictions())
-    metrics.add(CertificateEnd(lambda: 0.0))
-    metrics.answered(names.ADMISSION_EVICTION, 200, 0.01, 10)
-    metrics.called("get", "pods", "ok")
+    metrics.add(EvictionMetrics())
+    metrics.add(CertificateExpiryMetric(lambda: 0.0))
+    metrics.observe_hook_call(names.ADMISSION_EVICTION, 200, 0.01, 10)
+    metrics.count_api_call("get", "pods", "ok")
     beside = (definitions.HOOK_DURATION, definitions.HOOK_BYTES, definitions.API_CALLS)
-    wanted = (*definitions.METRICS_OF_EVICTION, *beside)
+    wanted = (*definitions.EVICTION_SERVER_METRICS, *beside)
     assert exported(metrics) == {name for one in wanted for name in series_of(one)}
 
 
 def test_the_docs_tell_every_metric_as_it_is() -> None:
     told = [row for row in rows("Metrics") if row[0] != "metric"]
-    assert told == [[one.name, one.kind, ", ".join(one.labels), one.meaning] for one in KNOWN]
+    assert told == [[one.name, one.kind, ", ".join(one.labels), one.help_text] for one in KNOWN]
 
 
 def test_the_docs_tell_every_event_of_what_and_how_grave() -> None:
@@ -139,7 +139,9 @@ def test_the_docs_tell_every_log_line_of_a_graceful_drain() -> None:
     source = (ROOT / "hooks" / "telemetry" / "drainlog.py").read_text()
     assert told
     assert all(f'"{event}"' in source for event in told)
-    assert {*EVENTS.values(), *ENDS.values(), "tracking cleared"} <= {*told}
+    assert {*EVICTION_LOG_EVENTS.values(), *OUTCOME_LOG_EVENTS.values(), "tracking cleared"} <= {
+        *told
+    }
 
 
 def test_the_docs_tell_every_column_of_a_policy_and_each_shows_something_that_is_there() -> None:
@@ -236,7 +238,7 @@ def test_the_runbook_and_the_docs_look_for_events_that_there_are() -> None:
         r"involvedObject\.kind=(\w+)(?:,\S*?reason=(\w+))?", RUNBOOK + OBSERVABILITY
     )
     for kind, reason in looked:
-        assert kind in {names.POOL, names.CLAIM}
+        assert kind in {names.NODEPOOL_KIND, names.NODECLAIM_KIND}
         assert not reason or kind in names.EVENTS[reason]
     named = set(re.findall(r"reason=(\w+)", RUNBOOK + OBSERVABILITY))
     assert named <= names.EVENTS.keys() | of_others

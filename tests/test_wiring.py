@@ -12,7 +12,7 @@ from hooks import names
 from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.settings import Only, read_settings
-from hooks.wiring import build, build_eviction
+from hooks.wiring import build_eviction_app, build_hook_app
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.support.fixtures import DEPLOYMENT, EVICTION, ROTATIONPOLICY, load
 from tests.support.world import Json
@@ -24,7 +24,7 @@ def served(tmp_path: Path, url: str, now: datetime, **variables: str) -> Flask:
     token = tmp_path / "hook-token"
     token.write_text("s3cret")
     settings = read_settings({"NODEROTATION_TOKEN_FILE": str(token), **variables})
-    app = build(settings, connect(find_access(kubeconfig(tmp_path, url, {}))), lambda: now)
+    app = build_hook_app(settings, connect(find_access(kubeconfig(tmp_path, url, {}))), lambda: now)
     assert isinstance(app, Flask)
     return app
 
@@ -75,7 +75,7 @@ def eviction_server(tmp_path: Path, url: str, now: datetime) -> Flask:
     variables = {"NODEROTATION_TLS_CERT_FILE": "tls.crt", "NODEROTATION_TLS_KEY_FILE": "tls.key"}
     settings = read_settings(variables, Only.EVICTION)
     connection = connect(find_access(kubeconfig(tmp_path, url, {})))
-    app = build_eviction(settings, connection, lambda: now, lambda: 1796025600.0)
+    app = build_eviction_app(settings, connection, lambda: now, lambda: 1796025600.0)
     assert isinstance(app, Flask)
     return app
 

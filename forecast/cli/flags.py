@@ -15,14 +15,14 @@ from typing import Any, Final, TypeAlias
 import click
 
 from forecast.cli.source import Source
-from forecast.model.agenda import TooLarge
-from forecast.model.life import Assumptions
+from forecast.model.event_queue import ForecastTooLarge
+from forecast.model.simulated_node import Assumptions
 from hooks.cli.access import connection_flags
 from hooks.cli.inputs import file_flags
-from hooks.rotation.model.durations import format_people, parse_flag_duration
+from hooks.rotation.model.durations import format_human_duration, parse_flag_duration
 
 Callback: TypeAlias = Callable[..., None]
-LONGEST: Final = timedelta(days=1100)
+MAX_DURATION: Final = timedelta(days=1100)
 
 
 def _parse_duration(
@@ -35,8 +35,8 @@ def _parse_duration(
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
     minimum = timedelta(seconds=1 if flag.name == "span" else 0)
-    if not minimum <= span <= LONGEST:
-        bounds = f"{format_people(minimum)} to {format_people(LONGEST)}"
+    if not minimum <= span <= MAX_DURATION:
+        bounds = f"{format_human_duration(minimum)} to {format_human_duration(MAX_DURATION)}"
         raise click.BadParameter(f"{text!r} is out of range: write a duration from {bounds}")
     return span
 
@@ -55,7 +55,7 @@ _DURATION_FLAGS: Final = (
         show_default=True,
         metavar="DURATION",
         callback=_parse_duration,
-        help=f"How far to look ahead, {format_people(LONGEST)} at most.",
+        help=f"How far to look ahead, {format_human_duration(MAX_DURATION)} at most.",
     ),
     click.option(
         "--provisioning",
@@ -117,7 +117,7 @@ def forecast_flags(command: Callback) -> Callback:
         )
         try:
             command(source=source, assumed=assumed, **values)
-        except TooLarge as error:
+        except ForecastTooLarge as error:
             raise click.UsageError(f"{error}: look less far ahead with --for") from None
 
     decorated: Callback = connection_flags(wrapper)

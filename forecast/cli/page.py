@@ -9,11 +9,11 @@ import click
 
 from forecast.cli.flags import forecast_flags, what_if_flags
 from forecast.cli.source import Source
-from forecast.model.agenda import TooLarge
-from forecast.model.life import Assumptions
-from forecast.page.document import document
+from forecast.model.event_queue import ForecastTooLarge
+from forecast.model.simulated_node import Assumptions
+from forecast.page.document import render_html
 from forecast.page.server import LivePage
-from forecast.report import report
+from forecast.report import build_report
 
 
 @click.command(name="page")
@@ -24,10 +24,10 @@ def command(*, source: Source, assumed: Assumptions, port: int) -> None:
     """Serve the plan as a live page on 127.0.0.1, until Ctrl-C. It only reads."""
 
     def render_page() -> str:
-        return document(report(*source.read(), assumed), live=True)
+        return render_html(build_report(*source.read(), assumed), live=True)
 
     with suppress(KeyboardInterrupt), ExitStack() as stack:
-        rounds = source.rounds()
+        rounds = source.poll()
         next(rounds)
         server = LivePage(render_page(), "the files" if source.files else "the cluster")
         try:
@@ -41,5 +41,5 @@ def command(*, source: Source, assumed: Assumptions, port: int) -> None:
         for _ in rounds:
             try:
                 server.publish(render_page())
-            except (click.ClickException, TooLarge) as error:
+            except (click.ClickException, ForecastTooLarge) as error:
                 server.fail(str(error))

@@ -13,18 +13,18 @@ from typing import Final
 import click
 
 from forecast.cli.flags import forecast_flags, what_if_flags
-from forecast.cli.source import DUMP, Source
-from forecast.model.agenda import Progress
-from forecast.model.life import Assumptions
-from forecast.output.data import plan_json
+from forecast.cli.source import DUMP_COMMAND, Source
+from forecast.model.event_queue import ProgressCallback
+from forecast.model.simulated_node import Assumptions
+from forecast.output.json_output import plan_json
 from forecast.output.text import plan_text
-from forecast.report import report
+from forecast.report import build_report
 
 _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
 """The seconds between progress messages, keyed by whether standard error is a terminal."""
 
 
-@click.command(name="plan", epilog=f"\b\nA dump to plan from:\n{DUMP}")
+@click.command(name="plan", epilog=f"\b\nA dump to plan from:\n{DUMP_COMMAND}")
 @forecast_flags
 @what_if_flags
 @click.option(
@@ -40,12 +40,14 @@ def command(*, source: Source, assumed: Assumptions, output: str) -> None:
     It only reads. Exit status 1 when a node misses its deadline, or a finding is fatal.
     """
     with _progress_reporter() as progress:
-        result = report(*source.read(), assumed, progress)
+        result = build_report(*source.read(), assumed, progress)
     if output in {"html", "svg"}:
         # Imported here so that text and JSON output do not have to wait for Jinja to load.
         page = importlib.import_module("forecast.page.document")
         click.echo(
-            (page.document(result) if output == "html" else page.picture(result.plan)).encode()
+            (
+                page.render_html(result) if output == "html" else page.render_svg(result.plan)
+            ).encode()
         )
     else:
         click.echo(
@@ -56,7 +58,7 @@ def command(*, source: Source, assumed: Assumptions, output: str) -> None:
 
 
 @contextmanager
-def _progress_reporter() -> Iterator[Progress]:
+def _progress_reporter() -> Iterator[ProgressCallback]:
     """Print progress to standard error periodically while the ``with`` block runs.
 
     Yield a callback that takes the completed fraction of the forecast. A short run shows no progress

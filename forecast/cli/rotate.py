@@ -11,16 +11,16 @@ from datetime import UTC, datetime, timedelta
 import click
 
 from forecast.cli.source import read_cluster
-from forecast.model.outlook import Outlook, outlook
+from forecast.model.request_estimate import RequestEstimate, estimate_request
 from hooks import names
-from hooks.cli.access import cluster_flags, reached, show
-from hooks.cli.documents import UnreadableError
-from hooks.cluster.answers import Json
+from hooks.cli.access import cluster_flags, open_cluster, print_result
+from hooks.cli.documents import InputError
+from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import ClusterError
-from hooks.cluster.operator import OperatorCluster
-from hooks.cluster.parsing import parse_live
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim
-from hooks.rotation.model.durations import format_stamp, parse_stamp, shifted
+from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
 from hooks.rotation.model.objects import Claim
 
 
@@ -50,37 +50,37 @@ def command(
     if claim is not None:
         if created_before is not None:
             raise click.UsageError("--created-before goes with a POOL")
-        with reached(kubeconfig, context) as cluster:
+        with open_cluster(kubeconfig, context) as cluster:
             fields, text = _request_claim(cluster, claim, cancel=cancel)
-        show(output, {"nodeClaim": claim, "due": not cancel, **fields}, text)
+        print_result(output, {"nodeClaim": claim, "due": not cancel, **fields}, text)
         return
     if (created_before is None) != cancel:
         raise click.UsageError("give --created-before TIME, or --cancel")
     before = None if created_before is None else _parse_created_before(created_before)
-    with reached(kubeconfig, context) as cluster:
+    with open_cluster(kubeconfig, context) as cluster:
         fields, text = _request_pool(cluster, str(pool), before)
-    show(
+    print_result(
         output,
-        {"nodePool": pool, "createdBefore": before and format_stamp(before), **fields},
+        {"nodePool": pool, "createdBefore": before and format_timestamp(before), **fields},
         text,
     )
 
 
 def _parse_created_before(text: str) -> datetime:
-    time = parse_stamp(text)
+    time = parse_timestamp(text)
     if not isinstance(time, datetime):
         raise click.UsageError(f"--created-before {text!r} is not an RFC 3339 time with its zone")
     # Creation timestamps and the annotation have whole seconds. Round up, because rounding down would
     # miss the NodeClaims created earlier in the same second.
-    time = shifted(time.replace(microsecond=0), timedelta(seconds=1 if time.microsecond else 0))
+    time = add_clamped(time.replace(microsecond=0), timedelta(seconds=1 if time.microsecond else 0))
     if time > datetime.now(UTC):
         # Each successor node would also be due, so nodes would be rotated repeatedly until that time.
         raise click.UsageError("--created-before lies in the future")
     return time
 
 
-def _request_pool(cluster: OperatorCluster, pool: str, before: datetime | None) -> tuple[Json, str]:
-    stamp = None if before is None else format_stamp(before)
+def _request_pool(cluster: AdminClient, pool: str, before: datetime | None) -> tuple[Json, str]:
+    stamp = None if before is None else format_timestamp(before)
     cluster.annotate_nodepool(pool, lambda _: {names.DUE_BEFORE: stamp})
     if before is None:
         return {"nodeClaims": []}, f"NodePool {pool}: no request stands any more"
@@ -91,7 +91,7 @@ def _request_pool(cluster: OperatorCluster, pool: str, before: datetime | None) 
     return {"nodeClaims": due, **_as_json(forecast)}, f"{text} {_as_text(forecast)}"
 
 
-def _request_claim(cluster: OperatorCluster, name: str, *, cancel: bool) -> tuple[Json, str]:
+def _request_claim(cluster: AdminClient, name: str, *, cancel: bool) -> tuple[Json, str]:
     pool = ""
 
     def compute_annotations(claim_json: Json) -> dict[str, str | None]:
@@ -107,12 +107,12 @@ def _request_claim(cluster: OperatorCluster, name: str, *, cancel: bool) -> tupl
     forecast = (
         _forecast_request(cluster, pool, [name])
         if pool
-        else Outlook(("it belongs to no NodePool",))
+        else RequestEstimate(("it belongs to no NodePool",))
     )
     return _as_json(forecast), f"NodeClaim {name} is {_as_text(forecast)}"
 
 
-def _forecast_request(cluster: OperatorCluster, pool: str, requested: list[str]) -> Outlook:
+def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> RequestEstimate:
     """Return what blocks the rotation of the requested NodeClaims, and when the rotations should finish.
 
     The request annotation is already written at this point. A failure to read the cluster is therefore
@@ -120,28 +120,30 @@ def _forecast_request(cluster: OperatorCluster, pool: str, requested: list[str])
     """
     try:
         fleet = read_cluster(cluster, []).fleet
-    except (ClusterError, UnreadableError) as error:
-        return Outlook((f"what is in the way can't be read: {error}",))
+    except (ClusterError, InputError) as error:
+        return RequestEstimate((f"what is in the way can't be read: {error}",))
     node_pool = fleet.pool(pool)
     if node_pool is None:
-        return Outlook((f"NodePool {pool} does not exist",))
-    return outlook(fleet, node_pool, frozenset(requested), datetime.now(UTC))
+        return RequestEstimate((f"NodePool {pool} does not exist",))
+    return estimate_request(fleet, node_pool, frozenset(requested), datetime.now(UTC))
 
 
-def _as_json(forecast: Outlook) -> Json:
+def _as_json(forecast: RequestEstimate) -> Json:
     return {
         "obstacles": forecast.obstacles,
-        "doneBy": forecast.done_by and format_stamp(forecast.done_by),
+        "doneBy": forecast.done_by and format_timestamp(forecast.done_by),
     }
 
 
-def _as_text(forecast: Outlook) -> str:
+def _as_text(forecast: RequestEstimate) -> str:
     lines = ["due, but" if forecast.obstacles else "due in the coming windows"]
     lines += [f"  {obstacle}" for obstacle in forecast.obstacles]
     if forecast.done_by is not None:
-        lines.append(f"done by about {format_stamp(forecast.done_by)}, if no attempt fails")
+        lines.append(f"done by about {format_timestamp(forecast.done_by)}, if no attempt fails")
     return "\n".join(lines)
 
 
 def _parse_claim(claim_json: Json) -> Claim:
-    return parse_live(parse_nodeclaim, f"NodeClaim {claim_json['metadata']['name']}", claim_json)
+    return parse_api_object(
+        parse_nodeclaim, f"NodeClaim {claim_json['metadata']['name']}", claim_json
+    )

@@ -14,20 +14,20 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from forecast.output.words import roughly
-from forecast.snapshot import Snapshot, snapshot
+from forecast.snapshot import Snapshot, parse_snapshot
 from hooks import names
-from hooks.cli.access import reached
-from hooks.cli.documents import STDIN, Document, UnreadableError, documents, files_of, subfolders
-from hooks.cli.inputs import moment
+from hooks.cli.access import open_cluster
+from hooks.cli.documents import STDIN, Document, InputError, files_of, read_documents, subfolders
+from hooks.cli.inputs import parse_at_flag
 from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused
-from hooks.rotation.model.durations import format_stamp
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import Policy
 
 if TYPE_CHECKING:
-    from hooks.cluster.operator import OperatorCluster
+    from hooks.cluster.admin import AdminClient
 
-DUMP: Final = "kubectl get nodepools,nodeclaims,nodes,pods,pdb,rotationpolicies -A -o json"
+DUMP_COMMAND: Final = "kubectl get nodepools,nodeclaims,nodes,pods,pdb,rotationpolicies -A -o json"
 _STALE_AFTER: Final = timedelta(hours=1)
 _VALID_YEARS: Final = range(1970, 3000)
 _MIN_POLL_PAUSE: Final = 2.0
@@ -70,14 +70,14 @@ class Source:
         the files is more than an hour from the current time, that timestamp is used instead. Raise a
         ClickException on failure, with exit status 2 for files and 1 for a cluster.
         """
-        now, notes = moment(self.at).replace(microsecond=0), list[str]()
+        now, notes = parse_at_flag(self.at).replace(microsecond=0), list[str]()
         loaded = self._from_files(notes) if self.files else self._from_cluster(notes)
         newest = loaded.newest if self.files and self.at is None else None
         if newest is not None and abs(now - newest) > _STALE_AFTER and newest.year in _VALID_YEARS:
             age = "old" if newest < now else "ahead"
             notes.append(
                 f"the files are {roughly(abs(now - newest))} {age}, so their newest time, "
-                f"{format_stamp(newest)}, counts as now (--at names another)"
+                f"{format_timestamp(newest)}, counts as now (--at names another)"
             )
             now = newest.replace(microsecond=0)
         if self.as_if_active:
@@ -87,7 +87,7 @@ class Source:
             loaded, inputs=replace(loaded.inputs, notes=(*notes, *loaded.inputs.notes))
         ), now
 
-    def rounds(self) -> Iterator[int]:
+    def poll(self) -> Iterator[int]:
         """Yield 0, 1, 2 and so on forever to drive a polling loop, and sleep between iterations.
 
         The pause lasts from 2 to 60 seconds, depending on how long the iteration took. Raise UsageError
@@ -106,10 +106,10 @@ class Source:
 
     def _from_files(self, notes: list[str]) -> Snapshot:
         with _gc_disabled():
-            loaded = snapshot(
+            loaded = parse_snapshot(
                 document
                 for path, listed in files_of(self.files, recursive=self.recursive)
-                for document in documents(path, listed=listed, limited=True)
+                for document in read_documents(path, listed=listed, limited=True)
             )
         for kind, found in (
             ("NodePool", loaded.inputs.pools),
@@ -117,8 +117,8 @@ class Source:
         ):
             if not found:
                 where = ", ".join(self.files)
-                raise UnreadableError(
-                    f"{where}: no {kind} there; add its file, or the output of {DUMP}"
+                raise InputError(
+                    f"{where}: no {kind} there; add its file, or the output of {DUMP_COMMAND}"
                 )
         if not self.recursive:
             notes += [f"folder {folder} not entered (-R does)" for folder in subfolders(self.files)]
@@ -127,28 +127,28 @@ class Source:
     def _from_cluster(self, notes: list[str]) -> Snapshot:
         if self.recursive:
             raise click.UsageError("-R is for folders: name one")
-        with reached(self.kubeconfig, self.context) as cluster:
+        with open_cluster(self.kubeconfig, self.context) as cluster:
             try:
                 return read_cluster(cluster, notes)
-            except UnreadableError as error:
+            except InputError as error:
                 raise click.ClickException(error.message) from error
 
 
-def read_cluster(cluster: OperatorCluster, notes: list[str]) -> Snapshot:
+def read_cluster(cluster: AdminClient, notes: list[str]) -> Snapshot:
     """List the objects that a forecast needs from the API server, and return them as a snapshot.
 
     RotationPolicies, NodePools and NodeClaims are required. If the user lacks permission to list another
     kind, that kind is skipped and a message is appended to ``notes``.
     """
     with _gc_disabled():
-        return snapshot(_list_objects(cluster, notes))
+        return parse_snapshot(_list_objects(cluster, notes))
 
 
-def _list_objects(cluster: OperatorCluster, notes: list[str]) -> Iterator[Document]:
+def _list_objects(cluster: AdminClient, notes: list[str]) -> Iterator[Document]:
     for kind, resource in (_REQUIRED_KINDS | _OPTIONAL_KINDS).items():
         version = resource.group_path.split("/", 2)[2]
         try:
-            for item in cluster.connection.items(resource.every()):
+            for item in cluster.connection.items(resource.collection_path()):
                 yield Document("the cluster", {**item, "kind": kind, "apiVersion": version})
         except NotServed as error:
             if kind in _REQUIRED_KINDS:

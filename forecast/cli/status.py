@@ -14,15 +14,15 @@ import click
 
 from forecast.cli.flags import forecast_flags
 from forecast.cli.source import Source
-from forecast.model.life import Assumptions
-from forecast.model.plan import outsets_of
-from forecast.model.play import play_until
-from forecast.model.standing import standing
-from forecast.output.data import status_json
+from forecast.model.plan import initial_states_of
+from forecast.model.pool_status import pool_status_of
+from forecast.model.simulated_node import Assumptions
+from forecast.model.simulation import simulate_until
+from forecast.output.json_output import status_json
 from forecast.output.text import status_text
 from forecast.output.words import printable
-from hooks.rotation.checks.drain_blockers import listed
-from hooks.rotation.model.durations import format_stamp
+from hooks.rotation.checks.drain_blockers import join_first_ten
+from hooks.rotation.model.durations import format_timestamp
 
 
 @click.command(name="status")
@@ -48,7 +48,7 @@ def command(
         click.echo(_render_status(source, assumed, pool, output, watching=False))
         return
     with suppress(KeyboardInterrupt):
-        for iteration in source.rounds():
+        for iteration in source.poll():
             try:
                 text = _render_status(source, assumed, pool, output, watching=True)
             except click.ClickException as error:
@@ -67,17 +67,20 @@ def _render_status(
     loaded, now = source.read()
     fleet, notes = loaded.fleet, loaded.inputs.notes
     if pool_name is not None and pool_name not in fleet.node_pools:
-        known_pools = printable(listed(list(fleet.node_pools))) or "none"
+        known_pools = printable(join_first_ten(list(fleet.node_pools))) or "none"
         raise click.ClickException(f"there is no NodePool {pool_name!r}; there are: {known_pools}")
-    simulated = play_until(
-        outsets_of(fleet, now), now, assumed, lambda life: life.due is not None and life.due <= now
+    simulated = simulate_until(
+        initial_states_of(fleet, now),
+        now,
+        assumed,
+        lambda life: life.due is not None and life.due <= now,
     )
     pools = [
-        standing(fleet, pool, now, simulated.get(pool.name, ()))
+        pool_status_of(fleet, pool, now, simulated.get(pool.name, ()))
         for pool in fleet.pools()
         if pool_name in {None, pool.name}
     ]
     if output == "json":
         return json.dumps(status_json(pools, now, notes), indent=None if watching else 2)
     text = status_text(pools, now, notes)
-    return f"{format_stamp(now)}\n{text}\n" if watching else text
+    return f"{format_timestamp(now)}\n{text}\n" if watching else text

@@ -9,11 +9,11 @@ from datetime import datetime, timedelta
 from random import Random
 from typing import Final
 
-from forecast.model.flights import Flight
-from forecast.model.life import Assumptions, Attempt, Life
-from hooks.rotation.model.durations import shifted
+from forecast.model.active_rotations import ActiveRotation
+from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Mode, Observation, Policy
-from hooks.rotation.policy.schedule import known
+from hooks.rotation.policy.schedule import duration_or_none
 
 TICK: Final = timedelta(seconds=1)
 """The smallest step of simulated time.
@@ -22,7 +22,7 @@ An age threshold or a timeout takes effect only strictly after its exact time, s
 """
 
 
-class Attempts:
+class AttemptPredictor:
     """Predicts how the rotation attempts of one NodePool end, and when.
 
     An attempt that should already have ended before the forecast starts ends at the start of the forecast.
@@ -34,7 +34,7 @@ class Attempts:
         self._freeze_end = obs.pool.freeze if isinstance(obs.pool.freeze, datetime) else obs.now
         self._random = Random(f"{assumed.seed} {obs.pool.name}")
 
-    def begun(self, node: Life, mode: Mode, now: datetime) -> Attempt:
+    def predict_new(self, node: SimulatedNode, mode: Mode, now: datetime) -> Attempt:
         """Return the predicted outcome of an attempt to rotate the node that starts at ``now``.
 
         A surge fails at random, with the assumed failure rate. The other modes delete the node at once.
@@ -45,15 +45,15 @@ class Attempts:
             node, now, fails=self._random.random() < self._assumptions.failure_rate
         )
 
-    def resumed(self, node: Life, rotation: Flight) -> Attempt:
+    def predict_in_progress(self, node: SimulatedNode, rotation: ActiveRotation) -> Attempt:
         """Return the predicted outcome of a rotation that is already in progress when the forecast starts."""
         if rotation.lane.abort == rotation.claim.name and not rotation.claim.deleting:
             return Attempt(rotation.lane.mode, rotation.start, None, self._forecast_start)
         if rotation.deleted is not None:
             return self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
-        return self._simulate_surge(node, rotation.start, fails=node.is_stranded)
+        return self._simulate_surge(node, rotation.start, fails=node.has_unmovable_pods)
 
-    def _simulate_surge(self, node: Life, start: datetime, *, fails: bool) -> Attempt:
+    def _simulate_surge(self, node: SimulatedNode, start: datetime, *, fails: bool) -> Attempt:
         """Return the outcome of a surge: a drain once the successor node is Ready, or else a rollback.
 
         The surge is rolled back at ``readyTimeout`` or when the old node expires, whichever comes first.
@@ -66,7 +66,7 @@ class Attempts:
         return self._simulate_drain(node, Mode.SURGE, start, ready_at)
 
     def _simulate_drain(
-        self, node: Life, mode: Mode, start: datetime, deleted: datetime
+        self, node: SimulatedNode, mode: Mode, start: datetime, deleted: datetime
     ) -> Attempt:
         """Return an attempt whose NodeClaim is deleted at ``deleted``, with the predicted end of the drain.
 
@@ -75,9 +75,13 @@ class Attempts:
         """
         grace = node.claim.termination_grace_period
         drain_time = (
-            known(grace) if node.load.held else self._assumptions.drain_time(self._policy, grace)
+            duration_or_none(grace)
+            if node.load.held
+            else self._assumptions.drain_time(self._policy, grace)
         )
         end = (
-            None if drain_time is None else max(shifted(deleted, drain_time), self._forecast_start)
+            None
+            if drain_time is None
+            else max(add_clamped(deleted, drain_time), self._forecast_start)
         )
         return Attempt(mode, start, deleted, end)

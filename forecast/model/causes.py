@@ -5,7 +5,7 @@ from __future__ import annotations
 from types import MappingProxyType
 from typing import Final
 
-from forecast.model.life import Cause
+from forecast.model.simulated_node import Cause
 from hooks import names
 from hooks.rotation.model.reasons import Reason
 
@@ -18,7 +18,7 @@ NOT_READY: Final = "NodeNotReady"
 OVERDUE: Final = "Overdue"
 
 _AS_IF_ACTIVE_HINT: Final = "; --as-if-active shows what would happen then"
-WORDS: Final = MappingProxyType(
+EXPLANATIONS: Final = MappingProxyType(
     {
         WINDOWS_FULL: (
             "more nodes are due than fit into the windows",
@@ -94,14 +94,14 @@ WORDS: Final = MappingProxyType(
 
 def meaning(code: str) -> str:
     """Return the general explanation of a cause code, without details about a particular node."""
-    return WORDS[code][0] if code in WORDS else f"starts are held back ({code})"
+    return EXPLANATIONS[code][0] if code in EXPLANATIONS else f"starts are held back ({code})"
 
 
 def advice(code: str) -> str:
     """Return advice on what the user can change to remove the cause with this code."""
-    return WORDS[code][1] if code in WORDS else "see noderotation status"
+    return EXPLANATIONS[code][1] if code in EXPLANATIONS else "see noderotation status"
 
 
-def worded(cause: Cause) -> str:
+def describe_cause(cause: Cause) -> str:
     """Return the explanation of why a node is late, followed by any details about that node."""
     return meaning(cause.code) + (f": {cause.detail}" if cause.detail else "")

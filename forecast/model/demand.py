@@ -7,14 +7,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from forecast.model.life import Assumptions, Life
+from forecast.model.simulated_node import Assumptions, SimulatedNode
 from hooks.rotation.model.objects import Observation, Policy
-from hooks.rotation.policy.chances import open_time
-from hooks.rotation.policy.windows import occurrences, turns
+from hooks.rotation.policy.chances import time_outside_exclusions
+from hooks.rotation.policy.windows import occurrences, split_long_occurrences
 
 
 @dataclass(frozen=True, slots=True)
-class Demand:
+class WindowDemand:
     """The number of due nodes and the rotation capacity in one opening of the maintenance windows.
 
     If the maintenance windows never close, each day counts as one opening.
@@ -29,12 +29,12 @@ class Demand:
     started: int
 
 
-def demand(
-    obs: Observation, policy: Policy, nodes: Sequence[Life], assumed: Assumptions
-) -> Iterator[Demand]:
+def demand_per_window(
+    obs: Observation, policy: Policy, nodes: Sequence[SimulatedNode], assumed: Assumptions
+) -> Iterator[WindowDemand]:
     """Yield the counts of due nodes, possible starts and actual starts for each maintenance window."""
     now, until, pool = obs.now, obs.now + assumed.span, obs.pool
-    due_nodes = [node for node in nodes if node.due is not None and node.refusal is None]
+    due_nodes = [node for node in nodes if node.due is not None and node.skip_cause is None]
     due_times = sorted(node.due for node in due_nodes if node.due)
     leave_times = sorted(node.turn for node in due_nodes if node.turn)
     starts = sorted(node.rotation.start for node in due_nodes if node.rotation)
@@ -46,13 +46,13 @@ def demand(
         timedelta(seconds=1),
     )
     freeze_end = pool.freeze if isinstance(pool.freeze, datetime) else now
-    for window in turns(occurrences(policy.windows, now, until)):
+    for window in split_long_occurrences(occurrences(policy.windows, now, until)):
         start, end = max(window.start, now), min(window.end, until)
         if start < end:
-            usable = open_time(
+            usable = time_outside_exclusions(
                 policy.exclusions, min(max(start, freeze_end), window.end), window.end
             )
-            yield Demand(
+            yield WindowDemand(
                 window.start,
                 window.end,
                 due=bisect_left(due_times, end) - bisect_left(leave_times, start),

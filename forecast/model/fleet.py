@@ -7,9 +7,9 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from hooks.rotation.model.objects import (
-    BrokenPolicy,
     Budget,
     Claim,
+    InvalidPolicy,
     Node,
     Observation,
     Pod,
@@ -27,7 +27,7 @@ class Fleet:
     name unless noted otherwise.
     """
 
-    policies: tuple[Policy | BrokenPolicy, ...]
+    policies: tuple[Policy | InvalidPolicy, ...]
     node_pools: Mapping[str, Pool]
     claims: Mapping[str, Claim]
     nodes: Mapping[str, Node]
@@ -55,7 +55,7 @@ class Fleet:
             suspended=self.suspended,
         )
 
-    def around(self, node: str) -> Fleet:
+    def with_pdbs_for_node(self, node: str) -> Fleet:
         """Return a copy of the snapshot without the PDBs that cannot match any Pod on the named Node.
 
         This saves time, because the start checks compare every PDB with every Pod on the Node.

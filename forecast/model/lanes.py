@@ -7,24 +7,24 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TypeAlias
 
-from forecast.model.life import Life
+from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.model.objects import Policy, Pool
-from hooks.rotation.state.lanes import in_lane, lanes_of, rested_since
-from hooks.rotation.state.workloads import held_until
+from hooks.rotation.state.lanes import idle_lane_sort_key, in_lane, lanes_of
+from hooks.rotation.state.workloads import reserved_until
 
-Hold: TypeAlias = tuple[frozenset[str], datetime | None]
+SimulatedReservation: TypeAlias = tuple[frozenset[str], datetime | None]
 """The workloads that one rotation has reserved, and when the reservation may end (None means never)."""
 
 
-class Lanes:
+class SimulatedLanes:
     """The lanes (slots for concurrent rotations) of one simulated NodePool, with their cooldowns.
 
     Each lane is stored as a :class:`Pool` with that lane's state, which is the form that the start checks
-    expect. ``flying`` maps each node that is being rotated to its lane number.
+    expect. ``in_progress`` maps each node that is being rotated to its lane number.
     """
 
     def __init__(self, pool: Pool, policy: Policy) -> None:
-        self.flying: dict[Life, int] = {}
+        self.in_progress: dict[SimulatedNode, int] = {}
         self._policy = policy
         self._usable_numbers = range(1, policy.parallelism + 1)
         numbers = {*self._usable_numbers, *(lane_state.lane for lane_state in lanes_of(pool))}
@@ -37,18 +37,18 @@ class Lanes:
 
     def free(self) -> Pool | None:
         """Return the lane that has been idle the longest, or None if all lanes are running a rotation."""
-        if len(self.flying) >= len(self._usable_numbers):
+        if len(self.in_progress) >= len(self._usable_numbers):
             return None
-        busy = set(self.flying.values())
+        busy = set(self.in_progress.values())
         idle = (self._pool_by_lane[number] for number in self._usable_numbers if number not in busy)
-        return min(idle, key=lambda lane: rested_since(lane.last_rotation_at))
+        return min(idle, key=lambda lane: idle_lane_sort_key(lane.last_rotation_at))
 
-    def holds(self, now: datetime) -> Iterator[Hold]:
+    def reservations(self, now: datetime) -> Iterator[SimulatedReservation]:
         """Yield the workloads reserved by each rotation that is in progress or still in its cooldown."""
-        for node in self.flying:
+        for node in self.in_progress:
             yield node.load.workloads, node.attempts[-1].end
         for lane in self._pool_by_lane.values():
-            if lane.last_workloads and (until := held_until(lane, self._policy, now)):
+            if lane.last_workloads and (until := reserved_until(lane, self._policy, now)):
                 yield lane.last_workloads, until
 
     def cool_down(self, number: int, workloads: frozenset[str], now: datetime) -> None:

@@ -8,11 +8,15 @@ from fractions import Fraction
 from typing import Final
 
 from forecast.model import causes
+from forecast.model.active_rotations import active_rotations_of
 from forecast.model.fleet import Fleet
-from forecast.model.flights import flights
-from forecast.model.life import Cause, Life, Load
+from forecast.model.simulated_node import Cause, NodeLoad, SimulatedNode
 from forecast.model.start_checks import SNAPSHOT_CHECKS
-from hooks.rotation.checks.drain_blockers import lasting_budgets, listed, never_evicted
+from hooks.rotation.checks.drain_blockers import (
+    describe_unevictable_pods,
+    join_first_ten,
+    pdbs_after_cordon,
+)
 from hooks.rotation.checks.start import Candidate, Reservations, Situation, candidate_blocker
 from hooks.rotation.model.objects import (
     Claim,
@@ -26,10 +30,10 @@ from hooks.rotation.model.objects import (
     StartBlocker,
 )
 from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.rotation.policy.governance import govern
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.successor.effective import summed
-from hooks.rotation.successor.headroom import instance, short_of
+from hooks.rotation.successor.nodepool_limits import instance_capacity, limits_blocking_successor
+from hooks.rotation.successor.pod_requests import sum_resources
 
 _REGISTRATION_TIMEOUT: Final = timedelta(minutes=15)
 """How long Karpenter waits for a new node to register.
@@ -42,18 +46,18 @@ _DEFAULT_POLICY: Final = Policy("", Selector(), ())
 """The start checks run under this policy when the NodePool's policies conflict or are invalid."""
 
 
-def of_today(snapshot: Fleet, obs: Observation) -> tuple[Life, ...]:
+def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode, ...]:
     """Return a simulated node for each NodeClaim of the NodePool, with the results of its start checks.
 
     NodeClaims that a user or another controller is removing are left out.
     """
-    rotating = {rotation.claim.name for rotation in flights(obs)}
-    policy = govern(obs.policies, obs.pool.labels).policy or _DEFAULT_POLICY
+    rotating = {rotation.claim.name for rotation in active_rotations_of(obs)}
+    policy = resolve_governance(obs.policies, obs.pool.labels).policy or _DEFAULT_POLICY
     situation = Situation(obs.now, obs.pool, policy, obs.suspended, None)
     reservations, surging = Reservations(obs, snapshot), not policy.recreate
     nodes = []
     for claim in obs.claims:
-        fleet = snapshot.around(claim.node_name)
+        fleet = snapshot.with_pdbs_for_node(claim.node_name)
         mode = Mode.SURGE if surging else Mode.RECREATE
         candidate = Candidate(obs, situation, fleet, reservations, claim, mode)
         blocker = candidate_blocker(candidate, SNAPSHOT_CHECKS)
@@ -61,12 +65,12 @@ def of_today(snapshot: Fleet, obs: Observation) -> tuple[Life, ...]:
         if (claim.deleting or being_removed) and claim.name not in rotating:
             continue
         pods = fleet.pods_on(claim.node_name)
-        budgets = lasting_budgets(fleet, pods) if surging else fleet.budgets()
-        load = Load(
+        budgets = pdbs_after_cordon(fleet, pods) if surging else fleet.budgets()
+        load = NodeLoad(
             candidate.workloads,
-            tuple(never_evicted(pods, budgets, fleet.is_rolled, deadline(claim))),
-            short_of(obs, fleet, claim, in_its_place=not surging),
-            {**instance(claim), "nodes": Fraction(1)},
+            tuple(describe_unevictable_pods(pods, budgets, fleet.is_rolled, deadline(claim))),
+            limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
+            {**instance_capacity(claim), "nodes": Fraction(1)},
         )
         skip_cause = _skip_cause(obs, claim, blocker, load)
         # The hook server clears an in-progress state that no active-rotation annotation refers to.
@@ -74,17 +78,17 @@ def of_today(snapshot: Fleet, obs: Observation) -> tuple[Life, ...]:
         ready_claim = replace(
             claim, ready=True, node_name=claim.node_name or claim.name, state=state
         )
-        node = Life(ready_claim, claim.name, deadline(claim), load, refusal=skip_cause)
+        node = SimulatedNode(ready_claim, claim.name, deadline(claim), load, skip_cause=skip_cause)
         if policy.fallback and surging and skip_cause is None:
             fallback_blocker = candidate_blocker(
                 replace(candidate, mode=Mode.FALLBACK), SNAPSHOT_CHECKS
             )
-            node.no_fallback = _skip_cause(obs, claim, fallback_blocker, load)
+            node.fallback_skip_cause = _skip_cause(obs, claim, fallback_blocker, load)
         nodes.append(node)
     return tuple(nodes)
 
 
-def successor_of(old: Life, pool: Pool, now: datetime) -> Life:
+def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode:
     """Return the simulated node that Karpenter creates from the NodePool's template to replace ``old``.
 
     The name has the form ``NAME+1``, which cannot collide with the name of a real NodeClaim.
@@ -101,13 +105,13 @@ def successor_of(old: Life, pool: Pool, now: datetime) -> Life:
         expire_after=pool.expire_after,
         termination_grace_period=pool.termination_grace_period,
     )
-    load = replace(old.load, held=()) if old.is_stranded else old.load
+    load = replace(old.load, held=()) if old.has_unmovable_pods else old.load
     skip_cause = _template_opt_out_cause(pool) or _endless_drain_cause(claim, load)
-    return Life(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
+    return SimulatedNode(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
 
 
 def _skip_cause(
-    obs: Observation, claim: Claim, blocker: StartBlocker | None, load: Load
+    obs: Observation, claim: Claim, blocker: StartBlocker | None, load: NodeLoad
 ) -> Cause | None:
     """Return why the node is never rotated, given the start check that blocks it in the snapshot."""
     skip = None if blocker is None else blocker.skip
@@ -136,28 +140,33 @@ def _template_opt_out_cause(pool: Pool) -> Cause | None:
     )
 
 
-def _endless_drain_cause(claim: Claim, load: Load) -> Cause | None:
+def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
     """Return the ``DrainCannotEnd`` cause if the node's drain would never end, or else None."""
     if load.held and claim.termination_grace_period is None:
-        return Cause(Reason.DRAIN_CANNOT_END, f"nothing evicts {listed(load.held)}")
+        return Cause(Reason.DRAIN_CANNOT_END, f"nothing evicts {join_first_ten(load.held)}")
     return None
 
 
-def at_rest(obs: Observation) -> Observation:
+def without_surge_usage(obs: Observation) -> Observation:
     """Return the observation with the NodePool's resource usage as it will be after the current rotations.
 
     A rotation in progress temporarily counts an extra node towards the NodePool's limits. That capacity is
     available again for the next rotation.
     """
     with_successor = {
-        rotation.claim.name for rotation in flights(obs) if rotation.successor is not None
+        rotation.claim.name
+        for rotation in active_rotations_of(obs)
+        if rotation.successor is not None
     }
     staying = [
         claim for claim in obs.claims if not claim.deleting and claim.name not in with_successor
     ]
     if len(staying) == len(obs.claims):
         return obs
-    remaining_usage = {**summed(map(instance, staying)), "nodes": Fraction(len(staying))}
+    remaining_usage = {
+        **sum_resources(map(instance_capacity, staying)),
+        "nodes": Fraction(len(staying)),
+    }
     used = {
         name: min(amount, remaining_usage.get(name, amount))
         for name, amount in obs.pool.used.items()

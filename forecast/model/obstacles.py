@@ -9,12 +9,12 @@ from typing import Final
 
 from forecast.model import causes
 from forecast.model.fleet import Fleet
-from forecast.model.life import Life
-from hooks.rotation.checks.drain_blockers import listed
-from hooks.rotation.model.durations import format_people
-from hooks.rotation.policy.schedule import known
+from forecast.model.simulated_node import SimulatedNode
+from hooks.rotation.checks.drain_blockers import join_first_ten
+from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.state.workloads import workloads_of
-from hooks.rotation.successor.effective import reschedulable
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 DRAIN_FORCED: Final = "DrainForced"
 SINGLE_REPLICA: Final = "SingleReplica"
@@ -24,7 +24,7 @@ SINGLE_REPLICA: Final = "SingleReplica"
 class Obstacle:
     """One problem that will prevent or disturb the rotation of one node, with an explanation and advice."""
 
-    life: Life
+    life: SimulatedNode
     code: str
     meaning: str
     detail: str
@@ -41,15 +41,15 @@ def single_replicas(fleet: Fleet) -> frozenset[str]:
     owners = {
         pod.key: workloads_of((pod,), ())
         for pods in fleet.pods.values()
-        for pod in reschedulable(pods)
+        for pod in reschedulable_pods(pods)
         if pod.controller_kind == "ReplicaSet"
     }
     replica_counts = Counter(owners.values())
     return frozenset(key for key, owner in owners.items() if replica_counts[owner] == 1)
 
 
-def obstacles(
-    fleet: Fleet, nodes: Sequence[Life], single_replica_pods: frozenset[str]
+def find_obstacles(
+    fleet: Fleet, nodes: Sequence[SimulatedNode], single_replica_pods: frozenset[str]
 ) -> Iterator[Obstacle]:
     """Yield the problems that will affect the rotation of one NodePool's existing ``nodes``.
 
@@ -57,17 +57,17 @@ def obstacles(
     Deployment with a single replica.
     """
     for node in nodes:
-        if node.refusal is not None:
-            code, detail = node.refusal.code, node.refusal.detail
+        if node.skip_cause is not None:
+            code, detail = node.skip_cause.code, node.skip_cause.detail
             yield Obstacle(node, code, causes.meaning(code), detail, causes.advice(code))
-        grace = known(node.claim.termination_grace_period)
+        grace = duration_or_none(node.claim.termination_grace_period)
         if node.load.held and grace is not None:
             yield Obstacle(
                 node,
                 DRAIN_FORCED,
-                f"the drain takes all of terminationGracePeriod ({format_people(grace)}), and then"
+                f"the drain takes all of terminationGracePeriod ({format_human_duration(grace)}), and then"
                 " Pods are deleted by force",
-                listed(node.load.held),
+                join_first_ten(node.load.held),
                 "give each Pod one PodDisruptionBudget that allows an eviction, and no do-not-disrupt",
             )
         single_replicas_on_node = [
@@ -80,6 +80,6 @@ def obstacles(
                 node,
                 SINGLE_REPLICA,
                 "a Deployment with a single replica is down while its Pod moves",
-                listed(single_replicas_on_node),
+                join_first_ten(single_replicas_on_node),
                 "run two replicas, or install noderotation's graceful drain, which starts the new Pod first",
             )

@@ -6,17 +6,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from forecast.model.agenda import Progress
-from forecast.model.demand import Demand, demand
+from forecast.model.demand import WindowDemand, demand_per_window
+from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
-from forecast.model.life import Assumptions, Life
-from forecast.model.nodes import at_rest, of_today
-from forecast.model.obstacles import Obstacle, obstacles, single_replicas
-from forecast.model.play import Outset, play
-from forecast.model.remedies import Remedy, remedies
+from forecast.model.nodes import existing_nodes_of, without_surge_usage
+from forecast.model.obstacles import Obstacle, find_obstacles, single_replicas
+from forecast.model.remedies import Remedy, find_remedies
+from forecast.model.simulated_node import Assumptions, SimulatedNode
+from forecast.model.simulation import InitialPoolState, simulate
 from hooks.rotation.model.objects import Policy, Pool
 from hooks.rotation.policy.due import order_key
-from hooks.rotation.policy.governance import Kind, govern
+from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,8 +29,8 @@ class PoolPlan:
 
     pool: Pool
     policy: Policy | None
-    lives: Sequence[Life]
-    windows: Sequence[Demand]
+    lives: Sequence[SimulatedNode]
+    windows: Sequence[WindowDemand]
     obstacles: Sequence[Obstacle]
     remedies: Sequence[Remedy]
 
@@ -46,35 +46,35 @@ class Plan:
     until: datetime
     assumed: Assumptions
     pools: Sequence[PoolPlan]
-    lives: Sequence[Life]
+    lives: Sequence[SimulatedNode]
     """The nodes of all NodePools, ordered by the time at which they are rotated or expire."""
 
 
-def outsets_of(fleet: Fleet, now: datetime) -> list[Outset]:
+def initial_states_of(fleet: Fleet, now: datetime) -> list[InitialPoolState]:
     """Return the initial simulation state of each NodePool that a RotationPolicy selects.
 
     NodePools that are being deleted are left out.
     """
     states = []
     for pool in fleet.pools():
-        governance = govern(fleet.policies, pool.labels)
-        if governance.kind is not Kind.NONE and not pool.deleting:
-            obs = at_rest(fleet.observation(pool, now))
-            states.append(Outset(obs, governance, of_today(fleet, obs)))
+        governance = resolve_governance(fleet.policies, pool.labels)
+        if governance.kind is not GovernanceKind.NONE and not pool.deleting:
+            obs = without_surge_usage(fleet.observation(pool, now))
+            states.append(InitialPoolState(obs, governance, existing_nodes_of(fleet, obs)))
     return states
 
 
-def plan(
-    fleet: Fleet, now: datetime, assumed: Assumptions, progress: Progress | None = None
+def build_plan(
+    fleet: Fleet, now: datetime, assumed: Assumptions, progress: ProgressCallback | None = None
 ) -> Plan:
     """Simulate the cluster from ``now`` to the end of the forecast period, and return the resulting plan.
 
-    Raise :class:`forecast.model.agenda.TooLarge` if there are too many events to simulate.
+    Raise :class:`forecast.model.event_queue.ForecastTooLarge` if there are too many events to simulate.
     """
-    initial_states, until = outsets_of(fleet, now), now + assumed.span
-    results = play(initial_states, now, assumed, progress)
+    initial_states, until = initial_states_of(fleet, now), now + assumed.span
+    results = simulate(initial_states, now, assumed, progress)
     remedies_by_pool, single_replica_pods = (
-        remedies(initial_states, results, assumed),
+        find_remedies(initial_states, results, assumed),
         single_replicas(fleet),
     )
     pools = []
@@ -93,8 +93,8 @@ def plan(
                 ],
                 windows=[]
                 if policy is None
-                else list(demand(state.obs, policy, all_nodes, assumed)),
-                obstacles=list(obstacles(fleet, existing, single_replica_pods)),
+                else list(demand_per_window(state.obs, policy, all_nodes, assumed)),
+                obstacles=list(find_obstacles(fleet, existing, single_replica_pods)),
                 remedies=remedies_by_pool.get(pool.name, ()),
             )
         )
@@ -102,5 +102,5 @@ def plan(
     return Plan(now, until, assumed, pools, nodes)
 
 
-def _sort_by_rotation_time(nodes: Sequence[Life], until: datetime) -> list[Life]:
+def _sort_by_rotation_time(nodes: Sequence[SimulatedNode], until: datetime) -> list[SimulatedNode]:
     return sorted(nodes, key=lambda node: (node.turn or until, order_key(node.claim)))

@@ -12,15 +12,15 @@ from datetime import timedelta
 from typing import Final
 
 from forecast.model import causes
-from forecast.model.agenda import TooLarge
-from forecast.model.life import Assumptions, Life
-from forecast.model.play import Outset, play
-from hooks.rotation.model.durations import format_setting
+from forecast.model.event_queue import ForecastTooLarge
+from forecast.model.simulated_node import Assumptions, SimulatedNode
+from forecast.model.simulation import InitialPoolState, simulate
+from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.model.objects import Policy, Window
 from hooks.rotation.model.reasons import Reason
 
 SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
-MOST_LIVES: Final = 2000
+MAX_REMEDY_SEARCH_SIZE: Final = 2000
 """The size above which no policy changes are tested, because each test repeats the simulation.
 
 The size is the number of simulated nodes multiplied by the number of NodePools that are short of time.
@@ -43,8 +43,10 @@ class Remedy:
     after: int
 
 
-def remedies(
-    initial_states: Sequence[Outset], results: Mapping[str, list[Life]], assumed: Assumptions
+def find_remedies(
+    initial_states: Sequence[InitialPoolState],
+    results: Mapping[str, list[SimulatedNode]],
+    assumed: Assumptions,
 ) -> dict[str, list[Remedy]]:
     """Return the RotationPolicy changes that reduce the number of late nodes, keyed by NodePool name.
 
@@ -54,7 +56,7 @@ def remedies(
     short_of_time = [
         state for state in initial_states if _count_short_of_time(results[state.obs.pool.name])
     ]
-    if len(short_of_time) * sum(map(len, results.values())) > MOST_LIVES:
+    if len(short_of_time) * sum(map(len, results.values())) > MAX_REMEDY_SEARCH_SIZE:
         return {}
     return {
         state.obs.pool.name: sorted(
@@ -65,9 +67,9 @@ def remedies(
 
 
 def _try_changes(
-    target: Outset,
-    initial_states: Sequence[Outset],
-    results: Mapping[str, list[Life]],
+    target: InitialPoolState,
+    initial_states: Sequence[InitialPoolState],
+    results: Mapping[str, list[SimulatedNode]],
     assumed: Assumptions,
 ) -> Iterator[Remedy]:
     """Simulate each policy change, and yield those that help ``target`` without making other nodes late."""
@@ -79,8 +81,8 @@ def _try_changes(
             else other_state
             for other_state in initial_states
         ]
-        with suppress(TooLarge):
-            new_results = play(changed, target.obs.now, assumed)
+        with suppress(ForecastTooLarge):
+            new_results = simulate(changed, target.obs.now, assumed)
             before, after = (
                 _count_short_of_time(results[name]),
                 _count_short_of_time(new_results[name]),
@@ -101,10 +103,16 @@ def _policy_changes(policy: Policy) -> Iterator[tuple[str, Policy]]:
         yield f"set minRotationChances to {chances}", replace(policy, chances=chances)
     else:
         age = timedelta(minutes=policy.age_threshold / 2 // timedelta(minutes=1))
-        yield f"set ageThreshold to {format_setting(age)}", replace(policy, age_threshold=age)
+        yield (
+            f"set ageThreshold to {format_manifest_duration(age)}",
+            replace(policy, age_threshold=age),
+        )
     if policy.cooldown_after > _SHORT_COOLDOWN:
         with_short_cooldown = replace(policy, cooldown_after=_SHORT_COOLDOWN)
-        yield f"set surge.cooldownAfter to {format_setting(_SHORT_COOLDOWN)}", with_short_cooldown
+        yield (
+            f"set surge.cooldownAfter to {format_manifest_duration(_SHORT_COOLDOWN)}",
+            with_short_cooldown,
+        )
     longer = tuple(map(_double_length, policy.windows))
     if longer != policy.windows:
         ends = ", ".join(f"{window.end // 60:02}:{window.end % 60:02}" for window in longer)
@@ -119,11 +127,11 @@ def _double_length(window: Window) -> Window:
     return replace(window, end=(window.end + length) % _MINUTES_PER_DAY or _MINUTES_PER_DAY)
 
 
-def _count_short_of_time(nodes: Iterable[Life]) -> int:
+def _count_short_of_time(nodes: Iterable[SimulatedNode]) -> int:
     """Return the number of nodes that are late because the maintenance windows leave too little time."""
     return sum(node.cause is not None and node.cause.code in SHORT_OF_TIME for node in nodes)
 
 
-def _count_late(results: Mapping[str, list[Life]]) -> int:
+def _count_late(results: Mapping[str, list[SimulatedNode]]) -> int:
     """Return the number of nodes in all NodePools that miss their deadline or need a fallback rotation."""
     return sum(node.cause is not None for nodes in results.values() for node in nodes)

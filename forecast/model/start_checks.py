@@ -15,16 +15,16 @@ from datetime import datetime
 from typing import Final, TypeAlias, TypeVar
 
 from forecast.model.attempts import TICK
-from forecast.model.lanes import Lanes
-from forecast.model.life import Life
+from forecast.model.lanes import SimulatedLanes
+from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks import start
-from hooks.rotation.model.durations import shifted
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Mode, Policy, Pool, StartBlocker
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import mode_for
-from hooks.rotation.policy.schedule import t_rot
-from hooks.rotation.successor.effective import summed
-from hooks.rotation.successor.headroom import headroom
+from hooks.rotation.policy.schedule import max_rotation_time
+from hooks.rotation.successor.nodepool_limits import exceeded_limits
+from hooks.rotation.successor.pod_requests import sum_resources
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,20 +34,20 @@ class SimulatedSync:
     now: datetime
     pool: Pool
     policy: Policy
-    lanes: Lanes
+    lanes: SimulatedLanes
     all_ready_at: datetime
     """When the newest node of the NodePool becomes Ready."""
     reserved: set[str]
     """The workloads that rotations in all NodePools have reserved."""
-    waiting_elsewhere: Sequence[Life]
+    waiting_elsewhere: Sequence[SimulatedNode]
     """The first node of each other NodePool that waits for a workload."""
 
-    def mode(self, life: Life) -> Mode:
+    def mode(self, node: SimulatedNode) -> Mode:
         """Return how the node would be rotated at this moment."""
-        return mode_for(self.policy, life.claim, self.now)
+        return mode_for(self.policy, node.claim, self.now)
 
 
-Model: TypeAlias = Callable[[SimulatedSync, Life], StartBlocker | None]
+Model: TypeAlias = Callable[[SimulatedSync, SimulatedNode], StartBlocker | None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,57 +72,59 @@ class Ignored:
 _WORKLOAD_BUSY: Final = StartBlocker(Reason.WORKLOAD_BUSY)
 
 
-def _workloads_not_reserved(sync: SimulatedSync, life: Life) -> StartBlocker | None:
-    return None if sync.reserved.isdisjoint(life.load.workloads) else _WORKLOAD_BUSY
+def _workloads_not_reserved(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
+    return None if sync.reserved.isdisjoint(node.load.workloads) else _WORKLOAD_BUSY
 
 
-def _no_earlier_deadline_waits(sync: SimulatedSync, life: Life) -> StartBlocker | None:
+def _no_earlier_deadline_waits(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
     for other in sync.waiting_elsewhere:
-        earlier = other.deadline and (life.deadline is None or other.deadline < life.deadline)
-        if earlier and other.load.workloads & life.load.workloads:
+        earlier = other.deadline and (node.deadline is None or other.deadline < node.deadline)
+        if earlier and other.load.workloads & node.load.workloads:
             return _WORKLOAD_BUSY
     return None
 
 
-def _pool_can_surge(sync: SimulatedSync, life: Life) -> StartBlocker | None:
-    if sync.pool.static and sync.mode(life) is Mode.SURGE:
-        return StartBlocker(Reason.STATIC_NODE_POOL, _fallback_from(sync.policy, life))
+def _pool_can_surge(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
+    if sync.pool.static and sync.mode(node) is Mode.SURGE:
+        return StartBlocker(Reason.STATIC_NODE_POOL, _fallback_from(sync.policy, node))
     return None
 
 
-def _last_replacement_is_ready(sync: SimulatedSync, life: Life) -> StartBlocker | None:
-    if sync.mode(life) is Mode.SURGE:
+def _last_replacement_is_ready(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
+    if sync.mode(node) is Mode.SURGE:
         return None
-    if any(other.attempts[-1].mode is not Mode.SURGE for other in sync.lanes.flying):
+    if any(other.attempts[-1].mode is not Mode.SURGE for other in sync.lanes.in_progress):
         return StartBlocker(Reason.AWAITING_REPLACEMENT)
     if sync.lanes.have_rotated and sync.now < sync.all_ready_at:
         return StartBlocker(Reason.AWAITING_REPLACEMENT, sync.all_ready_at)
     return None
 
 
-def _limits_allow_a_new_node(sync: SimulatedSync, life: Life) -> StartBlocker | None:
-    pool, mode = sync.pool, sync.mode(life)
+def _limits_allow_a_new_node(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
+    pool, mode = sync.pool, sync.mode(node)
     if mode is Mode.FALLBACK:
         return None
-    if life.load.short:
-        until = _fallback_from(sync.policy, life) if mode is Mode.SURGE else None
-        return StartBlocker(Reason.NO_HEADROOM, until, ", ".join(life.load.short))
+    if node.load.exceeded_limits:
+        until = _fallback_from(sync.policy, node) if mode is Mode.SURGE else None
+        return StartBlocker(Reason.NO_HEADROOM, until, ", ".join(node.load.exceeded_limits))
     if mode is not Mode.SURGE or not pool.limits:
         return None
     # Karpenter counts a node towards the limits until the NodeClaim is deleted.
-    ends = ((o, o.attempts[-1].deleted or o.attempts[-1].end) for o in sync.lanes.flying)
+    ends = ((o, o.attempts[-1].deleted or o.attempts[-1].end) for o in sync.lanes.in_progress)
     surging = {other: end for other, end in ends if end and end > sync.now}
-    used = summed((pool.used, *(other.load.size for other in surging))) if surging else {}
-    if used and headroom(replace(pool, used=used), life.load.size):
+    used = sum_resources((pool.used, *(other.load.size for other in surging))) if surging else {}
+    if used and exceeded_limits(replace(pool, used=used), node.load.size):
         return StartBlocker(Reason.OTHER_SURGES_FIRST, min(surging.values()))
     return None
 
 
-def _fallback_from(policy: Policy, life: Life) -> datetime | None:
+def _fallback_from(policy: Policy, node: SimulatedNode) -> datetime | None:
     """Return when the node would be rotated without a successor, or None if that never happens."""
-    if not policy.fallback or life.deadline is None:
+    if not policy.fallback or node.deadline is None:
         return None
-    return shifted(life.deadline, TICK - t_rot(policy, life.claim.termination_grace_period))
+    return add_clamped(
+        node.deadline, TICK - max_rotation_time(policy, node.claim.termination_grace_period)
+    )
 
 
 _UNCHANGED: Final = Unchanged()
@@ -182,10 +184,10 @@ CAPACITY_MODELS: Final = _models(start.CAPACITY_CHECKS)
 
 
 def modelled_blocker(
-    sync: SimulatedSync, life: Life, models: Iterable[Model]
+    sync: SimulatedSync, node: SimulatedNode, models: Iterable[Model]
 ) -> StartBlocker | None:
     """Run the models for one node, and return the first blocker, or None if the node passes them all."""
     for model in models:
-        if (blocker := model(sync, life)) is not None:
+        if (blocker := model(sync, node)) is not None:
             return blocker
     return None

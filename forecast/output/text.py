@@ -17,7 +17,7 @@ from forecast.report import Report
 from hooks.rotation.model.reasons import Reason
 
 if TYPE_CHECKING:
-    from forecast.model.standing import Standing
+    from forecast.model.pool_status import PoolStatusReport
 
 WIDTH: Final = 80
 _REASON_EXPLANATIONS: Final = {
@@ -123,7 +123,7 @@ def _problem_lines(pool: PoolPlan) -> Iterator[str]:
         yield from (f"  tried: {remedy}" for remedy in trouble.tried)
 
 
-def status_text(pools: Sequence[Standing], now: datetime, notes: Sequence[str]) -> str:
+def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[str]) -> str:
     """Return the text that ``noderotation status`` prints.
 
     The text is a table with one row for each NodePool, followed by the rotations in progress and by
@@ -154,7 +154,7 @@ def status_text(pools: Sequence[Standing], now: datetime, notes: Sequence[str]) 
     return "\n".join(lines + [line for note in notes for line in _wrap_text(f"note: {note}", "")])
 
 
-def _details(pool: Standing, *, show_policy: bool) -> Iterator[str]:
+def _details(pool: PoolStatusReport, *, show_policy: bool) -> Iterator[str]:
     if show_policy and pool.policy is not None:
         windows = "; ".join(words.windows_of(pool.policy))
         yield f"policy {pool.policy.name}: {windows} ({'open' if pool.window_open else 'closed'})"

@@ -9,17 +9,17 @@ from datetime import UTC, datetime, timedelta, tzinfo
 from typing import TYPE_CHECKING, Final
 
 from forecast.model import causes
-from forecast.model.life import Assumptions, Life
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.remedies import SHORT_OF_TIME
-from hooks.rotation.model.durations import format_people
+from forecast.model.simulated_node import Assumptions, SimulatedNode
+from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.objects import Mode, Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.windows import DAYS
-from hooks.rotation.policy.zones import zone
+from hooks.rotation.policy.windows import WEEKDAY_NAMES
+from hooks.rotation.policy.zones import load_zone
 
 if TYPE_CHECKING:
-    from forecast.model.standing import Standing, Underway
+    from forecast.model.pool_status import PoolStatusReport, RotationProgress
 
 EXPIRED, FALLBACK, STAYS = "expired", "fallback", "stays"
 _OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
@@ -60,7 +60,7 @@ class Trouble:
     meaning: str
     advice: str
     tried: Sequence[str] = ()
-    nodes: list[tuple[Life, str]] = field(default_factory=list)
+    nodes: list[tuple[SimulatedNode, str]] = field(default_factory=list)
 
     @property
     def title(self) -> str:
@@ -95,7 +95,7 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
     return list(groups.values())
 
 
-def fate(life: Life) -> str:
+def fate(life: SimulatedNode) -> str:
     """Return one word for a node's forecast outcome: "expired", "stays", or the mode of its rotation.
 
     The modes are "surge", "fallback" and "recreate". "stays" means that the node is neither rotated nor
@@ -106,7 +106,7 @@ def fate(life: Life) -> str:
     return FALLBACK if life.rotation.mode is Mode.FALLBACK else life.rotation.mode.value
 
 
-def worst_first(lives: Iterable[Life]) -> list[Life]:
+def worst_first(lives: Iterable[SimulatedNode]) -> list[SimulatedNode]:
     """Return the nodes sorted by forecast outcome, with the worst outcome first.
 
     The order is: nodes that expire, fallback rotations (no time for a successor node), other rotations,
@@ -115,9 +115,9 @@ def worst_first(lives: Iterable[Life]) -> list[Life]:
     return sorted(lives, key=lambda life: _OUTCOME_ORDER.get(fate(life), 0))
 
 
-def reason(life: Life) -> str:
+def reason(life: SimulatedNode) -> str:
     """Return a phrase that explains why the forecast rotates a node, lets it expire, or leaves it running."""
-    cause, rotation = life.cause or life.refusal, life.rotation
+    cause, rotation = life.cause or life.skip_cause, life.rotation
     if cause is not None:
         return causes.meaning(cause.code)
     if rotation is None:
@@ -147,7 +147,8 @@ def verdict(plan: Plan) -> str:
     fallback_note = (
         f", but {fates[FALLBACK]} will go without a successor" if fates[FALLBACK] else ""
     )
-    return f"No node will miss its deadline in the next {format_people(plan.assumed.span)}{fallback_note}"
+    span = format_human_duration(plan.assumed.span)
+    return f"No node will miss its deadline in the next {span}{fallback_note}"
 
 
 def sums(plan: Plan) -> str:
@@ -158,7 +159,7 @@ def sums(plan: Plan) -> str:
     return (
         f"{counted(existing_count, 'node')} in {counted(len(plan.pools), 'NodePool')}; "
         f"{counted(len(plan.lives) - fates[EXPIRED] - fates[STAYS], 'rotation')}{fallback_note}"
-        f" in the {format_people(plan.assumed.span)} from {plan.now:%a %Y-%m-%d %H:%M} UTC"
+        f" in the {format_human_duration(plan.assumed.span)} from {plan.now:%a %Y-%m-%d %H:%M} UTC"
     )
 
 
@@ -171,8 +172,9 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
     failure_note = f"; {assumed.failure_rate * 100:g} % of the attempts fail (seed {assumed.seed})"
     return (
         f"{counted(policy.parallelism, 'node')} at a time, "
-        f"assuming {format_people(assumed.surge_time(policy))} for a new node and "
-        f"{format_people(drain)} for a drain, then {format_people(policy.cooldown_after)} cooldown"
+        f"assuming {format_human_duration(assumed.surge_time(policy))} for a new node and "
+        f"{format_human_duration(drain)} for a drain, then "
+        f"{format_human_duration(policy.cooldown_after)} cooldown"
         + (failure_note if assumed.failure_rate else "")
     )
 
@@ -183,12 +185,12 @@ def windows_of(policy: Policy) -> Iterator[str]:
     Each window is shown in the time zone that the policy specifies for that window.
     """
     for window in policy.windows:
-        days = ", ".join(DAYS[day] for day in sorted(window.days))
+        days = ", ".join(WEEKDAY_NAMES[day] for day in sorted(window.days))
         hours = "-".join(f"{at // 60:02}:{at % 60:02}" for at in (window.start, window.end))
-        yield f"{'daily' if len(window.days) == len(DAYS) else days} {hours} {window.timezone}"
+        yield f"{'daily' if len(window.days) == len(WEEKDAY_NAMES) else days} {hours} {window.timezone}"
 
 
-def doing(pool: Standing, time_zone: tzinfo) -> str:
+def doing(pool: PoolStatusReport, time_zone: tzinfo) -> str:
     """Return a phrase that says how many rotations a NodePool has in progress, or what it is waiting for."""
     if pool.rotations:
         text = f"{counted(len(pool.rotations), 'rotation')} in flight"
@@ -199,13 +201,13 @@ def doing(pool: Standing, time_zone: tzinfo) -> str:
     return f"{text} ({pool.detail})" if pool.detail else text
 
 
-def underway(rotation: Underway) -> str:
+def underway(rotation: RotationProgress) -> str:
     """Return one line about a rotation in progress: NodeClaim, phase, elapsed time and successor node."""
-    flight = rotation.flight
+    flight = rotation.rotation
     bound = (
         "without a bound"
         if rotation.bound is None
-        else f"of at most {format_people(rotation.bound)}"
+        else f"of at most {format_human_duration(rotation.bound)}"
     )
     no_successor = "no successor yet" if flight.deleted is None else "no new node"
     successor = no_successor if flight.successor is None else f"successor {flight.successor.name}"
@@ -219,7 +221,7 @@ def zone_of(policy: Policy | None) -> tzinfo:
 
     Return UTC if there is no policy or no window.
     """
-    return zone(policy.windows[0].timezone) if policy is not None and policy.windows else UTC
+    return load_zone(policy.windows[0].timezone) if policy is not None and policy.windows else UTC
 
 
 def local(at: datetime | None, time_zone: tzinfo, time_format: str = "%a %Y-%m-%d %H:%M %Z") -> str:
@@ -237,7 +239,7 @@ def local(at: datetime | None, time_zone: tzinfo, time_format: str = "%a %Y-%m-%
 def roughly(span: timedelta) -> str:
     """Format a duration, rounded down to its two largest units, such as days and hours."""
     unit = 3600 if span >= timedelta(days=1) else 60 if span >= timedelta(hours=1) else 1
-    return format_people(span - span % timedelta(seconds=unit))
+    return format_human_duration(span - span % timedelta(seconds=unit))
 
 
 def counted(number: int, noun: str) -> str:

@@ -12,14 +12,14 @@ from typing import Final
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
-from forecast.model.life import Life
 from forecast.model.plan import Plan
-from forecast.model.standing import standing
+from forecast.model.pool_status import pool_status_of
+from forecast.model.simulated_node import SimulatedNode
 from forecast.output import words
 from forecast.page.timeline import Timeline
 from forecast.report import Report
 
-MOST_TO_COME: Final = 500
+MAX_FUTURE_NODE_ROWS: Final = 500
 """The maximum number of table rows for future nodes. Every node that already exists always gets a row."""
 _TEMPLATES: Final = Environment(
     loader=PackageLoader("forecast.page"),
@@ -31,7 +31,7 @@ _TEMPLATES: Final = Environment(
 _TEMPLATES.globals.update(words=words, Timeline=Timeline)
 
 
-def document(report: Report, *, live: bool = False) -> str:
+def render_html(report: Report, *, live: bool = False) -> str:
     """Return the forecast report as one self-contained HTML document.
 
     If ``live`` is true, the page's script polls the server of ``noderotation page`` for updates.
@@ -44,25 +44,27 @@ def document(report: Report, *, live: bool = False) -> str:
         script_hash=b64encode(sha256(script.encode()).digest()).decode(),
         rows=_row_ids(plan),
         standings={
-            p.pool.name: standing(report.fleet, p.pool, plan.now, p.lives) for p in plan.pools
+            p.pool.name: pool_status_of(report.fleet, p.pool, plan.now, p.lives) for p in plan.pools
         },
     )
     # JSON input can contain unpaired surrogates, which UTF-8 cannot encode, so replace them.
     return page.encode(errors="replace").decode()
 
 
-def picture(plan: Plan) -> str:
+def render_svg(plan: Plan) -> str:
     """Return an SVG image with a timeline for each existing node. Future nodes are not drawn."""
     return _TEMPLATES.get_template("picture.svg").render(plan=plan)
 
 
-def _row_ids(plan: Plan) -> dict[Life, str]:
+def _row_ids(plan: Plan) -> dict[SimulatedNode, str]:
     """Return the nodes that get a table row on the page, each mapped to the HTML id of its row.
 
     The id is derived from the NodeClaim's name, so the id stays the same when the live page is refreshed.
     """
     existing = [life for life in plan.lives if not life.generation]
-    future = words.worst_first(life for life in plan.lives if life.generation)[:MOST_TO_COME]
+    future = words.worst_first(life for life in plan.lives if life.generation)[
+        :MAX_FUTURE_NODE_ROWS
+    ]
     return {
         life: "n" + sha256(ascii(life.claim.name).encode()).hexdigest()[:12]
         for life in (*existing, *future)

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from forecast.model.life import Life
 from forecast.model.plan import Plan, PoolPlan
+from forecast.model.simulated_node import SimulatedNode
 from forecast.output import words
 
 _MINUTE: Final = timedelta(minutes=1)
@@ -94,7 +94,7 @@ class Timeline:
         )
         return self._path([*spans, (self._now, freeze)] if isinstance(freeze, datetime) else spans)
 
-    def shapes(self, life: Life) -> Iterator[Shape]:
+    def shapes(self, life: SimulatedNode) -> Iterator[Shape]:
         """Yield the shapes that show one node from its creation to its expiry deadline.
 
         The shapes are in drawing order, so later shapes cover earlier ones.

@@ -19,29 +19,29 @@ from typing import Final
 
 import structlog
 
-from hooks.admission.answer import render
-from hooks.admission.memory import Memory
-from hooks.admission.reading import Reads
-from hooks.cluster.drain import DrainApi, event_body, send
-from hooks.cluster.errors import ClusterError, Conflict, OutOfTime
+from hooks.admission.memory import DenialMemory
+from hooks.admission.reading import EvictionReader
+from hooks.admission.response import render
+from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
+from hooks.cluster.errors import ClusterError, Conflict, DeadlineExceeded
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.drain.consequences import Verdict
-from hooks.drain.model import Case, Kind, Read, Review, Terms, Unread
+from hooks.drain.model import DrainContext, EvictionCase, Kind, Read, Review, Unread
 from hooks.drain.reasons import Reason
-from hooks.drain.verdict import decide_eviction, failed
+from hooks.drain.verdict import allow_after_failure, decide_eviction
 from hooks.protocol.admission_review import parse_review
 from hooks.protocol.errors import ShapeError
 from hooks.settings import Settings
+from hooks.telemetry.drain_metrics import EvictionMetrics
 from hooks.telemetry.drainlog import DrainLog
-from hooks.telemetry.drains import Evictions
 
-ATTEMPTS: Final = 2
+MAX_PATCH_ATTEMPTS: Final = 2
 """How many times the webhook tries to patch a Deployment. After a conflict it reads the Deployment again."""
-NOBODY: Final = Review(namespace="", pod="", is_eviction=False)
+EMPTY_REVIEW: Final = Review(namespace="", pod="", is_eviction=False)
 """An empty eviction request that is logged in place of an AdmissionReview that cannot be parsed."""
 
 
-def at_once(job: Callable[[], None]) -> None:
+def run_immediately(job: Callable[[], None]) -> None:
     """Run the job immediately instead of after the response has been sent."""
     job()
 
@@ -57,14 +57,14 @@ class EvictionReview:
     settings: Settings
     within: Callable[[float], DrainApi]
     clock: Callable[[], datetime] = field(default=lambda: datetime.now(UTC))
-    counts: Evictions = field(default_factory=Evictions)
+    counts: EvictionMetrics = field(default_factory=EvictionMetrics)
     log: DrainLog = field(default_factory=DrainLog)
     events: EventCache = field(default_factory=EventCache)
-    memory: Memory = field(init=False)
+    memory: DenialMemory = field(init=False)
 
     def __post_init__(self) -> None:
         """Create the memory of denied Pods, which keeps its entries for longer than the rollout timeout."""
-        self.memory = Memory(self.settings.rollout_timeout)
+        self.memory = DenialMemory(self.settings.rollout_timeout)
 
     def __call__(
         self,
@@ -72,7 +72,7 @@ class EvictionReview:
         *,
         deadline: float,
         request_id: str = "",
-        afterwards: Callable[[Callable[[], None]], None] = at_once,
+        afterwards: Callable[[Callable[[], None]], None] = run_immediately,
     ) -> bytes:
         """Return the AdmissionReview response that allows or denies the eviction in the request body.
 
@@ -86,9 +86,9 @@ class EvictionReview:
         verdict = self._decide_or_allow(parsed.review, deadline, request_id)
         if verdict.announcements:
             afterwards(lambda: self._emit_events(verdict))
-        review = NOBODY if isinstance(parsed.review, ShapeError) else parsed.review
-        self.counts.answered(verdict.answer, verdict.reason)
-        self.log.answered(review.namespace, review.pod, verdict, request_id)
+        review = EMPTY_REVIEW if isinstance(parsed.review, ShapeError) else parsed.review
+        self.counts.count_response(verdict.answer, verdict.reason)
+        self.log.log_eviction(review.namespace, review.pod, verdict, request_id)
         return render(parsed, verdict)
 
     def _decide_or_allow(
@@ -96,36 +96,42 @@ class EvictionReview:
     ) -> Verdict:
         """Return the verdict on an eviction request. Any failure results in allowing the eviction."""
         if isinstance(review, ShapeError):
-            return failed(Reason.MALFORMED_REVIEW, f"the review can't be understood ({review})")
+            return allow_after_failure(
+                Reason.MALFORMED_REVIEW, f"the review can't be understood ({review})"
+            )
         try:
             return self._decide_and_patch(review, self.within(deadline))
-        except OutOfTime:
-            return failed(Reason.OUT_OF_TIME, "there was no time left to look at it")
+        except DeadlineExceeded:
+            return allow_after_failure(Reason.OUT_OF_TIME, "there was no time left to look at it")
         except ClusterError as error:
-            return failed(Reason.INTERNAL_ERROR, str(error))
+            return allow_after_failure(Reason.INTERNAL_ERROR, str(error))
         except Exception:
             log = structlog.get_logger()
             log.exception("review failed", request_id=request_id)
-            return failed(Reason.INTERNAL_ERROR, f"a defect; its log says more of {request_id}")
+            return allow_after_failure(
+                Reason.INTERNAL_ERROR, f"a defect; its log says more of {request_id}"
+            )
 
     def _decide_and_patch(self, review: Review, api: DrainApi) -> Verdict:
         """Decide on the eviction, apply the Deployment patch if one is needed, and return the verdict."""
         settings = self.settings
-        terms = Terms(self.clock(), settings.rollout_timeout, settings.enabled_annotation)
-        case, reads = Case(review, terms), Reads(api)
-        for _ in range(ATTEMPTS):
+        terms = DrainContext(self.clock(), settings.rollout_timeout, settings.enabled_annotation)
+        case, reads = EvictionCase(review, terms), EvictionReader(api)
+        for _ in range(MAX_PATCH_ATTEMPTS):
             case, verdict = self._read_and_decide(case, reads)
             if verdict.patch is None:
                 break
             try:
-                send(api, verdict.patch, reads.deployment)
-            except OutOfTime:
+                send_deployment_patch(api, verdict.patch, reads.deployment)
+            except DeadlineExceeded:
                 raise
             except Conflict:
                 # A concurrent request for this Pod may have patched the Deployment first.
                 case = self.memory.recall(replace(case, deployment=Unread.UNREAD))
             except ClusterError as error:
-                return failed(Reason.TRACKING_NOT_WRITTEN, f"tracking can't be written ({error})")
+                return allow_after_failure(
+                    Reason.TRACKING_NOT_WRITTEN, f"tracking can't be written ({error})"
+                )
             else:
                 break
         else:
@@ -133,14 +139,16 @@ class EvictionReview:
             case, verdict = self._read_and_decide(case, reads)
             if verdict.patch is not None:
                 message = "tracking can't be written (the Deployment changes at every moment)"
-                return failed(Reason.TRACKING_NOT_WRITTEN, message)
+                return allow_after_failure(Reason.TRACKING_NOT_WRITTEN, message)
         self.memory.note(case, verdict)
         return verdict
 
-    def _read_and_decide(self, case: Case, reads: Reads) -> tuple[Case, Verdict]:
+    def _read_and_decide(
+        self, case: EvictionCase, reads: EvictionReader
+    ) -> tuple[EvictionCase, Verdict]:
         """Read objects from the API server until the eviction is decided, and return the case and verdict."""
         while isinstance(result := decide_eviction(case), Read):
-            case = reads.into(case, result)
+            case = reads.read_into(case, result)
             if result.kind is Kind.POD:
                 case = self.memory.recall(case)
             elif result.kind is Kind.DEPLOYMENT:
@@ -149,6 +157,6 @@ class EvictionReview:
 
     def _emit_events(self, verdict: Verdict) -> None:
         recorder = EventRecorder(self.within(math.inf), self.events)
-        with suppress(OutOfTime):
+        with suppress(DeadlineExceeded):
             for event in verdict.announcements:
                 recorder.create(event_body(event))

@@ -16,12 +16,12 @@ from threading import Lock
 from typing import Final, TypeAlias
 
 from hooks.drain.consequences import Verdict
-from hooks.drain.model import Case, Deployment, Pod, ReadFailure, Remembered
+from hooks.drain.model import DenialHistory, Deployment, EvictionCase, Pod, ReadFailure
 from hooks.lru import LRUCache
 
-LONGEST_MEMORY: Final = 10_000
+MAX_REMEMBERED_PODS: Final = 10_000
 """The maximum number of Pods to remember. The least recently requested Pod is forgotten first."""
-SHORTEST: Final = timedelta(hours=1)
+MIN_RETENTION: Final = timedelta(hours=1)
 """The minimum time for which a Pod is remembered after the last attempt to evict it.
 
 Clients retry an eviction every few seconds, and jobs that retry a whole drain do so within this time.
@@ -31,14 +31,14 @@ Key: TypeAlias = tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Kept:
+class MemoryEntry:
     """A cache entry: what is remembered about a Pod, and when its eviction was last requested."""
 
-    what: Remembered
+    what: DenialHistory
     asked: datetime
 
 
-class Memory:
+class DenialMemory:
     """A thread-safe cache of the Pods whose eviction this process has denied.
 
     An entry expires when the Pod's eviction has not been requested for twice the ``timeout``, or for
@@ -46,12 +46,12 @@ class Memory:
     """
 
     def __init__(self, timeout: timedelta) -> None:
-        self._retention = max(2 * timeout, SHORTEST)
-        self._entries: LRUCache[Key, Kept] = LRUCache(LONGEST_MEMORY)
+        self._retention = max(2 * timeout, MIN_RETENTION)
+        self._entries: LRUCache[Key, MemoryEntry] = LRUCache(MAX_REMEMBERED_PODS)
         # Makes each read-modify-write of the cache atomic.
         self._lock = Lock()
 
-    def recall(self, case: Case) -> Case:
+    def recall(self, case: EvictionCase) -> EvictionCase:
         """Return the case with what this process remembers about earlier attempts to evict the Pod.
 
         Call this after trying to read the Pod. The call extends the life of the Pod's entry. If the
@@ -62,11 +62,11 @@ class Memory:
             if not isinstance(case.pod, ReadFailure):
                 self._entries.discard((case.review.namespace, case.review.pod))
             remembered = self._lookup(key, now)
-            if remembered != Remembered():
-                self._entries.put(key, Kept(remembered, now))
+            if remembered != DenialHistory():
+                self._entries.put(key, MemoryEntry(remembered, now))
         return replace(case, remembered=remembered)
 
-    def forget_withdrawn(self, case: Case) -> Case:
+    def forget_withdrawn(self, case: EvictionCase) -> EvictionCase:
         """Forget the Pod's earlier denials if its rollout request was withdrawn, and return the updated case.
 
         Call this after reading the Deployment. A request counts as withdrawn if the Deployment's
@@ -86,9 +86,9 @@ class Memory:
             # A concurrent request may have requested a new rollout for this Pod in the meantime.
             if self._lookup(_key(case), case.terms.now) == case.remembered:
                 self._entries.discard(_key(case))
-        return replace(case, remembered=Remembered())
+        return replace(case, remembered=DenialHistory())
 
-    def note(self, case: Case, verdict: Verdict) -> None:
+    def note(self, case: EvictionCase, verdict: Verdict) -> None:
         """Record a denial that counts towards the Pod's timeout, and ignore any other verdict.
 
         Call this just before responding, after the verdict's patch, if any, has succeeded.
@@ -103,8 +103,8 @@ class Memory:
             )
             self._entries.put(
                 key,
-                Kept(
-                    Remembered(
+                MemoryEntry(
+                    DenialHistory(
                         now if is_first else previous.denied_since,
                         recorded=previous.recorded or verdict.patch is not None,
                     ),
@@ -112,12 +112,14 @@ class Memory:
                 ),
             )
 
-    def _lookup(self, key: Key, now: datetime) -> Remembered:
+    def _lookup(self, key: Key, now: datetime) -> DenialHistory:
         entry = self._entries.get(key)
-        return Remembered() if entry is None or now - entry.asked > self._retention else entry.what
+        return (
+            DenialHistory() if entry is None or now - entry.asked > self._retention else entry.what
+        )
 
 
-def _key(case: Case) -> Key:
+def _key(case: EvictionCase) -> Key:
     if isinstance(case.pod, Pod):
         return (case.pod.uid,)
     return (case.review.namespace, case.review.pod)

@@ -12,16 +12,16 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final, TypeVar
 
-from hooks.cluster.answers import Json
 from hooks.cluster.drain import DrainApi
-from hooks.cluster.errors import ClusterError, OutOfTime
-from hooks.cluster.parsing import parse_live
-from hooks.drain.model import Case, Deployment, Kind, Node, Read, ReadFailure, ReplicaSet
+from hooks.cluster.errors import ClusterError, DeadlineExceeded
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.responses import Json
+from hooks.drain.model import Deployment, EvictionCase, Kind, Node, Read, ReadFailure, ReplicaSet
 from hooks.drain.nodes import SPOT_INTERRUPTED, may_be_interrupted
 from hooks.protocol.apps import parse_deployment, parse_node, parse_pod, parse_replica_set
 
 Value = TypeVar("Value")
-NODE_TIME: Final = 1.0
+NODE_READ_TIMEOUT: Final = 1.0
 """The time limit, in seconds, for reading a Node and its Events.
 
 The limit is short because the Pod can be protected without them, and time must remain for the patch.
@@ -29,7 +29,7 @@ The limit is short because the Pod can be protected without them, and time must 
 
 
 @dataclass(slots=True)
-class Reads:
+class EvictionReader:
     """Reads from the API server the objects that are needed to decide on one eviction.
 
     ``deployment`` keeps the raw JSON of the last Deployment read, which is needed to build the patch.
@@ -38,7 +38,7 @@ class Reads:
     api: DrainApi
     deployment: Json = field(default_factory=dict)
 
-    def into(self, case: Case, wanted: Read) -> Case:
+    def read_into(self, case: EvictionCase, wanted: Read) -> EvictionCase:
         """Read the ``wanted`` object from the API server and return the case with the result added.
 
         Raise OutOfTime if the deadline passed before the read was sent. Raise MalformedObject if a Pod
@@ -50,7 +50,7 @@ class Reads:
             case Kind.POD:
                 raw = _try_read(lambda: self.api.get_pod(*namespaced_name))
                 if isinstance(raw, dict):
-                    return replace(case, pod=parse_live(parse_pod, f"Pod {wanted.name}", raw))
+                    return replace(case, pod=parse_api_object(parse_pod, f"Pod {wanted.name}", raw))
                 return replace(case, pod=raw)
             case Kind.REPLICA_SET:
                 return replace(
@@ -69,10 +69,10 @@ class Reads:
         Return None if the Node does not exist or the read fails. If only listing the Events fails or
         takes too long, return the Node as not interrupted.
         """
-        api, node = self.api.briefly(NODE_TIME), None
+        api, node = self.api.briefly(NODE_READ_TIMEOUT), None
         with suppress(ClusterError):
             raw = api.get_node(name)
-            node = None if raw is None else parse_live(parse_node, f"Node {name}", raw)
+            node = None if raw is None else parse_api_object(parse_node, f"Node {name}", raw)
             if node and may_be_interrupted(node):
                 # Compare UIDs. A Node name derived from an IP address may have belonged to another Node
                 # within the hour for which Events are kept.
@@ -83,20 +83,22 @@ class Reads:
 
     def _read_replica_set(self, namespace: str, name: str) -> ReplicaSet | None:
         raw = self.api.get_replicaset(namespace, name)
-        return None if raw is None else parse_live(parse_replica_set, f"ReplicaSet {name}", raw)
+        return (
+            None if raw is None else parse_api_object(parse_replica_set, f"ReplicaSet {name}", raw)
+        )
 
     def _read_deployment(self, namespace: str, name: str) -> Deployment | None:
         raw = self.api.get_deployment(namespace, name)
         if raw is None:
             return None
         self.deployment = raw
-        return parse_live(parse_deployment, f"Deployment {name}", raw)
+        return parse_api_object(parse_deployment, f"Deployment {name}", raw)
 
 
 def _try_read(read: Callable[[], Value]) -> Value | ReadFailure:
     try:
         return read()
-    except OutOfTime:
+    except DeadlineExceeded:
         raise
     except ClusterError as error:
         return ReadFailure(str(error))

@@ -67,7 +67,7 @@ def check_token(token: HookToken) -> None:
         raise Unauthorized("a bearer token is needed, and this is not it")
 
 
-def check_type() -> None:
+def check_content_type() -> None:
     """Raise UnsupportedMediaType unless the request's headers declare an uncompressed JSON body."""
     if request.mimetype != JSON:
         raise UnsupportedMediaType(f"must be {JSON}")

@@ -1,7 +1,7 @@
 """Turns the exceptions that are raised while handling a request into JSON error responses.
 
 :data:`ERRORS` is the application's only mapping from exceptions to HTTP status codes. Requests that are
-not valid HTTP never reach the application; :mod:`hooks.server.refusals` handles those.
+not valid HTTP never reach the application; :mod:`hooks.server.error_responses` handles those.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from hooks.cluster.errors import ClusterError
 from hooks.protocol.errors import ShapeError
 
 JSON: Final = "application/json"
-INTERNAL: Final = 500
+INTERNAL_SERVER_ERROR: Final = 500
 
 ERRORS: Final[tuple[tuple[type[Exception], int, str, str], ...]] = (
     (ShapeError, 400, "WrongShape", "body"),
@@ -43,7 +43,7 @@ ERRORS: Final[tuple[tuple[type[Exception], int, str, str], ...]] = (
     (ClusterError, 503, "ClusterUnavailable", ""),
     (ServiceUnavailable, 503, "NotReady", ""),
     (HTTPException, 400, "BadRequest", ""),
-    (Exception, INTERNAL, "Internal", ""),
+    (Exception, INTERNAL_SERVER_ERROR, "Internal", ""),
 )
 """The HTTP response for each exception class. The first matching row applies.
 
@@ -81,12 +81,12 @@ def problem_of(error: Exception) -> Problem:
             return Problem(status, code, field, "a defect; the log tells more under the request_id")
 
 
-def answer_error(error: Exception) -> Response:
+def error_response(error: Exception) -> Response:
     """Log an exception and return its JSON error response. An unexpected one is logged with a traceback."""
     problem = problem_of(error)
     log = structlog.get_logger()
     log_fields = {"request_id": g.request_id, "path": request.path}
-    if problem.status == INTERNAL:
+    if problem.status == INTERNAL_SERVER_ERROR:
         log.error("request failed", **log_fields, exc_info=error)
     else:
         log.warning(
@@ -97,13 +97,13 @@ def answer_error(error: Exception) -> Response:
             field=problem.field,
             message=problem.message,
         )
-    response = as_json(
+    response = json_response(
         {
             "error": {
                 "code": problem.code,
                 "field": problem.field,
                 "message": problem.message,
-                **({"request_id": g.request_id} if problem.status == INTERNAL else {}),
+                **({"request_id": g.request_id} if problem.status == INTERNAL_SERVER_ERROR else {}),
             }
         },
         problem.status,
@@ -115,6 +115,6 @@ def answer_error(error: Exception) -> Response:
     return response
 
 
-def as_json(value: Mapping[str, object], status: int = 200) -> Response:
+def json_response(value: Mapping[str, object], status: int = 200) -> Response:
     """Return an HTTP response with ``value`` as its JSON body."""
     return Response(json.dumps(value), status, mimetype=JSON)

@@ -18,19 +18,19 @@ from flask import Flask, Response, g, request
 from werkzeug.exceptions import NotFound, ServiceUnavailable
 
 from hooks import names
-from hooks.app.checks import HookToken, check_token, check_type, read_body
-from hooks.app.errors import JSON, answer_error, as_json
-from hooks.cluster.errors import OutOfTime
+from hooks.app.checks import HookToken, check_content_type, check_token, read_body
+from hooks.app.errors import JSON, error_response, json_response
+from hooks.cluster.errors import DeadlineExceeded
 from hooks.settings import Settings
 from hooks.telemetry.metrics import CONTENT_TYPE, Metrics
 
 WsgiApp: TypeAlias = Callable[..., Iterable[bytes]]
 """A WSGI application, as called by a WSGI server."""
-ARRIVAL: Final = "noderotation.arrival"
+ARRIVAL_TIME_KEY: Final = "noderotation.arrival"
 """The WSGI environ key for the time at which the request arrived, in seconds on the monotonic clock."""
-LATER: Final = "noderotation.later"
+BACKGROUND_RUNNER_KEY: Final = "noderotation.later"
 """The WSGI environ key for a function that runs a job in the background, without blocking the connection."""
-REVIEW_TIME: Final = 3.0
+REVIEW_TIMEOUT: Final = 3.0
 """The time limit, in seconds, for answering an admission request. The API server waits 5 seconds."""
 NO_REVIEWS: Mapping[str, Reviewer] = MappingProxyType({})
 
@@ -88,22 +88,22 @@ def create_app(
     token = HookToken(settings.token_file)
 
     def handle_hook(path: str) -> Response:
-        arrival = g.arrival = request.environ.get(ARRIVAL, clock())
+        arrival = g.arrival = request.environ.get(ARRIVAL_TIME_KEY, clock())
         g.hook = path
         check_token(token)
-        check_type()
+        check_content_type()
         body = read_body(settings.body_limit)
         g.size = len(body)
         deadline = arrival + settings.write_time.total_seconds()
         if clock() >= deadline:
-            raise OutOfTime("the request had waited too long when its turn came")
+            raise DeadlineExceeded("the request had waited too long when its turn came")
         answer = handlers[path](body, deadline=deadline, request_id=g.request_id)
         return Response(answer, mimetype=JSON)
 
     def handle_review(path: str) -> Response:
         if request.environ["wsgi.url_scheme"] != "https":
             raise NotFound
-        arrival = g.arrival = request.environ.get(ARRIVAL, clock())
+        arrival = g.arrival = request.environ.get(ARRIVAL_TIME_KEY, clock())
         g.hook = path
         body = read_body(settings.body_limit)
         g.size = len(body)
@@ -112,12 +112,12 @@ def create_app(
         # the eviction.
         answer = reviews[path](
             body,
-            deadline=arrival + REVIEW_TIME,
+            deadline=arrival + REVIEW_TIMEOUT,
             request_id=g.request_id,
             afterwards=jobs.append,
         )
         response = Response(answer, mimetype=JSON)
-        run_in_background = request.environ.get(LATER, _run_immediately)
+        run_in_background = request.environ.get(BACKGROUND_RUNNER_KEY, _run_immediately)
         for job in jobs:
             response.call_on_close(partial(run_in_background, job))
         return response
@@ -137,7 +137,7 @@ def create_app(
         )
     _add_public_routes(app, ready, metrics)
     _instrument_requests(app, metrics, clock)
-    app.register_error_handler(Exception, answer_error)
+    app.register_error_handler(Exception, error_response)
     return app
 
 
@@ -149,13 +149,13 @@ def _add_public_routes(app: Flask, ready: Callable[[], str | None], metrics: Met
     """Register the liveness, readiness and metrics endpoints, which need no token."""
 
     def healthz() -> Response:
-        return as_json({"status": "ok"})
+        return json_response({"status": "ok"})
 
     def readyz() -> Response:
         reason = ready()
         if reason is not None:
             raise ServiceUnavailable(reason)
-        return as_json({"status": "ok"})
+        return json_response({"status": "ok"})
 
     def show_metrics() -> Response:
         return Response(metrics.exposition(), content_type=CONTENT_TYPE)
@@ -173,7 +173,9 @@ def _instrument_requests(app: Flask, metrics: Metrics, clock: Callable[[], float
 
     def record_metrics(response: Response) -> Response:
         if "hook" in g:
-            metrics.answered(g.hook, response.status_code, clock() - g.arrival, g.get("size"))
+            metrics.observe_hook_call(
+                g.hook, response.status_code, clock() - g.arrival, g.get("size")
+            )
         return response
 
     app.before_request(assign_request_id)

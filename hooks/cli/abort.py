@@ -11,13 +11,13 @@ from typing import Final
 import click
 
 from hooks import names
-from hooks.cli.access import cluster_flags, reached, show
-from hooks.cluster.answers import Json
-from hooks.cluster.operator import OperatorCluster
-from hooks.cluster.parsing import parse_live
+from hooks.cli.access import cluster_flags, open_cluster, print_result
+from hooks.cluster.admin import AdminClient
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.model.objects import Claim, Pool
-from hooks.rotation.state.lanes import lanes_of, names_claim
+from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 
 _FAILURE_PAUSE_NOTE: Final = (
     "That counts as a failed attempt: the pool pauses for surge.failurePause."
@@ -32,20 +32,20 @@ def command(
     *, pool: str, claim: str | None, kubeconfig: str | None, context: str | None, output: str
 ) -> None:
     """Roll back the surges of a NodePool, as long as nothing has been deleted."""
-    with reached(kubeconfig, context) as cluster:
+    with open_cluster(kubeconfig, context) as cluster:
         claims = _request_abort(cluster, pool, claim)
     lines = (
         f"NodePool {pool}: the rotation of NodeClaim {name} will be rolled back" for name in claims
     )
     extra_fields = {"nodeClaims": claims} if len(claims) > 1 else {}
-    show(
+    print_result(
         output,
         {"nodePool": pool, "nodeClaim": claims[0], **extra_fields},
         "\n".join((*lines, _FAILURE_PAUSE_NOTE)),
     )
 
 
-def _request_abort(cluster: OperatorCluster, name: str, only_claim: str | None) -> list[str]:
+def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> list[str]:
     """Annotate a NodePool to abort its rotations, and return the names of the affected NodeClaims.
 
     If ``only_claim`` is set, abort only the rotation of that NodeClaim. Raise ClickException if no
@@ -56,7 +56,7 @@ def _request_abort(cluster: OperatorCluster, name: str, only_claim: str | None) 
     def abort_annotations(nodepool: Json) -> dict[str, str]:
         nonlocal asked
         lanes = _lanes_to_abort(
-            parse_live(parse_nodepool, f"NodePool {name}", nodepool), only_claim
+            parse_api_object(parse_nodepool, f"NodePool {name}", nodepool), only_claim
         )
         too_late = {
             claim: _too_late_reason(_get_nodeclaim(cluster, claim), lane)
@@ -106,14 +106,16 @@ def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
 
 def _too_late_reason(claim: Claim | None, lane: Pool) -> str:
     """Return why it is too late to abort a NodeClaim's rotation, or an empty string if it is not."""
-    if claim is None or not names_claim(lane, claim.name, claim.uid):
+    if claim is None or not is_rotating_claim(lane, claim.name, claim.uid):
         return "is gone already"
     return "is being deleted already, and a drain can't be rolled back" if claim.deleting else ""
 
 
-def _get_nodeclaim(cluster: OperatorCluster, name: str) -> Claim | None:
+def _get_nodeclaim(cluster: AdminClient, name: str) -> Claim | None:
     """Read a NodeClaim from the API server and return it, or return None if it does not exist."""
     nodeclaim = cluster.get_nodeclaim(name)
     return (
-        None if nodeclaim is None else parse_live(parse_nodeclaim, f"NodeClaim {name}", nodeclaim)
+        None
+        if nodeclaim is None
+        else parse_api_object(parse_nodeclaim, f"NodeClaim {name}", nodeclaim)
     )

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
-from hooks.cli.documents import UnreadableError
+from hooks.cli.documents import InputError
 from hooks.cluster.errors import ClusterError, NotConfigured
 
 if TYPE_CHECKING:
-    from hooks.cluster.operator import OperatorCluster
+    from hooks.cluster.admin import AdminClient
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -43,7 +43,7 @@ def cluster_flags(command: Command) -> Command:
 
 
 @contextmanager
-def reached(kubeconfig: str | None, context: str | None) -> Iterator[OperatorCluster]:
+def open_cluster(kubeconfig: str | None, context: str | None) -> Iterator[AdminClient]:
     """Yield a client for the cluster, and turn any cluster error into a CLI error with exit status 1.
 
     If the user passed a kubeconfig or context that is unusable, the exit status is 2, as for a usage
@@ -51,12 +51,12 @@ def reached(kubeconfig: str | None, context: str | None) -> Iterator[OperatorClu
     """
     # Import the Kubernetes client only when it is needed. The import takes longer than a whole command
     # that reads only files.
-    operator = importlib.import_module("hooks.cluster.operator")
+    operator = importlib.import_module("hooks.cluster.admin")
     try:
-        client: OperatorCluster = operator.OperatorCluster(kubeconfig, context)
+        client: AdminClient = operator.AdminClient(kubeconfig, context)
     except NotConfigured as error:
         explicit = kubeconfig is not None or context is not None
-        raise (UnreadableError if explicit else click.ClickException)(str(error)) from error
+        raise (InputError if explicit else click.ClickException)(str(error)) from error
     try:
         with client as cluster:
             yield cluster
@@ -64,6 +64,6 @@ def reached(kubeconfig: str | None, context: str | None) -> Iterator[OperatorClu
         raise click.ClickException(str(error)) from error
 
 
-def show(output: str, result: Mapping[str, object], text: str) -> None:
+def print_result(output: str, result: Mapping[str, object], text: str) -> None:
     """Print ``result`` as JSON if ``output`` is "json", and otherwise print the human-readable ``text``."""
     click.echo(json.dumps(result, indent=2) if output == "json" else text)

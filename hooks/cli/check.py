@@ -7,18 +7,18 @@ from typing import Final
 
 import click
 
-from hooks.cli.access import show
-from hooks.cli.check_output import as_json, for_people
-from hooks.cli.check_report import report
-from hooks.cli.inputs import input_flags, moment, read_inputs
+from hooks.cli.access import print_result
+from hooks.cli.check_output import as_json, as_text
+from hooks.cli.check_report import build_check_report
+from hooks.cli.inputs import input_flags, parse_at_flag, read_inputs
 
-LETTERS: Final = (
+SYMBOL_LEGEND: Final = (
     "P: the longest time from one window's opening to the next; t_rot: the most that a rotation takes; "
     "A: the age at which a node is due; C: starts in one window; G: windows that a node is sure of."
 )
 
 
-@click.command(name="check", epilog=LETTERS)
+@click.command(name="check", epilog=SYMBOL_LEGEND)
 @input_flags
 @click.option("--strict", is_flag=True, help="Exit status 1 also for warnings and notes.")
 def command(
@@ -33,12 +33,12 @@ def command(
     output: str,
 ) -> None:
     """Check RotationPolicies against the NodePools (and NodeClaims) that they govern."""
-    now = moment(at)
+    now = parse_at_flag(at)
     inputs = read_inputs((*files, *more), kubeconfig, context, recursive=recursive)
-    check_report = report(inputs, now)
-    show(output, as_json(check_report), for_people(check_report))
+    check_report = build_check_report(inputs, now)
+    print_result(output, as_json(check_report), as_text(check_report))
     # Print the legend only on a terminal, so that scripts that parse the output get no extra lines.
     if check_report.figures and output != "json" and sys.stdout.isatty():
-        click.echo(f"\n{click.wrap_text(LETTERS)}")
+        click.echo(f"\n{click.wrap_text(SYMBOL_LEGEND)}")
     if check_report.is_fatal or (strict and not check_report.is_clean):
         raise click.exceptions.Exit(1)

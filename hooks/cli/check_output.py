@@ -6,8 +6,8 @@ from datetime import timedelta
 from itertools import groupby
 from typing import Final
 
-from hooks.cli.check_report import Figures, Report, Row
-from hooks.rotation.model.durations import ZERO, format_people
+from hooks.cli.check_report import PoolSchedule, Report, Row
+from hooks.rotation.model.durations import ZERO, format_human_duration
 
 _SECOND: Final = timedelta(seconds=1)
 _SEVERITY_LABELS: Final = {"fatal": "FATAL  ", "warning": "warning"}
@@ -35,7 +35,7 @@ def as_json(report: Report) -> dict[str, object]:
                 "nodePool": entry.pool,
                 "policy": entry.policy,
                 "periodSeconds": entry.schedule.period // _SECOND,
-                "tRotSeconds": entry.schedule.t_rot // _SECOND,
+                "tRotSeconds": entry.schedule.max_rotation_time // _SECOND,
                 "ageThresholdSeconds": _seconds(entry.schedule.age_threshold),
                 "chances": entry.schedule.chances,
                 "capacity": entry.schedule.capacity,
@@ -46,7 +46,7 @@ def as_json(report: Report) -> dict[str, object]:
     }
 
 
-def for_people(report: Report) -> str:
+def as_text(report: Report) -> str:
     """Return the report of ``noderotation check`` as human-readable text.
 
     The text shows the schedule and findings of each NodePool that has a policy, then the remaining
@@ -63,7 +63,7 @@ def for_people(report: Report) -> str:
     return "\n".join(line for block in blocks for line in block)
 
 
-def _nodepool_lines(entry: Figures, rows: list[Row]) -> list[str]:
+def _nodepool_lines(entry: PoolSchedule, rows: list[Row]) -> list[str]:
     finding_lines = [_format_finding(row) for row in rows if row.pool == entry.pool]
     return [
         f"NodePool {entry.pool}, policy {entry.policy}",
@@ -72,33 +72,36 @@ def _nodepool_lines(entry: Figures, rows: list[Row]) -> list[str]:
     ]
 
 
-def _schedule_lines(entry: Figures) -> list[str]:
+def _schedule_lines(entry: PoolSchedule) -> list[str]:
     schedule = entry.schedule
-    age = "none" if schedule.age_threshold is None else format_people(schedule.age_threshold)
+    age = (
+        "none" if schedule.age_threshold is None else format_human_duration(schedule.age_threshold)
+    )
     chances = "none" if schedule.chances is None else str(schedule.chances)
     figures = (
-        f"P {format_people(schedule.period)}, t_rot {format_people(schedule.t_rot)}, A {age}, "
+        f"P {format_human_duration(schedule.period)}, "
+        f"t_rot {format_human_duration(schedule.max_rotation_time)}, A {age}, "
         f"C {schedule.capacity}, G {chances}"
     )
     return [f"  {figures}", f"  {_explain_schedule(entry)}"]
 
 
-def _explain_schedule(entry: Figures) -> str:
+def _explain_schedule(entry: PoolSchedule) -> str:
     """Return a sentence that says at what age nodes become due and how many rotations fit in a window."""
     schedule = entry.schedule
     age, lifetime = schedule.age_threshold, schedule.expire_after
-    if not entry.readable:
+    if not entry.expire_after_valid:
         return "nothing can be told until its expireAfter can be read"
     if age is None:
         return "nodes without expireAfter come due only by an explicit ageThreshold or a request"
     if age <= ZERO:
         return "no age is early enough: see below"
     span = "24h" if schedule.continuous else "window"
-    sentence = f"a node comes due at age {format_people(age)}"
+    sentence = f"a node comes due at age {format_human_duration(age)}"
     if lifetime is not None:
         guarantee = f"is sure of {_pluralize(max(schedule.chances or 0, 0), 'window')}"
         window_clause = "finds the window always open" if schedule.continuous else guarantee
-        sentence += f", {window_clause}, and expires at {format_people(lifetime)}"
+        sentence += f", {window_clause}, and expires at {format_human_duration(lifetime)}"
     return f"{sentence}; {_pluralize(schedule.capacity, 'rotation')} can start in each {span}"
 
 

@@ -13,15 +13,15 @@ from datetime import datetime
 
 from hooks.cli.inputs import Inputs
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
-from hooks.rotation.model.objects import BrokenPolicy, Claim, Malformed, Policy, Pool
+from hooks.rotation.model.objects import Claim, InvalidPolicy, Malformed, Policy, Pool
 from hooks.rotation.model.selectors import matches
-from hooks.rotation.policy.feasibility import listed
+from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.findings import findings, policy_findings, short_lead
-from hooks.rotation.policy.governance import Governance, Kind, govern
-from hooks.rotation.policy.schedule import Schedule, derive
-from hooks.rotation.policy.unrotatable import unrotatable
-from hooks.rotation.policy.zones import fixed_time
-from hooks.rotation.reports.held_by import policy_holds, pool_holds
+from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
+from hooks.rotation.policy.schedule import Schedule, compute_schedule
+from hooks.rotation.policy.unrotatable import unrotatable_findings
+from hooks.rotation.policy.zones import fixed_offset_hint
+from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,13 +37,13 @@ class Row:
 
 
 @dataclass(frozen=True, slots=True)
-class Figures:
+class PoolSchedule:
     """The rotation schedule computed for one NodePool from the RotationPolicy that governs it."""
 
     pool: str
     policy: str
     schedule: Schedule
-    readable: bool
+    expire_after_valid: bool
     """Whether the NodePool's ``expireAfter`` could be parsed."""
 
 
@@ -52,7 +52,7 @@ class Report:
     """The result of ``noderotation check``: findings, the schedule of each NodePool, and notes."""
 
     rows: list[Row] = field(default_factory=list)
-    figures: list[Figures] = field(default_factory=list)
+    figures: list[PoolSchedule] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
 
     @property
@@ -66,19 +66,19 @@ class Report:
         return not self.rows and not self.notes
 
 
-def report(inputs: Inputs, now: datetime) -> Report:
+def build_check_report(inputs: Inputs, now: datetime) -> Report:
     """Check all RotationPolicies, NodePools and NodeClaims in name order, and return the report."""
     result = Report(notes=list(inputs.notes))
     for policy in inputs.policies:
-        if isinstance(policy, BrokenPolicy):
+        if isinstance(policy, InvalidPolicy):
             result.rows += [Row(finding, policy.name) for finding in policy_findings(policy, now)]
     used_policies: set[str] = set()
     for pool in inputs.pools:
-        governance = govern(inputs.policies, pool.labels)
+        governance = resolve_governance(inputs.policies, pool.labels)
         used_policies.update(governance.names)
         governing = None if governance.policy is None else governance.policy.name
         result.rows += [
-            Row(finding, governing, pool.name) for finding in inputs.refusals(pool.name)
+            Row(finding, governing, pool.name) for finding in inputs.manifest_findings_of(pool.name)
         ]
         if governance.policy is None:
             _report_ungoverned_pool(
@@ -89,10 +89,10 @@ def report(inputs: Inputs, now: datetime) -> Report:
             )
         else:
             claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
-            blockers = policy_holds(governance.policy, now, suspended=inputs.suspended)
+            blockers = policy_held_by(governance.policy, now, suspended=inputs.suspended)
             result.notes += [
                 f"NodePool {pool.name}: {blocker.why}, so nothing starts"
-                for blocker in (*blockers, *pool_holds(pool, governance.policy, now))
+                for blocker in (*blockers, *pool_held_by(pool, governance.policy, now))
             ]
             _report_governed_pool(result, governance.policy, pool, claims, now)
     for policy in inputs.policies:
@@ -116,13 +116,13 @@ def _report_ungoverned_pool(
     have been meant for this NodePool.
     """
     policies = " and ".join(governance.names)
-    if governance.kind is Kind.CONFLICT:
+    if governance.kind is GovernanceKind.CONFLICT:
         message = (
             f"policies {policies} select it with equally many constraints, so it isn't rotated: "
             "make one selector more specific, or keep them apart"
         )
         result.rows.append(Row(fatal(ObjectCode.POLICY_CONFLICT, message), None, pool.name))
-    elif governance.kind is Kind.INVALID:
+    elif governance.kind is GovernanceKind.INVALID:
         result.notes.append(f"NodePool {pool.name}: its policy {policies} is invalid")
     else:
         subject = "no selector that can be read" if invalid_selector else "no policy"
@@ -133,10 +133,13 @@ def _report_governed_pool(
     result: Report, policy: Policy, pool: Pool, claims: tuple[Claim, ...], now: datetime
 ) -> None:
     """Add the schedule and the findings of a NodePool that ``policy`` governs to the report."""
-    schedule = derive(policy, pool, now)
+    schedule = compute_schedule(policy, pool, now)
     readable = not isinstance(pool.expire_after, Malformed)
-    result.figures.append(Figures(pool.name, policy.name, schedule, readable))
-    pool_findings = [*findings(policy, pool, claims, schedule, now), *unrotatable(policy, pool)]
+    result.figures.append(PoolSchedule(pool.name, policy.name, schedule, readable))
+    pool_findings = [
+        *findings(policy, pool, claims, schedule, now),
+        *unrotatable_findings(policy, pool),
+    ]
     if not any(finding.severity == "fatal" for finding in pool_findings):
         pool_findings += _short_lead_findings(policy, schedule, claims)
     result.rows += [Row(finding, policy.name, pool.name) for finding in pool_findings]
@@ -148,8 +151,8 @@ def _timezone_notes(policy: Policy) -> Iterator[str]:
     For example, ``EST`` never switches to daylight saving time.
     """
     for name in dict.fromkeys(window.timezone for window in policy.windows):
-        if fixed_time(name):
-            yield f"policy {policy.name}: timezone {fixed_time(name)}"
+        if fixed_offset_hint(name):
+            yield f"policy {policy.name}: timezone {fixed_offset_hint(name)}"
 
 
 def _short_lead_findings(
@@ -171,7 +174,7 @@ def _short_lead_findings(
         yield Finding(
             "warning",
             short[0][1].code,
-            f"{len(short)} NodeClaims have a short lead ({listed([name for name, _ in short])}); "
+            f"{len(short)} NodeClaims have a short lead ({format_name_list([name for name, _ in short])}); "
             f"the first: {short[0][1].message}",
         )
 
@@ -199,4 +202,4 @@ def _orphaned_claim_notes(inputs: Inputs) -> Iterator[str]:
     pools = {pool.name for pool in inputs.pools}
     orphans = [claim.name for claim in inputs.claims if claim.pool not in pools]
     if orphans:
-        yield f"{len(orphans)} NodeClaims belong to no NodePool here: {listed(orphans)}"
+        yield f"{len(orphans)} NodeClaims belong to no NodePool here: {format_name_list(orphans)}"

@@ -30,13 +30,13 @@ _SUFFIXES: Final = frozenset({".yaml", ".yml", ".json"})
 _NON_WHITESPACE: Final = re.compile(r"\S")
 _TEMPLATE_MARKER: Final = "{{"
 _MIB: Final = 2**20
-MOST_JSON: Final = 512 * _MIB
+MAX_JSON_BYTES: Final = 512 * _MIB
 """The maximum size in bytes of a JSON dump of a cluster's objects."""
-MOST_YAML: Final = 8 * _MIB
+MAX_YAML_BYTES: Final = 8 * _MIB
 """The maximum size of a YAML dump of a cluster's objects. YAML parses a hundred times slower than JSON."""
 
 
-class UnreadableError(click.ClickException):
+class InputError(click.ClickException):
     """An input file cannot be opened or is invalid. The command exits with status 2, as for a usage error."""
 
     exit_code = 2
@@ -57,7 +57,7 @@ class Document:
 def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tuple[str, bool]]:
     """Yield the path of each input file, together with whether the file was found by listing a folder.
 
-    As with kubectl, subfolders are read only if ``recursive`` is true. Raise :class:`UnreadableError`
+    As with kubectl, subfolders are read only if ``recursive`` is true. Raise :class:`InputError`
     for a folder that contains no YAML or JSON file.
     """
     for path in paths:
@@ -67,7 +67,7 @@ def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tup
         files = list(_manifest_files(Path(path), recursive=recursive))
         if not files:
             hint = "; -R enters the folders in it" if not recursive and subfolders((path,)) else ""
-            raise UnreadableError(f"{path}: no .yaml, .yml or .json file in this folder{hint}")
+            raise InputError(f"{path}: no .yaml, .yml or .json file in this folder{hint}")
         yield from ((str(file), True) for file in files)
 
 
@@ -76,10 +76,10 @@ def source_of(path: str) -> str:
     return "standard input" if path == STDIN else path
 
 
-def documents(path: str, *, listed: bool = False, limited: bool = False) -> Iterator[Document]:
+def read_documents(path: str, *, listed: bool = False, limited: bool = False) -> Iterator[Document]:
     """Yield every Kubernetes object in a file or in standard input, unpacking List objects into items.
 
-    ``listed`` specifies that the file was found in a folder. Raise :class:`UnreadableError` with the
+    ``listed`` specifies that the file was found in a folder. Raise :class:`InputError` with the
     file's name if the file cannot be opened or parsed, or if ``limited`` is true and the file exceeds
     the size limit.
     """
@@ -88,7 +88,7 @@ def documents(path: str, *, listed: bool = False, limited: bool = False) -> Iter
         if value is None:
             continue
         if not isinstance(value, dict):
-            raise UnreadableError(f"{source}: holds something that isn't a Kubernetes object")
+            raise InputError(f"{source}: holds something that isn't a Kubernetes object")
         yield from _unpack_lists(Document(source, value, listed))
 
 
@@ -113,15 +113,15 @@ def _visible_entries(folder: Path) -> list[Path]:
     try:
         return [entry for entry in folder.iterdir() if not entry.name.startswith(".")]
     except OSError as error:
-        raise UnreadableError(f"{folder}: {error.strerror or error}") from None
+        raise InputError(f"{folder}: {error.strerror or error}") from None
 
 
 def _read_bytes(source: str, path: str, *, limited: bool) -> bytes:
     with nullcontext(sys.stdin.buffer) if path == STDIN else Path(path).open("rb") as file:
-        data = file.read(MOST_JSON + 1 if limited else -1)
-    if limited and len(data) > MOST_JSON:
+        data = file.read(MAX_JSON_BYTES + 1 if limited else -1)
+    if limited and len(data) > MAX_JSON_BYTES:
         advice = "leave the Pods out, or read the cluster itself"
-        raise UnreadableError(f"{source}: is larger than {MOST_JSON // _MIB} MiB: {advice}")
+        raise InputError(f"{source}: is larger than {MAX_JSON_BYTES // _MIB} MiB: {advice}")
     return data
 
 
@@ -129,13 +129,13 @@ def _read_text(source: str, path: str, *, limited: bool) -> str:
     try:
         data = _read_bytes(source, path, limited=limited)
     except OSError as error:
-        raise UnreadableError(f"{source}: {error.strerror or error}") from None
+        raise InputError(f"{source}: {error.strerror or error}") from None
     # PowerShell's ">" redirection writes UTF-16, which starts with a byte order mark.
     is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:
         return data.decode("utf-16" if is_utf16 else "utf-8-sig")
     except UnicodeDecodeError:
-        raise UnreadableError(f"{source}: isn't text in UTF-8") from None
+        raise InputError(f"{source}: isn't text in UTF-8") from None
 
 
 def _unpack_lists(document: Document) -> Iterator[Document]:
@@ -147,16 +147,14 @@ def _unpack_lists(document: Document) -> Iterator[Document]:
     implied = {"kind": kind.removesuffix("List"), "apiVersion": document.value.get("apiVersion")}
     for item in items:
         if not isinstance(item, dict):
-            raise UnreadableError(
-                f"{document.source}: its {kind} holds something else than objects"
-            )
+            raise InputError(f"{document.source}: its {kind} holds something else than objects")
         complete_item = item if kind == "List" else {**implied, **item}
         yield from _unpack_lists(Document(document.source, complete_item, document.listed))
 
 
 def _parse_text(source: str, text: str, *, limited: bool) -> list[object]:
-    """Return the values of all JSON or YAML documents in ``text``, or raise :class:`UnreadableError`."""
-    json_only = limited and len(text) > MOST_YAML
+    """Return the values of all JSON or YAML documents in ``text``, or raise :class:`InputError`."""
+    json_only = limited and len(text) > MAX_YAML_BYTES
     try:
         if text.lstrip().startswith("{"):
             try:
@@ -168,8 +166,8 @@ def _parse_text(source: str, text: str, *, limited: bool) -> list[object]:
                     raise
         if json_only:
             advice = "dump it with kubectl get -o json"
-            raise UnreadableError(
-                f"{source}: over {MOST_YAML // _MIB} MiB only JSON objects are read: {advice}"
+            raise InputError(
+                f"{source}: over {MAX_YAML_BYTES // _MIB} MiB only JSON objects are read: {advice}"
             )
         return list(yaml.load_all(text, Loader=KubectlLoader))
     except yaml.MarkedYAMLError as error:
@@ -182,7 +180,7 @@ def _parse_text(source: str, text: str, *, limited: bool) -> list[object]:
         problem = f"{source}: is nested too deeply"
     if _TEMPLATE_MARKER in text:
         problem += "; it is a template: fill it in first, as with helm template"
-    raise UnreadableError(problem)
+    raise InputError(problem)
 
 
 def _parse_json_stream(text: str) -> Iterator[object]:

@@ -17,24 +17,24 @@ from typing import Any, Final, TypeVar
 import click
 
 from hooks import names
-from hooks.cli.access import cluster_flags, reached
+from hooks.cli.access import cluster_flags, open_cluster
 from hooks.cli.documents import (
     Document,
+    InputError,
     Json,
-    UnreadableError,
-    documents,
     files_of,
+    read_documents,
     source_of,
     subfolders,
 )
-from hooks.cluster.parsing import parse_live
+from hooks.cluster.parsing import parse_api_object
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.codes import Finding
-from hooks.rotation.model.durations import parse_stamp
-from hooks.rotation.model.objects import BrokenPolicy, Claim, Policy, Pool
+from hooks.rotation.model.durations import parse_timestamp
+from hooks.rotation.model.objects import Claim, InvalidPolicy, Policy, Pool
 from hooks.rotation.reports.held_by import SUSPEND_SETTING
 
 Value = TypeVar("Value")
@@ -58,18 +58,18 @@ class Inputs:
     applied.
     """
 
-    policies: tuple[Policy | BrokenPolicy, ...]
+    policies: tuple[Policy | InvalidPolicy, ...]
     pools: tuple[Pool, ...] = ()
     claims: tuple[Claim, ...] = ()
     notes: tuple[str, ...] = ()
-    refused: tuple[tuple[str, Finding], ...] = ()
+    manifest_findings: tuple[tuple[str, Finding], ...] = ()
     """The problems found in NodePool manifests, as pairs of the NodePool's name and a finding."""
     suspended: bool = False
     """Whether the hook server is configured to start no rotations. See :func:`is_suspended`."""
 
-    def refusals(self, pool: str) -> Iterator[Finding]:
+    def manifest_findings_of(self, pool: str) -> Iterator[Finding]:
         """Return the problems found in the manifest of the NodePool with the given name."""
-        return (finding for name, finding in self.refused if name == pool)
+        return (finding for name, finding in self.manifest_findings if name == pool)
 
 
 def input_flags(command: Command) -> Command:
@@ -93,14 +93,14 @@ def file_flags(command: Command) -> Command:
     )(command)
 
 
-def moment(at: str | None) -> datetime:
+def parse_at_flag(at: str | None) -> datetime:
     """Return the time given with ``--at``, or the current time if the flag was not given.
 
     Raise BadParameter unless the value is an RFC 3339 time in the years 1970 to 2999.
     """
     if at is None:
         return datetime.now(UTC)
-    time = parse_stamp(at)
+    time = parse_timestamp(at)
     if not isinstance(time, datetime) or time.year not in _VALID_YEARS:
         raise click.BadParameter(
             f"{at[:64]!r} isn't an RFC 3339 time such as 2026-11-29T22:00:00Z", param_hint="--at"
@@ -113,7 +113,7 @@ def read_inputs(
 ) -> Inputs:
     """Return the RotationPolicies, NodePools and NodeClaims from ``files``, or else from the cluster.
 
-    The cluster is read only if ``files`` is empty. Raise :class:`UnreadableError` (exit status 2) for
+    The cluster is read only if ``files`` is empty. Raise :class:`InputError` (exit status 2) for
     an unusable file, and ClickException (exit status 1) if a request to the cluster fails.
     """
     if files:
@@ -140,14 +140,14 @@ def _from_files(paths: tuple[str, ...], *, recursive: bool) -> Inputs:
     objects: list[Document] = []
     notes = []
     for path, listed in files_of(paths, recursive=recursive):
-        in_file = list(documents(path, listed=listed))
+        in_file = list(read_documents(path, listed=listed))
         objects += in_file
         if not in_file:
             notes.append(f"{source_of(path)} holds no object")
     by_kind, ignored = _group_by_kind(objects)
     if not by_kind[0]:
         details = "".join(f"; {note}" for note in (*ignored, *notes))
-        raise UnreadableError(f"{', '.join(paths)}: no {names.POLICY_KIND} there{details}")
+        raise InputError(f"{', '.join(paths)}: no {names.POLICY_KIND} there{details}")
     if not recursive:
         notes += [f"folder {folder} not entered (-R does)" for folder in subfolders(paths)]
     return _parse_inputs(by_kind, [*ignored, *notes])
@@ -156,7 +156,7 @@ def _from_files(paths: tuple[str, ...], *, recursive: bool) -> Inputs:
 def inputs_of(objects: Iterable[Document]) -> Inputs:
     """Parse already loaded objects into RotationPolicies, NodePools and NodeClaims, and return them.
 
-    Raise :class:`UnreadableError` if an object is malformed or appears twice.
+    Raise :class:`InputError` if an object is malformed or appears twice.
     """
     return _parse_inputs(*_group_by_kind(objects))
 
@@ -187,13 +187,15 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[str]) -> Inputs:
     return Inputs(
         policies=tuple(parse_policy(document.value) for document in policies),
         pools=tuple(file.pool for file in pool_files),
-        claims=tuple(parsed(parse_nodeclaim, _with_default_uid(document)) for document in claims),
+        claims=tuple(
+            parse_document(parse_nodeclaim, _with_default_uid(document)) for document in claims
+        ),
         notes=(
             *notes,
             *(_defaults_note(file) for file in pool_files if file.defaults),
             *(note for document in policies for note in _null_label_notes(document.value)),
         ),
-        refused=tuple(
+        manifest_findings=tuple(
             (file.pool.name, finding) for file in pool_files for finding in file.findings
         ),
         suspended=is_suspended(document.value for document in policies),
@@ -204,9 +206,7 @@ def _add_unique(by_name: dict[str, Document], document: Document, kind: str) -> 
     name = _required_name(document, kind)
     existing = by_name.setdefault(name, document)
     if existing is not document:
-        raise UnreadableError(
-            f"{document.source}: {kind} {name} stands in {existing.source} already"
-        )
+        raise InputError(f"{document.source}: {kind} {name} stands in {existing.source} already")
 
 
 def _ignored_kind_note(kind: str, count: int) -> str:
@@ -250,7 +250,7 @@ def _defaults_note(file: PoolFile) -> str:
 
 
 def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
-    with reached(kubeconfig, context) as cluster:
+    with open_cluster(kubeconfig, context) as cluster:
         policies = sorted(cluster.list_policies(), key=_metadata_name)
         pools = sorted(cluster.list_nodepools(), key=_metadata_name)
         claims = sorted(cluster.list_nodeclaims(), key=_metadata_name)
@@ -258,10 +258,11 @@ def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
             policies=tuple(parse_policy(obj) for obj in policies),
             suspended=is_suspended(policies),
             pools=tuple(
-                parse_live(parse_nodepool, f"{_POOL} {_metadata_name(obj)}", obj) for obj in pools
+                parse_api_object(parse_nodepool, f"{_POOL} {_metadata_name(obj)}", obj)
+                for obj in pools
             ),
             claims=tuple(
-                parse_live(parse_nodeclaim, f"{_CLAIM} {_metadata_name(obj)}", obj)
+                parse_api_object(parse_nodeclaim, f"{_CLAIM} {_metadata_name(obj)}", obj)
                 for obj in claims
             ),
         )
@@ -272,14 +273,14 @@ def _checked_kind(document: Document) -> str:
 
     Two sorts of objects get a description instead of a kind, so that the caller ignores them: an object
     without a kind in a file that was found in a folder, and an object whose kind has a supported name
-    in another API group. Raise :class:`UnreadableError` for any other missing kind or unsupported
+    in another API group. Raise :class:`InputError` for any other missing kind or unsupported
     ``apiVersion``.
     """
     kind, version = document.value.get("kind"), document.value.get("apiVersion")
     if not isinstance(kind, str) or not kind:
         if document.listed:
             return f"object without a kind ({document.source})"
-        raise UnreadableError(f"{document.source}: holds an object without a kind")
+        raise InputError(f"{document.source}: holds an object without a kind")
     if kind not in _VERSIONS:
         return kind
     group, supported_version = _VERSIONS[kind]
@@ -287,7 +288,7 @@ def _checked_kind(document: Document) -> str:
         return kind
     if isinstance(version, str) and "/" in version and not version.startswith(f"{group}/"):
         return f"{kind} of {version}"
-    raise UnreadableError(
+    raise InputError(
         f"{document.source}: apiVersion of this {kind} must be {group}/{supported_version}, not {version!r}"
     )
 
@@ -295,7 +296,7 @@ def _checked_kind(document: Document) -> str:
 def _required_name(document: Document, kind: str) -> str:
     name = _metadata_name(document.value)
     if not name:
-        raise UnreadableError(f"{document.source}: {kind} without metadata.name")
+        raise InputError(f"{document.source}: {kind} without metadata.name")
     return name
 
 
@@ -315,14 +316,14 @@ def _with_default_uid(document: Document) -> Document:
     return Document(document.source, {**document.value, "metadata": meta})
 
 
-def parsed(read: Callable[[object], Value], document: Document) -> Value:
+def parse_document(read: Callable[[object], Value], document: Document) -> Value:
     """Parse a document with the function ``read``, and return the result.
 
-    If the object is malformed, raise :class:`UnreadableError` with the names of the file and the
+    If the object is malformed, raise :class:`InputError` with the names of the file and the
     object.
     """
     try:
         return read(document.value)
     except ShapeError as error:
         kind_and_name = f"{document.value['kind']} {_metadata_name(document.value)}"
-        raise UnreadableError(f"{document.source}: {kind_and_name}: {error}") from None
+        raise InputError(f"{document.source}: {kind_and_name}: {error}") from None

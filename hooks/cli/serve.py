@@ -16,11 +16,11 @@ import click
 
 from hooks.app.checks import HookToken
 from hooks.app.routes import WsgiApp
-from hooks.cli.documents import UnreadableError
+from hooks.cli.documents import InputError
 from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.cluster.errors import ClusterError
-from hooks.cluster.preflight import unreachable
+from hooks.cluster.preflight import connection_error_of
 from hooks.server.certificates import CertificateError, Certificates, certificate_files
 from hooks.server.process import run
 from hooks.settings import (
@@ -32,7 +32,7 @@ from hooks.settings import (
     read_settings,
 )
 from hooks.telemetry.log import configure
-from hooks.wiring import build, build_eviction, prepare
+from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -78,7 +78,7 @@ def command(only: str | None, **flag_values: str | None) -> None:
     try:
         certificates = _check_files(settings, server)
     except (CertificateError, OSError, ValueError) as error:
-        raise UnreadableError(str(error)) from error
+        raise InputError(str(error)) from error
     try:
         _check_cluster(settings, server)
     except (ClusterError, OSError, ValueError) as error:
@@ -87,8 +87,8 @@ def command(only: str | None, **flag_values: str | None) -> None:
     def load() -> WsgiApp:
         connection = connect(find_access())
         if server is None or certificates is None:
-            return build(settings, connection)
-        return build_eviction(settings, connection, not_after=certificates.not_after)
+            return build_hook_app(settings, connection)
+        return build_eviction_app(settings, connection, not_after=certificates.not_after)
 
     run(settings, load, certificates)
 
@@ -113,7 +113,7 @@ def _check_files(settings: Settings, only: Only | None) -> Certificates | None:
         try:
             HookToken(settings.token_file).read()
         except OSError as error:
-            raise UnreadableError(f"the token's file can't be read: {error}") from error
+            raise InputError(f"the token's file can't be read: {error}") from error
     files = certificate_files(settings)
     return None if files is None else Certificates(files)
 
@@ -126,9 +126,9 @@ def _check_cluster(settings: Settings, only: Only | None) -> None:
     """
     connection = connect(find_access())
     problem = (
-        prepare(settings, connection, datetime.now(UTC))
+        prepare_cluster(settings, connection, datetime.now(UTC))
         if only is None
-        else unreachable(connection)
+        else connection_error_of(connection)
     )
     if problem is not None:
         raise click.ClickException(problem)

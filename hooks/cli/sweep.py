@@ -8,9 +8,9 @@ from __future__ import annotations
 import click
 
 from hooks import names
-from hooks.cli.access import cluster_flags, reached, show
+from hooks.cli.access import cluster_flags, open_cluster, print_result
 from hooks.cluster.bulk import Change, Failure
-from hooks.cluster.sweep import is_active
+from hooks.cluster.sweep import is_controller_installed
 
 
 @click.command(name="sweep")
@@ -40,8 +40,8 @@ def command(
     is waited for: it goes on, and nobody puts the eviction off any more. Delete the webhook first, or it
     writes them again. An operator's own rollout-timeout stays, and so do Pod templates.
     """
-    with reached(kubeconfig, context) as cluster:
-        if dry_run and is_active(cluster.connection):
+    with open_cluster(kubeconfig, context) as cluster:
+        if dry_run and is_controller_installed(cluster.connection):
             click.echo(
                 f"DecoratorController {names.DECORATOR_CONTROLLER} still exists: "
                 "the sweep itself will refuse until it is deleted",
@@ -50,7 +50,7 @@ def command(
         result = cluster.sweep(namespace, dry_run=dry_run)
     removed = [_as_json(change) for change in result.changes]
     lines = [_format_change(change, dry_run=dry_run) for change in result.changes]
-    show(output, {"removed": removed}, "\n".join(lines) or "nothing is left over")
+    print_result(output, {"removed": removed}, "\n".join(lines) or "nothing is left over")
     for failure in result.failures:
         click.echo(f"{_object_name(failure)}: {failure.error}", err=True)
     if result.failures:

@@ -12,18 +12,18 @@ from typing import Final
 import click
 from typing_extensions import override
 
-from hooks.cli.access import show
-from hooks.cli.inputs import input_flags, moment, read_inputs
+from hooks.cli.access import print_result
+from hooks.cli.inputs import input_flags, parse_at_flag, read_inputs
 from hooks.rotation.model.durations import (
     ZERO,
-    format_people,
-    format_stamp,
+    add_clamped,
+    format_human_duration,
+    format_timestamp,
     parse_flag_duration,
-    shifted,
 )
-from hooks.rotation.model.objects import BrokenPolicy, Policy
-from hooks.rotation.policy.chances import merged
-from hooks.rotation.policy.due import is_excluded
+from hooks.rotation.model.objects import InvalidPolicy, Policy
+from hooks.rotation.policy.chances import merge_exclusions
+from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.policy.windows import (
     Occurrence,
     next_opening,
@@ -31,7 +31,7 @@ from hooks.rotation.policy.windows import (
     open_occurrence,
     window_figures,
 )
-from hooks.rotation.policy.zones import zone
+from hooks.rotation.policy.zones import load_zone
 
 _MAX_LOOKAHEAD: Final = timedelta(days=3660)
 _SECOND: Final = timedelta(seconds=1)
@@ -79,14 +79,14 @@ def command(
     output: str,
 ) -> None:
     """Show when the windows of RotationPolicies are open."""
-    now = moment(at)
+    now = parse_at_flag(at)
     policies = read_inputs((*files, *more), kubeconfig, context, recursive=recursive).policies
     valid = [policy for policy in policies if isinstance(policy, Policy)]
     text = "\n\n".join(_format_policy(policy, now, ahead) for policy in valid)
     if not policies:
         text = "the cluster has no RotationPolicy"
-    show(output, {"policies": [_as_json(policy, now, ahead) for policy in valid]}, text)
-    broken = [policy for policy in policies if isinstance(policy, BrokenPolicy)]
+    print_result(output, {"policies": [_as_json(policy, now, ahead) for policy in valid]}, text)
+    broken = [policy for policy in policies if isinstance(policy, InvalidPolicy)]
     for policy in broken:
         for problem in policy.problems:
             click.echo(f"policy {policy.name} is invalid: {problem.message}", err=True)
@@ -98,15 +98,15 @@ def _as_json(policy: Policy, now: datetime, ahead: timedelta) -> dict[str, objec
     current = open_occurrence(policy.windows, now)
     opens = next_opening(policy.windows, now)
     figures = window_figures(policy.windows, now)
-    closes = None if current is None or figures.continuous else format_stamp(current.end)
+    closes = None if current is None or figures.continuous else format_timestamp(current.end)
     return {
         "name": policy.name,
         "open": current is not None,
-        "opensAt": None if opens is None else format_stamp(opens),
+        "opensAt": None if opens is None else format_timestamp(opens),
         "closesAt": closes,
         "periodSeconds": figures.period // _SECOND,
         "occurrences": [
-            {"start": format_stamp(occurrence.start), "end": format_stamp(occurrence.end)}
+            {"start": format_timestamp(occurrence.start), "end": format_timestamp(occurrence.end)}
             for occurrence in _upcoming_occurrences(policy, now, ahead)
         ],
     }
@@ -120,7 +120,7 @@ def _upcoming_occurrences(
     If the windows together are always open, they have no start or end. The result is then one period
     that covers the whole range.
     """
-    until = shifted(now, ahead)
+    until = add_clamped(now, ahead)
     if window_figures(policy.windows, now).continuous:
         return (Occurrence(now, until),)
     return occurrences(policy.windows, now, until)
@@ -136,7 +136,7 @@ def _format_policy(policy: Policy, now: datetime, ahead: timedelta) -> str:
     explanation = (
         "it never closes" if figures.continuous else "longest time from one opening to the next"
     )
-    lines.append(f"  P {format_people(figures.period)} ({explanation})")
+    lines.append(f"  P {format_human_duration(figures.period)} ({explanation})")
     lines += [
         _format_occurrence(policy, occurrence)
         for occurrence in _upcoming_occurrences(policy, now, ahead)
@@ -150,9 +150,9 @@ def _format_state(policy: Policy, now: datetime) -> str:
         opens = next_opening(policy.windows, now)
         if opens is None:
             return "CLOSED"
-        excluded = "" if is_excluded(policy, opens) is None else ", excluded"
+        excluded = "" if active_exclusion(policy, opens) is None else ", excluded"
         return f"CLOSED, opens {_format_time(policy, opens, now)}{excluded}"
-    exclusion = is_excluded(policy, now)
+    exclusion = active_exclusion(policy, now)
     if exclusion is not None:
         reason = f" ({exclusion.reason})" if exclusion.reason else ""
         return f"OPEN, but excluded until {_format_time(policy, exclusion.end, now)}{reason}"
@@ -163,10 +163,10 @@ def _format_state(policy: Policy, now: datetime) -> str:
 
 def _format_time(policy: Policy, at: datetime, now: datetime) -> str:
     """Return a time in the time zone of the policy's first window, followed by how far away the time is."""
-    local = at.astimezone(zone(policy.windows[0].timezone))
+    local = at.astimezone(load_zone(policy.windows[0].timezone))
     # Show seconds only if less than a minute remains.
     unit = _MINUTE if at - now >= _MINUTE else _SECOND
-    wait = format_people((at - now) // unit * unit)
+    wait = format_human_duration((at - now) // unit * unit)
     return f"{local:%a %Y-%m-%d %H:%M} {policy.windows[0].timezone} (in {wait})"
 
 
@@ -180,7 +180,7 @@ def _format_occurrence(policy: Policy, occurrence: Occurrence) -> str:
     spans.append(f"{_format_time_range(occurrence, 'UTC')} UTC")
     overlapping = [
         exclusion
-        for exclusion in merged(policy.exclusions)
+        for exclusion in merge_exclusions(policy.exclusions)
         if exclusion.start < occurrence.end and exclusion.end > occurrence.start
     ]
     if not overlapping:
@@ -193,7 +193,7 @@ def _format_occurrence(policy: Policy, occurrence: Occurrence) -> str:
 
 
 def _format_time_range(occurrence: Occurrence, zone_name: str) -> str:
-    tz = UTC if zone_name == "UTC" else zone(zone_name)
+    tz = UTC if zone_name == "UTC" else load_zone(zone_name)
     start, end = occurrence.start.astimezone(tz), occurrence.end.astimezone(tz)
     until = f"{end:%H:%M}" if start.date() == end.date() else f"{end:%a %Y-%m-%d %H:%M}"
     return f"{start:%a %Y-%m-%d %H:%M}-{until}"

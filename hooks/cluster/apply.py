@@ -13,28 +13,28 @@ from typing import Final, TypeAlias
 
 from hooks.cluster.errors import Conflict, NotFound
 from hooks.cluster.events import EventRecorder
-from hooks.cluster.parsing import parse_live
-from hooks.cluster.patches import amend
-from hooks.cluster.reader import LiveReader
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.patches import build_patch
+from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import Api
 from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.rotation.checks.guards import claim_guard, delete_guard
-from hooks.rotation.cleanup.unused_nodes import reap_victim
+from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
 from hooks.rotation.model.objects import Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
-    Announce,
-    DeleteCandidate,
+    DeleteRotatedClaim,
+    DeleteUnusedClaim,
+    EmitEvent,
     PatchClaim,
-    Protect,
-    Reap,
-    Unprotect,
+    ProtectNode,
+    UnprotectNode,
     Write,
 )
 from hooks.rotation.state.node_marks import NodeChange, protect_change, unprotect_change
 
-ATTEMPTS: Final = 4
+MAX_PATCH_ATTEMPTS: Final = 4
 """How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 
 _ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
@@ -46,7 +46,7 @@ class Applier:
     No write continues past the deadline of ``api``.
     """
 
-    def __init__(self, api: Api, reader: LiveReader, recorder: EventRecorder) -> None:
+    def __init__(self, api: Api, reader: ApiReader, recorder: EventRecorder) -> None:
         self._api = api
         self._reader = reader
         self._recorder = recorder
@@ -67,33 +67,33 @@ class Applier:
         match write:
             case PatchClaim():
                 return self._patch_claim(write)
-            case Protect(node, claim, cordon, avoid):
+            case ProtectNode(node, claim, cordon, avoid):
                 return self._patch_node(
                     node, lambda n: protect_change(n, claim, cordon=cordon, avoid=avoid)
                 )
-            case Unprotect(node, claim):
+            case UnprotectNode(node, claim):
                 return self._patch_node(node, lambda n: _unprotect_change_for(n, claim))
-            case DeleteCandidate():
+            case DeleteRotatedClaim():
                 return self._delete_rotated_claim(write)
-            case Reap():
+            case DeleteUnusedClaim():
                 return self._delete_unused_claim(write)
-            case Announce():
+            case EmitEvent():
                 self._recorder.record(write)
                 return None
 
     def _patch_claim(self, write: PatchClaim) -> Reason | None:
-        for _ in range(ATTEMPTS):
+        for _ in range(MAX_PATCH_ATTEMPTS):
             pool = self._reader.pool(write.guard.pool)
             current = self._api.get_nodeclaim(write.claim)
             claim = (
-                parse_live(parse_nodeclaim, f"NodeClaim {write.claim}", current)
+                parse_api_object(parse_nodeclaim, f"NodeClaim {write.claim}", current)
                 if current
                 else None
             )
             refusal = claim_guard(write.guard, write.claim, write.uid, pool, claim)
             if refusal is not None or current is None:
                 return refusal or Reason.CLAIM_GONE
-            operations = amend(current, annotations=dict(write.changes))
+            operations = build_patch(current, annotations=dict(write.changes))
             if not operations:
                 return None
             try:
@@ -106,17 +106,17 @@ class Applier:
         return Reason.CONFLICT
 
     def _patch_node(self, name: str, compute_change: _ComputeNodeChange) -> Reason | None:
-        for _ in range(ATTEMPTS):
+        for _ in range(MAX_PATCH_ATTEMPTS):
             current = self._api.get_node(name)
             change = (
-                compute_change(parse_live(parse_node, f"Node {name}", current))
+                compute_change(parse_api_object(parse_node, f"Node {name}", current))
                 if current is not None
                 else None
             )
             # There is nothing to patch if the Node was deleted or is already in the desired state.
             if current is None or change is None:
                 return None
-            operations = amend(
+            operations = build_patch(
                 current,
                 annotations=change.annotations,
                 labels=change.labels,
@@ -131,7 +131,7 @@ class Applier:
             return None
         return Reason.CONFLICT
 
-    def _delete_rotated_claim(self, write: DeleteCandidate) -> Reason | None:
+    def _delete_rotated_claim(self, write: DeleteRotatedClaim) -> Reason | None:
         refusal, claim = delete_guard(self._reader, write)
         if refusal is not None or claim is None:
             return refusal or Reason.CLAIM_GONE
@@ -145,8 +145,8 @@ class Applier:
             return Reason.CONFLICT
         return None
 
-    def _delete_unused_claim(self, write: Reap) -> Reason | None:
-        unused = reap_victim(self._reader, write)
+    def _delete_unused_claim(self, write: DeleteUnusedClaim) -> Reason | None:
+        unused = find_claim_to_delete(self._reader, write)
         if unused is None:
             return None
         try:

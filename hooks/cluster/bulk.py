@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 
-from hooks.cluster.answers import Json
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, NotServed
 from hooks.cluster.resources import Resource
+from hooks.cluster.responses import Json
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +69,7 @@ class BulkEditor:
     changes: list[Change] = field(default_factory=list)
     failures: list[Failure] = field(default_factory=list)
 
-    def collect(
+    def list_with_keys(
         self, kind: Kind, keys: Collection[str], namespace: str | None = None
     ) -> list[Json] | None:
         """Return the objects of a kind that have an annotation or label with one of the ``keys``.
@@ -78,15 +78,15 @@ class BulkEditor:
         fails for another reason, record the failure and return None.
         """
         try:
-            items = self.connection.items(kind.resource.every(namespace))
-            return [item for item in items if carries(item, keys)]
+            items = self.connection.items(kind.resource.collection_path(namespace))
+            return [item for item in items if has_any_key(item, keys)]
         except ClusterError as error:
             if kind.custom and isinstance(error, NotServed):
                 return []
             self.failures.append(Failure(kind.name, "*", str(error)))
             return None
 
-    def amend(self, kind: Kind, obj: Json, make_patch: Callable[[Json], list[Json]]) -> None:
+    def patch(self, kind: Kind, obj: Json, make_patch: Callable[[Json], list[Json]]) -> None:
         """Apply the JSON Patch that ``make_patch`` computes for an object, and record the result.
 
         An object that no longer exists is skipped.
@@ -110,7 +110,7 @@ class BulkEditor:
         name, namespace = _name_and_namespace(obj)
         try:
             if not self.dry_run:
-                path = kind.resource.one(name, namespace)
+                path = kind.resource.object_path(name, namespace)
                 self.connection.delete(path, uid=obj["metadata"]["uid"])
         except NotFound:
             return
@@ -125,7 +125,7 @@ class BulkEditor:
         ops = make_patch(obj)
         if not ops or self.dry_run:
             return ops
-        path = kind.resource.one(*_name_and_namespace(obj))
+        path = kind.resource.object_path(*_name_and_namespace(obj))
         try:
             self.connection.patch(path, ops)
         except Conflict:
@@ -137,7 +137,7 @@ class BulkEditor:
         return ops
 
 
-def carries(item: Json, keys: Collection[str]) -> bool:
+def has_any_key(item: Json, keys: Collection[str]) -> bool:
     """Return whether an object has an annotation or label with one of the ``keys``."""
     meta = item["metadata"]
     present = (meta.get("annotations") or {}).keys() | (meta.get("labels") or {}).keys()

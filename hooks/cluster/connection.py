@@ -2,7 +2,7 @@
 
 This module enforces the deadline of a sync and converts every failure into an exception from
 :mod:`hooks.cluster.errors`. API paths are in :mod:`hooks.cluster.resources`, the individual calls
-in :mod:`hooks.cluster.verbs`, and socket handling in :mod:`hooks.cluster.wire`.
+in :mod:`hooks.cluster.verbs`, and socket handling in :mod:`hooks.cluster.transport`.
 
 The Kubernetes client library only finds the cluster and sets up TLS. Requests go directly to the
 library's connection pool, which avoids its typed models, its thread pool and its hidden retries.
@@ -24,17 +24,17 @@ import urllib3
 from kubernetes.client.rest import RESTClientObject
 from urllib3.exceptions import HTTPError, ReadTimeoutError
 
-from hooks.cluster.answers import Json, error_of, json_object
-from hooks.cluster.credentials import Access, Authorization
-from hooks.cluster.errors import Conflict, OutOfTime, Refused, Unavailable
+from hooks.cluster.credentials import Authorization, ClusterAccess
+from hooks.cluster.errors import Conflict, DeadlineExceeded, Refused, Unavailable
 from hooks.cluster.patches import failed_test
-from hooks.cluster.wire import Answer, Request, TooSlowError, exchange, may_repeat
+from hooks.cluster.responses import Json, error_of, json_object
+from hooks.cluster.transport import Request, Response, TooSlowError, is_safe_to_retry, send_request
 
-CALL_LIMIT: Final = 10.0
+CALL_TIMEOUT: Final = 10.0
 """The timeout of one API call in seconds. An earlier deadline shortens it."""
-PAGE: Final = 500
+PAGE_SIZE: Final = 500
 """The number of objects to request in each page of a list."""
-CONNECTIONS: Final = 32
+MAX_IDLE_CONNECTIONS: Final = 32
 """The maximum number of idle connections to keep. Additional threads open temporary connections."""
 UNPROCESSABLE: Final = 422
 OK: Final = range(200, 300)
@@ -81,7 +81,7 @@ class Connection:
         while True:
             page_query = {
                 **query,
-                "limit": str(PAGE),
+                "limit": str(PAGE_SIZE),
                 **({"continue": continue_token} if continue_token else {}),
             }
             page = self.get(path, page_query)
@@ -147,33 +147,33 @@ class Connection:
             raise error_of(path, response.status, response.headers, response.body)
         return json_object(response.body)
 
-    def _send(self, request: Request, *, repeated: bool = False) -> Answer:
+    def _send(self, request: Request, *, repeated: bool = False) -> Response:
         authorization = self.authorization()
         if authorization:
             request = replace(request, headers={**request.headers, "Authorization": authorization})
         remaining = self.deadline - self.clock()
         if remaining <= 0:
-            raise OutOfTime("the time of this pass is over, nothing more is sent")
+            raise DeadlineExceeded("the time of this pass is over, nothing more is sent")
         try:
-            return exchange(self.http, request, min(remaining, CALL_LIMIT), self.clock)
+            return send_request(self.http, request, min(remaining, CALL_TIMEOUT), self.clock)
         except (HTTPError, OSError, ValueError) as error:
-            if not repeated and may_repeat(request.method, error):
+            if not repeated and is_safe_to_retry(request.method, error):
                 # OutOfTime would mean that nothing was sent, but one attempt has already failed. If
                 # there is no time for a retry, report that failure as Unavailable.
-                with suppress(OutOfTime):
+                with suppress(DeadlineExceeded):
                     return self._send(request, repeated=True)
             raise Unavailable(
                 f"cannot reach the API server at {self.host}: {_describe_error(error)}"
             ) from error
 
 
-def connect(access: Access, *, clock: Callable[[], float] = time.monotonic) -> Connection:
+def connect(access: ClusterAccess, *, clock: Callable[[], float] = time.monotonic) -> Connection:
     """Return a Connection to the API server, without sending a request yet.
 
     A process needs only one Connection.
     """
     configuration = access.configuration
-    configuration.connection_pool_maxsize = CONNECTIONS
+    configuration.connection_pool_maxsize = MAX_IDLE_CONNECTIONS
     make_client: Callable[..., RESTClientObject] = RESTClientObject
     pool = make_client(configuration).pool_manager
     return Connection(configuration.host.rstrip("/"), pool, access.authorization, clock)

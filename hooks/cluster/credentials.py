@@ -36,7 +36,7 @@ Authorization = Callable[[], str | None]
 
 
 @dataclass(frozen=True, slots=True)
-class Access:
+class ClusterAccess:
     """The address and TLS settings of an API server, and the source of the Authorization header."""
 
     configuration: Configuration
@@ -73,7 +73,7 @@ def find_access(
     *,
     environ: Mapping[str, str] | None = None,
     service_account: Path = SERVICE_ACCOUNT,
-) -> Access:
+) -> ClusterAccess:
     """Return the address and credentials of the cluster, looking in the same places as kubectl.
 
     The order is: the ``kubeconfig`` argument, $KUBECONFIG, ~/.kube/config if it exists, and the
@@ -101,12 +101,12 @@ def find_access(
         raise NotConfigured(f"cannot use kubeconfig {files}: {reason}") from error
 
 
-def open_access(url: str) -> Access:
+def unauthenticated_access(url: str) -> ClusterAccess:
     """Return the settings for a local API server that needs no credentials, such as the simulator."""
     configuration = Configuration()
     configuration.host = url
     _skip_proxy_for_loopback(configuration)
-    return Access(configuration, lambda: None)
+    return ClusterAccess(configuration, lambda: None)
 
 
 def _default_kubeconfig(env: Mapping[str, str]) -> str | None:
@@ -114,7 +114,7 @@ def _default_kubeconfig(env: Mapping[str, str]) -> str | None:
     return str(path) if path.is_file() else None
 
 
-def _from_service_account(env: Mapping[str, str], service_account: Path) -> Access:
+def _from_service_account(env: Mapping[str, str], service_account: Path) -> ClusterAccess:
     configuration = Configuration()
     token = service_account / "token"
     _in_cluster_loader(
@@ -123,10 +123,10 @@ def _from_service_account(env: Mapping[str, str], service_account: Path) -> Acce
         try_refresh_token=False,
         environ=env,
     ).load_and_set(configuration)
-    return Access(configuration, TokenFile(token))
+    return ClusterAccess(configuration, TokenFile(token))
 
 
-def _from_kubeconfig(files: str, context: str | None) -> Access:
+def _from_kubeconfig(files: str, context: str | None) -> ClusterAccess:
     merged = _kubeconfig_merger(files).config
     if merged is None:
         raise NotConfigured(f"there is no kubeconfig at {files}")
@@ -138,16 +138,16 @@ def _from_kubeconfig(files: str, context: str | None) -> Access:
     if not cluster.safe_get("proxy-url"):
         _skip_proxy_for_loopback(configuration)
     if not selected_context.get("user"):
-        return Access(configuration, lambda: None)
+        return ClusterAccess(configuration, lambda: None)
     entry = merged["users"].get_with_name(selected_context["user"])
     user: Mapping[str, Any] = entry.safe_get("user") or {}
     if user.get("tokenFile"):
         # A relative path is resolved against the directory of the kubeconfig file that contains it.
         base = Path(entry.path).resolve().parent
-        return Access(configuration, TokenFile(base / user["tokenFile"]))
+        return ClusterAccess(configuration, TokenFile(base / user["tokenFile"]))
     if user.get("exec") and not (configuration.api_key or configuration.cert_file):
         raise NotConfigured(f"the credential plugin {user['exec'].get('command')} gave nothing")
-    return Access(configuration, lambda: _authorization_header(configuration))
+    return ClusterAccess(configuration, lambda: _authorization_header(configuration))
 
 
 def _authorization_header(configuration: Configuration) -> str | None:

@@ -12,13 +12,19 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from hooks import names
-from hooks.cluster.answers import Json
 from hooks.cluster.connection import Connection
-from hooks.cluster.events import stamped
-from hooks.cluster.patches import amend
-from hooks.cluster.resources import DEPLOYMENTS, PODS, REPLICASETS, events, field_value
-from hooks.cluster.verbs import Verbs, found
-from hooks.drain.writes import Announcement, PatchDeployment
+from hooks.cluster.events import common_event_fields
+from hooks.cluster.patches import build_patch
+from hooks.cluster.resources import (
+    DEPLOYMENTS,
+    PODS,
+    REPLICASETS,
+    escape_field_value,
+    event_resource_of,
+)
+from hooks.cluster.responses import Json
+from hooks.cluster.verbs import ApiClient, none_if_not_found
+from hooks.drain.writes import DeploymentEvent, PatchDeployment
 
 
 class DrainApi(Protocol):
@@ -68,75 +74,83 @@ class DrainApi(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class DrainVerbs:
+class DrainApiClient:
     """Implements :class:`DrainApi`, the API calls of the graceful drain, on a real API server."""
 
     connection: Connection
 
-    def within(self, deadline: float) -> DrainVerbs:
+    def within(self, deadline: float) -> DrainApiClient:
         """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
-        return DrainVerbs(self.connection.within(deadline))
+        return DrainApiClient(self.connection.within(deadline))
 
-    def briefly(self, seconds: float) -> DrainVerbs:
+    def briefly(self, seconds: float) -> DrainApiClient:
         """Return a copy of this client whose deadline is at most ``seconds`` from now."""
-        return DrainVerbs(Verbs(self.connection).briefly(seconds).connection)
+        return DrainApiClient(ApiClient(self.connection).briefly(seconds).connection)
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
         """Return the named Pod, or None if it does not exist."""
-        return found(lambda: self.connection.get(PODS.one(name, namespace)))
+        return none_if_not_found(lambda: self.connection.get(PODS.object_path(name, namespace)))
 
     def get_replicaset(self, namespace: str, name: str) -> Json | None:
         """Return the named ReplicaSet, or None if it does not exist."""
-        return found(lambda: self.connection.get(REPLICASETS.one(name, namespace)))
+        return none_if_not_found(
+            lambda: self.connection.get(REPLICASETS.object_path(name, namespace))
+        )
 
     def get_deployment(self, namespace: str, name: str) -> Json | None:
         """Return the named Deployment, or None if it does not exist."""
-        return found(lambda: self.connection.get(DEPLOYMENTS.one(name, namespace)))
+        return none_if_not_found(
+            lambda: self.connection.get(DEPLOYMENTS.object_path(name, namespace))
+        )
 
     def get_node(self, name: str) -> Json | None:
         """Return the named Node, or None if it does not exist."""
-        return Verbs(self.connection).get_node(name)
+        return ApiClient(self.connection).get_node(name)
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
         """Return the Pods of a namespace that have all of the given labels."""
         query = {"labelSelector": ",".join(f"{key}={value}" for key, value in labels.items())}
-        return list(self.connection.items(PODS.every(namespace), query))
+        return list(self.connection.items(PODS.collection_path(namespace), query))
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
         """Return the Events with the given reason about any Node with the given name."""
-        node_selector = f"involvedObject.kind=Node,involvedObject.name={field_value(name)}"
+        node_selector = f"involvedObject.kind=Node,involvedObject.name={escape_field_value(name)}"
         query = {"fieldSelector": f"{node_selector},reason={reason}"}
-        return list(self.connection.items(events("v1").every(names.EVENT_NAMESPACE), query))
+        return list(
+            self.connection.items(
+                event_resource_of("v1").collection_path(names.EVENT_NAMESPACE), query
+            )
+        )
 
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
         """Apply a JSON Patch to a Deployment and return the patched Deployment.
 
         See :meth:`DrainApi.patch_deployment` for the errors.
         """
-        return self.connection.patch(DEPLOYMENTS.one(name, namespace), ops, ask=False)
+        return self.connection.patch(DEPLOYMENTS.object_path(name, namespace), ops, ask=False)
 
     def create_event(self, namespace: str, body: Json) -> bool:
         """Create an Event, with a timeout of one second. Return False if the Event already exists."""
-        return Verbs(self.connection).create_event(namespace, body)
+        return ApiClient(self.connection).create_event(namespace, body)
 
 
-def send(api: DrainApi, write: PatchDeployment, observed: Json) -> None:
+def send_deployment_patch(api: DrainApi, write: PatchDeployment, observed: Json) -> None:
     """Patch a Deployment with the annotations and the restart timestamp that ``write`` specifies.
 
     The patch is computed from ``observed``, the Deployment as it was last read. A patch that would
     change nothing is not sent. See :meth:`DrainApi.patch_deployment` for the errors.
     """
-    operations = amend(
+    operations = build_patch(
         observed, annotations=dict(write.annotations), restarted_at=write.restarted_at
     )
     if operations:
         api.patch_deployment(write.namespace, write.name, operations)
 
 
-def event_body(announcement: Announcement) -> Json:
+def event_body(announcement: DeploymentEvent) -> Json:
     """Return the events.k8s.io/v1 Event about a Deployment, to be created in the Deployment's namespace."""
     return {
         "apiVersion": "events.k8s.io/v1",
@@ -148,10 +162,10 @@ def event_body(announcement: Announcement) -> Json:
         "reportingInstance": names.DRAIN_CONTROLLER,
         "regarding": {
             "apiVersion": "apps/v1",
-            "kind": names.DEPLOYMENT,
+            "kind": names.DEPLOYMENT_KIND,
             "namespace": announcement.namespace,
             "name": announcement.regarding,
             "uid": announcement.regarding_uid,
         },
-        **stamped(announcement.at, announcement.note),
+        **common_event_fields(announcement.at, announcement.note),
     }

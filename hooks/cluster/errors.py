@@ -6,10 +6,10 @@ No exception from ``kubernetes`` or ``urllib3`` escapes :mod:`hooks.cluster`, so
 
 from __future__ import annotations
 
-from hooks.rotation.model.reader import Unanswered
+from hooks.rotation.model.reader import ReadError
 
 
-class ClusterError(Unanswered):
+class ClusterError(ReadError):
     """The base class of all errors from a call to the Kubernetes API. The message is one readable line."""
 
 
@@ -76,5 +76,5 @@ class Unavailable(ClusterError):
         self.retry_after = retry_after
 
 
-class OutOfTime(ClusterError):
+class DeadlineExceeded(ClusterError):
     """The API call was not sent, because the deadline of the sync or webhook request had passed."""

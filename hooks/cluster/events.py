@@ -15,20 +15,20 @@ from datetime import datetime
 from typing import Final, Protocol
 
 from hooks import names
-from hooks.cluster.answers import Json
-from hooks.cluster.errors import ClusterError, OutOfTime, Unavailable
-from hooks.cluster.verbs import EVENT_TIME
+from hooks.cluster.errors import ClusterError, DeadlineExceeded, Unavailable
+from hooks.cluster.responses import Json
+from hooks.cluster.verbs import EVENT_TIMEOUT
 from hooks.lru import LRUCache
-from hooks.rotation.model.durations import format_stamp
-from hooks.rotation.model.writes import Announce
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.writes import EmitEvent
 
-LONGEST_NOTE: Final = 1000
+MAX_NOTE_BYTES: Final = 1000
 """The maximum length of an Event's ``note`` in bytes. The API server rejects more than 1024."""
-LONGEST_MEMORY: Final = 100_000
+EVENT_CACHE_SIZE: Final = 100_000
 """The maximum number of Event names to cache. The least recently used name is dropped first."""
-PAUSE: Final = 10
+EVENT_RETRY_SYNCS: Final = 10
 """The number of syncs to wait before retrying an Event when the API server was unavailable."""
-MOST_AT_ONCE: Final = 20
+MAX_EVENTS_PER_SYNC: Final = 20
 """The maximum number of Events that a sync creates after its writes. The next sync creates the rest."""
 
 
@@ -57,24 +57,24 @@ class EventCache:
 
     def __init__(self, pause: int = 0) -> None:
         self._pause = pause
-        self._done: LRUCache[str, str] = LRUCache(LONGEST_MEMORY)
-        self._remaining_skips: LRUCache[str, int] = LRUCache(LONGEST_MEMORY)
-        self._counted: LRUCache[str, str] = LRUCache(LONGEST_MEMORY)
+        self._done: LRUCache[str, str] = LRUCache(EVENT_CACHE_SIZE)
+        self._remaining_skips: LRUCache[str, int] = LRUCache(EVENT_CACHE_SIZE)
+        self._counted: LRUCache[str, str] = LRUCache(EVENT_CACHE_SIZE)
 
-    def knows(self, name: str) -> bool:
+    def is_done(self, name: str) -> bool:
         """Return whether the Event with this name is cached as needing no further API call.
 
         The lookup marks the name as recently used, which keeps it in the cache.
         """
         return self._done.get(name) is not None
 
-    def is_due(self, name: str) -> bool:
+    def should_create(self, name: str) -> bool:
         """Return whether the caller should try to create the Event with this name now.
 
         Return False if the Event needs no further API call, or is paused after a failed attempt.
         Each call for a paused Event shortens the pause by one.
         """
-        if self.knows(name):
+        if self.is_done(name):
             return False
         skips = self._remaining_skips.get(name)
         if not skips:
@@ -108,7 +108,7 @@ class EventRecorder:
         self._cache = cache
         self.counted: set[str] = set()
 
-    def record(self, write: Announce) -> None:
+    def record(self, write: EmitEvent) -> None:
         """Create the Event that ``write`` describes, unless the cache says to skip it.
 
         API errors are ignored, except for OutOfTime, which means that no request was sent.
@@ -122,32 +122,32 @@ class EventRecorder:
         """
         self._create(self._api, body)
 
-    def record_if_in_time(self, events: Iterable[Announce]) -> None:
+    def record_best_effort(self, events: Iterable[EmitEvent]) -> None:
         """Create the Events that report on a finished sync, spending at most one second on all of them.
 
         This method never raises. Events that it has no time for are left for the next sync.
         """
-        due = [event for event in events if self._cache.is_due(event.name)]
+        due = [event for event in events if self._cache.should_create(event.name)]
         if not due:
             return
-        api = self._api.briefly(EVENT_TIME)
+        api = self._api.briefly(EVENT_TIMEOUT)
         try:
-            for event in due[:MOST_AT_ONCE]:
+            for event in due[:MAX_EVENTS_PER_SYNC]:
                 if not self._create(api, event_body(event)):
                     return
-        except OutOfTime:
+        except DeadlineExceeded:
             return
 
     def _create(self, api: EventApi, body: Json) -> bool:
         """Create an Event unless the cache says to skip it. Return False only if the API call failed."""
         name = body["metadata"]["name"]
-        if not self._cache.is_due(name):
+        if not self._cache.should_create(name):
             return True
         created: bool | None = None
         try:
             created = api.create_event(body["metadata"]["namespace"], body)
             self._cache.remember(name)
-        except OutOfTime:
+        except DeadlineExceeded:
             raise
         except Unavailable:
             self._cache.fail(name)
@@ -158,7 +158,7 @@ class EventRecorder:
         return created is not None
 
 
-def event_body(write: Announce) -> Json:
+def event_body(write: EmitEvent) -> Json:
     """Return the events.k8s.io/v1 Event about a NodePool or NodeClaim that ``write`` describes.
 
     These kinds are cluster-scoped, so the Event belongs in the ``default`` namespace.
@@ -178,14 +178,14 @@ def event_body(write: Announce) -> Json:
         "reason": write.reason,
         "type": "Warning" if write.warning else "Normal",
         "regarding": {key: value for key, value in regarding.items() if value},
-        **stamped(write.at, write.note),
+        **common_event_fields(write.at, write.note),
     }
 
 
-def stamped(at: datetime, note: str) -> Json:
+def common_event_fields(at: datetime, note: str) -> Json:
     """Return the fields that all Events share: ``eventTime``, ``reportingController`` and ``note``."""
     return {
-        "eventTime": format_stamp(at).removesuffix("Z") + ".000000Z",
+        "eventTime": format_timestamp(at).removesuffix("Z") + ".000000Z",
         "reportingController": names.REPORTING_CONTROLLER,
-        "note": note.encode()[:LONGEST_NOTE].decode(errors="ignore"),
+        "note": note.encode()[:MAX_NOTE_BYTES].decode(errors="ignore"),
     }

@@ -11,7 +11,9 @@ from hooks.protocol.errors import ShapeError
 Value = TypeVar("Value")
 
 
-def parse_live(parse: Callable[[dict[str, Any]], Value], what: str, live: dict[str, Any]) -> Value:
+def parse_api_object(
+    parse: Callable[[dict[str, Any]], Value], what: str, live: dict[str, Any]
+) -> Value:
     """Parse an object that was read from the API server. Raise MalformedObject if it is invalid.
 
     ``what`` names the object in the error message, for example "NodePool api". The parser's

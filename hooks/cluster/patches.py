@@ -10,9 +10,9 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 
 from hooks import names
-from hooks.cluster.answers import Json
+from hooks.cluster.responses import Json
 
-NOTHING: Mapping[str, str | None] = MappingProxyType({})
+NO_CHANGES: Mapping[str, str | None] = MappingProxyType({})
 
 
 def pointer(*keys: str) -> str:
@@ -20,11 +20,11 @@ def pointer(*keys: str) -> str:
     return "".join("/" + key.replace("~", "~0").replace("/", "~1") for key in keys)
 
 
-def amend(
+def build_patch(
     observed: Json,
     *,
-    annotations: Mapping[str, str | None] = NOTHING,
-    labels: Mapping[str, str | None] = NOTHING,
+    annotations: Mapping[str, str | None] = NO_CHANGES,
+    labels: Mapping[str, str | None] = NO_CHANGES,
     unschedulable: bool | None = None,
     restarted_at: str | None = None,
 ) -> list[Json]:

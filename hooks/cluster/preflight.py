@@ -20,7 +20,7 @@ from hooks.cluster.resources import (
     Resource,
 )
 
-PROBE: Final = "noderotation-preflight"
+PROBE_NAME: Final = "noderotation-preflight"
 """The object name to request when checking the ``get`` permission.
 
 The object does not need to exist. The API server checks permissions first, so NotFound proves that
@@ -44,7 +44,7 @@ def preflight(connection: Connection) -> str | None:
         return str(error)
 
 
-def unreachable(connection: Connection) -> str | None:
+def connection_error_of(connection: Connection) -> str | None:
     """Return a one-line error message if the API server cannot be reached, or None if it responds.
 
     The check reads ``/version``, which is the cheapest authenticated request.
@@ -58,7 +58,7 @@ def unreachable(connection: Connection) -> str | None:
 
 def is_ready(connection: Connection) -> bool:
     """Return whether the API server responds successfully to a request for ``/version``."""
-    return unreachable(connection) is None
+    return connection_error_of(connection) is None
 
 
 def _missing_kind(connection: Connection) -> str | None:
@@ -92,7 +92,7 @@ def _missing_permission(connection: Connection) -> str | None:
 
 def _probe_permission(connection: Connection, resource: Resource) -> Refused | None:
     try:
-        connection.get(resource.one(PROBE))
+        connection.get(resource.object_path(PROBE_NAME))
     except NotFound:
         return None
     except Refused as refused:

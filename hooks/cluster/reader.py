@@ -15,27 +15,33 @@ from typing import Final, TypeAlias, TypeVar
 
 from hooks import names
 from hooks.cluster import resources
-from hooks.cluster.answers import Json
 from hooks.cluster.errors import NotServed, Refused
-from hooks.cluster.parsing import parse_live
+from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.resources import Resource
+from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
 from hooks.drain.facts import is_opted_out
-from hooks.drain.rollout import obstacle
+from hooks.drain.rollout import find_obstacle
 from hooks.lru import LRUCache
 from hooks.protocol.apps import parse_deployment
-from hooks.protocol.core import parse_any_pod, parse_budget, parse_daemon_set, parse_node, parse_pod
+from hooks.protocol.core import (
+    parse_daemon_set,
+    parse_node,
+    parse_pdb,
+    parse_pod,
+    parse_pod_leniently,
+)
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volume_name
 from hooks.rotation.model.objects import Budget, Claim, Node, Pod, Pool, Volume
-from hooks.rotation.model.reader import TooMany
+from hooks.rotation.model.reader import ListTooLongError
 
 Value = TypeVar("Value")
 VolumeCache: TypeAlias = LRUCache[tuple[str, str, str], Volume]
 
-TOO_MANY: Final = 500
+LIST_LIMIT: Final = 500
 """The size at which listing all Nodes, or all Pods of a namespace, is abandoned to limit memory use."""
-MOMENT: Final = 2.0
+OPTIONAL_READ_TIMEOUT: Final = 2.0
 """The total number of seconds allowed for optional reads, such as those that add detail to an Event.
 
 The limit leaves the sync enough time for its writes.
@@ -43,7 +49,7 @@ The limit leaves the sync enough time for its writes.
 
 
 @dataclass(frozen=True, slots=True)
-class LiveReader:
+class ApiReader:
     """Implements :class:`hooks.rotation.model.reader.Reader` by reading from the API server.
 
     ``namespace`` is the namespace of the placeholder Pods. Every method raises a
@@ -55,9 +61,9 @@ class LiveReader:
     volumes: VolumeCache = field(default_factory=lambda: LRUCache(0))
     enabled_annotation: str = ""
 
-    def briefly(self) -> LiveReader:
-        """Return a reader for optional reads, which together may take at most :data:`MOMENT` seconds."""
-        return replace(self, api=self.api.briefly(MOMENT))
+    def briefly(self) -> ApiReader:
+        """Return a reader for optional reads, which share one short timeout."""
+        return replace(self, api=self.api.briefly(OPTIONAL_READ_TIMEOUT))
 
     def pool(self, name: str) -> Pool | None:
         """Read the named NodePool from the API server. Return None if it does not exist."""
@@ -74,7 +80,7 @@ class LiveReader:
     def pods_on(self, node: str) -> tuple[Pod, ...]:
         """Return the Pods of all namespaces that are bound to the named Node."""
         return tuple(
-            parse_live(parse_any_pod, f"a Pod on Node {node}", pod)
+            parse_api_object(parse_pod_leniently, f"a Pod on Node {node}", pod)
             for pod in self.api.list_pods_on(node)
         )
 
@@ -84,24 +90,24 @@ class LiveReader:
 
     def budgets(self) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of all namespaces."""
-        return self._list(parse_budget, "a PodDisruptionBudget", resources.PODDISRUPTIONBUDGETS)
+        return self._list(parse_pdb, "a PodDisruptionBudget", resources.PODDISRUPTIONBUDGETS)
 
     def pools(self) -> tuple[Pool, ...]:
         """Return all NodePools in the cluster."""
         return self._list(parse_nodepool, "a NodePool", resources.NODEPOOLS)
 
     def all_nodes(self) -> tuple[Node, ...]:
-        """Return all Nodes. Raise TooMany if there are :data:`TOO_MANY` or more."""
-        return self._list(parse_node, "a Node", resources.NODES, most=TOO_MANY)
+        """Return all Nodes. Raise TooMany if there are :data:`LIST_LIMIT` or more."""
+        return self._list(parse_node, "a Node", resources.NODES, most=LIST_LIMIT)
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """Return all Pods of a namespace. Raise TooMany if there are :data:`TOO_MANY` or more."""
-        fields = f"metadata.namespace={resources.field_value(namespace)}"
-        return self._list(parse_any_pod, "a Pod", resources.PODS, fields, TOO_MANY)
+        """Return all Pods of a namespace. Raise TooMany if there are :data:`LIST_LIMIT` or more."""
+        fields = f"metadata.namespace={resources.escape_field_value(namespace)}"
+        return self._list(parse_pod_leniently, "a Pod", resources.PODS, fields, LIST_LIMIT)
 
     def pending_pods(self) -> tuple[Pod, ...]:
         """Return the Pods of all namespaces that are in the Pending phase."""
-        return self._list(parse_any_pod, "a Pod", resources.PODS, "status.phase=Pending")
+        return self._list(parse_pod_leniently, "a Pod", resources.PODS, "status.phase=Pending")
 
     def daemon_sets(self) -> tuple[Pod, ...]:
         """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node.
@@ -127,7 +133,7 @@ class LiveReader:
         obj = self._get_optional(resources.PERSISTENTVOLUMES, name) if name else None
         if obj is None:
             return volume
-        resolved = parse_live(partial(parse_volume, volume), f"PersistentVolume {name}", obj)
+        resolved = parse_api_object(partial(parse_volume, volume), f"PersistentVolume {name}", obj)
         self.volumes.put(key, resolved)
         return resolved
 
@@ -155,7 +161,7 @@ class LiveReader:
         )
         parsed = _parse_optional(parse_deployment, f"Deployment {deployment}", obj)
         return parsed is None or not (
-            obstacle(parsed) or is_opted_out(parsed, self.enabled_annotation)
+            find_obstacle(parsed) or is_opted_out(parsed, self.enabled_annotation)
         )
 
     def _list(
@@ -168,8 +174,8 @@ class LiveReader:
     ) -> tuple[Value, ...]:
         items = self.api.list_all(kind, fields, most)
         if len(items) == most:
-            raise TooMany(f"there are {most} {kind.plural} or more")
-        return tuple(parse_live(parse, what, obj) for obj in items)
+            raise ListTooLongError(f"there are {most} {kind.plural} or more")
+        return tuple(parse_api_object(parse, what, obj) for obj in items)
 
     def _get_optional(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         return _if_allowed(lambda: self.api.get_one(kind, name, namespace))
@@ -191,4 +197,4 @@ def _if_allowed(read: Callable[[], Value]) -> Value | None:
 
 
 def _parse_optional(parse: Callable[[object], Value], what: str, obj: Json | None) -> Value | None:
-    return None if obj is None else parse_live(parse, what, obj)
+    return None if obj is None else parse_api_object(parse, what, obj)

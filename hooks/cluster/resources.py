@@ -22,18 +22,18 @@ class Resource:
     group_path: str
     plural: str
 
-    def every(self, namespace: str | None = None) -> str:
+    def collection_path(self, namespace: str | None = None) -> str:
         """Return the API path of all objects in a namespace, or in the cluster if ``namespace`` is None."""
         if namespace is None:
             return f"{self.group_path}/{self.plural}"
         return f"{self.group_path}/namespaces/{_path_segment(namespace)}/{self.plural}"
 
-    def one(self, name: str, namespace: str | None = None) -> str:
+    def object_path(self, name: str, namespace: str | None = None) -> str:
         """Return the API path of one object. Raise NotFound if the name is not a valid path segment."""
-        return f"{self.every(namespace)}/{_path_segment(name)}"
+        return f"{self.collection_path(namespace)}/{_path_segment(name)}"
 
 
-def field_value(value: str) -> str:
+def escape_field_value(value: str) -> str:
     r"""Escape ``\``, ``,`` and ``=`` in a value, so that the value can be used in a field selector."""
     return value.replace("\\", "\\\\").replace(",", "\\,").replace("=", "\\=")
 
@@ -64,6 +64,6 @@ DECORATORCONTROLLERS: Final = Resource(
 )
 
 
-def events(api_version: str) -> Resource:
+def event_resource_of(api_version: str) -> Resource:
     """Return the Event resource for an apiVersion, which is either ``v1`` or ``events.k8s.io/v1``."""
     return Resource("/api/v1" if api_version == "v1" else f"/apis/{api_version}", "events")

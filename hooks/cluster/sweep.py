@@ -19,12 +19,11 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.cluster.answers import Json
 from hooks.cluster.bulk import BulkEditor, Change, Failure, Kind
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import ClusterError, MalformedObject, NotFound, NotServed
-from hooks.cluster.parsing import parse_live
-from hooks.cluster.patches import amend
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.patches import build_patch
 from hooks.cluster.resources import (
     DECORATORCONTROLLERS,
     DEPLOYMENTS,
@@ -34,12 +33,13 @@ from hooks.cluster.resources import (
     PODS,
     REPLICASETS,
 )
+from hooks.cluster.responses import Json
 from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.cleanup.orphans import is_forgotten
-from hooks.rotation.cleanup.sweep import CLAIM_KEYS, POOL_KEYS, Mark, is_stale, mark_of
+from hooks.rotation.cleanup.orphans import is_orphaned_claim
+from hooks.rotation.cleanup.sweep import CLAIM_KEYS, POOL_KEYS, RotationMarker, is_stale, marker_of
 from hooks.rotation.model.objects import ClaimState, Node, Pool
-from hooks.rotation.state.annotations import attempt_over
+from hooks.rotation.state.annotations import record_attempt_end
 from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.node_marks import unprotect_change
 from hooks.rotation.successor.placeholder import label_value
@@ -48,14 +48,14 @@ NODEPOOL: Final = Kind("NodePool", NODEPOOLS, custom=True)
 NODECLAIM: Final = Kind("NodeClaim", NODECLAIMS, custom=True)
 NODE: Final = Kind("Node", NODES)
 POD: Final = Kind("Pod", PODS)
-DEPLOYMENT: Final = Kind(names.DEPLOYMENT, DEPLOYMENTS)
+DEPLOYMENT: Final = Kind(names.DEPLOYMENT_KIND, DEPLOYMENTS)
 REPLICASET: Final = Kind("ReplicaSet", REPLICASETS)
 
-STALE_LIMIT: Final = 60.0
+STARTUP_SWEEP_TIMEOUT: Final = 60.0
 """The time limit of the cleanup at startup, in seconds. Objects that are not reached are left unchanged."""
-ATTEMPTS: Final = 4
+MAX_PATCH_ATTEMPTS: Final = 4
 """How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
-MARKS: Final = (names.SURGE_FOR, names.DO_NOT_DISRUPT_OWNED, names.CORDONED)
+MARKER_KEYS: Final = (names.SURGE_FOR, names.DO_NOT_DISRUPT_OWNED, names.CORDONED)
 """The annotation and label keys that show that noderotation marked a Node or created a placeholder Pod."""
 DRAIN_KEYS: Final = (
     names.DRAIN_RESTARTED_AT,
@@ -70,19 +70,19 @@ in the Pod template also stays, because removing it would change the template an
 """
 
 
-class StillActive(ClusterError):
+class ControllerStillInstalled(ClusterError):
     """The cleanup was refused because the DecoratorController still exists and would undo it."""
 
 
 @dataclass(frozen=True, slots=True)
-class Swept:
+class SweepResult:
     """The result of a cleanup: the objects that were changed, and those that could not be changed."""
 
     changes: tuple[Change, ...] = ()
     failures: tuple[Failure, ...] = ()
 
 
-def sweep_stale(connection: Connection, namespace: str, now: datetime) -> Swept:
+def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepResult:
     """Clean up the placeholder Pods, Nodes and NodeClaims that belong to no active rotation.
 
     A rotation is active if a NodePool's ``active-rotation`` annotation names its NodeClaim. Stale
@@ -97,11 +97,11 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> Swept:
     A rotation that the original Go controller (node-rotation-controller) started is taken over: its
     placeholder Pod is deleted, and its Nodes get the ``surge-for`` label.
     """
-    editor = BulkEditor(connection.within(connection.clock() + STALE_LIMIT), attempts=1)
-    pods = editor.collect(POD, MARKS, namespace) or []
-    nodes = editor.collect(NODE, MARKS) or []
-    claims = editor.collect(NODECLAIM, (names.STATE,)) or []
-    annotated_pools = editor.collect(NODEPOOL, POOL_KEYS)
+    editor = BulkEditor(connection.within(connection.clock() + STARTUP_SWEEP_TIMEOUT), attempts=1)
+    pods = editor.list_with_keys(POD, MARKER_KEYS, namespace) or []
+    nodes = editor.list_with_keys(NODE, MARKER_KEYS) or []
+    claims = editor.list_with_keys(NODECLAIM, (names.STATE,)) or []
+    annotated_pools = editor.list_with_keys(NODEPOOL, POOL_KEYS)
     pools = None if annotated_pools is None else _parse_pools(editor, annotated_pools)
     if annotated_pools is None or pools is None:
         # Without the NodePools' active-rotation annotations, nothing can be identified as stale.
@@ -110,13 +110,13 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> Swept:
         if _is_from_go_controller(pod) or is_stale(_placeholder_mark(pod), pools):
             _delete_placeholder(editor, pod)
     for node in nodes:
-        editor.amend(NODE, node, lambda obj: _unprotect_or_label_patch(obj, pools))
+        editor.patch(NODE, node, lambda obj: _unprotect_or_label_patch(obj, pools))
     for claim in claims:
-        editor.amend(NODECLAIM, claim, lambda obj: _fail_if_orphaned_patch(obj, pools, now))
+        editor.patch(NODECLAIM, claim, lambda obj: _fail_if_orphaned_patch(obj, pools, now))
     return _result(editor)
 
 
-def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) -> Swept:
+def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) -> SweepResult:
     """Remove all of noderotation's annotations, labels and placeholder Pods, in order to uninstall it.
 
     The NodePools are cleaned first, each with a single patch, and then the other objects.
@@ -126,40 +126,44 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
     Unless this is a dry run, raise StillActive if noderotation's DecoratorController still exists,
     or another ClusterError if that check fails.
     """
-    if not dry_run and is_active(connection):
-        raise StillActive(
+    if not dry_run and is_controller_installed(connection):
+        raise ControllerStillInstalled(
             f"DecoratorController {names.DECORATOR_CONTROLLER} still exists and would undo the "
             f"sweep: delete it first (kubectl delete decoratorcontroller "
             f"{names.DECORATOR_CONTROLLER})"
         )
-    editor = BulkEditor(connection, ATTEMPTS, dry_run=dry_run)
-    for pool in editor.collect(NODEPOOL, POOL_KEYS) or []:
-        editor.amend(NODEPOOL, pool, lambda obj: amend(obj, annotations=_removals(POOL_KEYS)))
-    for pod in editor.collect(POD, MARKS, namespace) or []:
+    editor = BulkEditor(connection, MAX_PATCH_ATTEMPTS, dry_run=dry_run)
+    for pool in editor.list_with_keys(NODEPOOL, POOL_KEYS) or []:
+        editor.patch(NODEPOOL, pool, lambda obj: build_patch(obj, annotations=_removals(POOL_KEYS)))
+    for pod in editor.list_with_keys(POD, MARKER_KEYS, namespace) or []:
         _delete_placeholder(editor, pod)
-    for node in editor.collect(NODE, MARKS) or []:
-        editor.amend(NODE, node, lambda obj: _unprotect_patch(obj, _parse_node(obj)))
-    for claim in editor.collect(NODECLAIM, CLAIM_KEYS) or []:
-        editor.amend(NODECLAIM, claim, lambda obj: amend(obj, annotations=_removals(CLAIM_KEYS)))
+    for node in editor.list_with_keys(NODE, MARKER_KEYS) or []:
+        editor.patch(NODE, node, lambda obj: _unprotect_patch(obj, _parse_node(obj)))
+    for claim in editor.list_with_keys(NODECLAIM, CLAIM_KEYS) or []:
+        editor.patch(
+            NODECLAIM, claim, lambda obj: build_patch(obj, annotations=_removals(CLAIM_KEYS))
+        )
     # The Deployment controller copies a Deployment's annotations to its ReplicaSets and never
     # removes them there. `kubectl rollout undo` would copy them back to the Deployment.
     for kind in (DEPLOYMENT, REPLICASET):
-        for workload in editor.collect(kind, DRAIN_KEYS) or []:
-            editor.amend(kind, workload, lambda obj: amend(obj, annotations=_removals(DRAIN_KEYS)))
+        for workload in editor.list_with_keys(kind, DRAIN_KEYS) or []:
+            editor.patch(
+                kind, workload, lambda obj: build_patch(obj, annotations=_removals(DRAIN_KEYS))
+            )
     return _result(editor)
 
 
-def is_active(connection: Connection) -> bool:
+def is_controller_installed(connection: Connection) -> bool:
     """Return whether noderotation's DecoratorController for NodePools exists in the cluster."""
     try:
-        connection.get(DECORATORCONTROLLERS.one(names.DECORATOR_CONTROLLER))
+        connection.get(DECORATORCONTROLLERS.object_path(names.DECORATOR_CONTROLLER))
     except (NotFound, NotServed):
         return False
     return True
 
 
-def _result(editor: BulkEditor) -> Swept:
-    return Swept(tuple(editor.changes), tuple(editor.failures))
+def _result(editor: BulkEditor) -> SweepResult:
+    return SweepResult(tuple(editor.changes), tuple(editor.failures))
 
 
 def _delete_placeholder(editor: BulkEditor, pod: Json) -> None:
@@ -173,7 +177,7 @@ def _parse_pools(editor: BulkEditor, objects: Sequence[Json]) -> list[Pool] | No
             lane
             for pool in objects
             for lane in lanes_of(
-                parse_live(parse_nodepool, f"NodePool {pool['metadata']['name']}", pool)
+                parse_api_object(parse_nodepool, f"NodePool {pool['metadata']['name']}", pool)
             )
         ]
     except MalformedObject as error:
@@ -192,10 +196,10 @@ def _is_from_go_controller(pod: Json) -> bool:
     return names.NODEPOOL_LABEL in (meta.get("labels") or {}) and not meta.get("ownerReferences")
 
 
-def _placeholder_mark(pod: Json) -> Mark:
+def _placeholder_mark(pod: Json) -> RotationMarker:
     meta = pod["metadata"]
     selector = (pod.get("spec") or {}).get("nodeSelector") or {}
-    return Mark(
+    return RotationMarker(
         claim=(meta.get("annotations") or {}).get(names.SURGE_FOR),
         label=(meta.get("labels") or {}).get(names.SURGE_FOR),
         pool=selector.get(names.NODEPOOL_LABEL),
@@ -203,14 +207,14 @@ def _placeholder_mark(pod: Json) -> Mark:
 
 
 def _parse_node(obj: Json) -> Node:
-    return parse_live(parse_node, f"Node {obj['metadata']['name']}", obj)
+    return parse_api_object(parse_node, f"Node {obj['metadata']['name']}", obj)
 
 
 def _unprotect_patch(obj: Json, node: Node) -> list[Json]:
     change = unprotect_change(node)
     if change is None:
         return []
-    return amend(
+    return build_patch(
         obj,
         annotations=change.annotations,
         labels=change.labels,
@@ -225,18 +229,18 @@ def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
     Metacontroller selects Nodes by this label, and the original Go controller does not set it.
     """
     node = _parse_node(obj)
-    if is_stale(mark_of(node), pools):
+    if is_stale(marker_of(node), pools):
         return _unprotect_patch(obj, node)
     if node.surge_for is None:
         return []
-    return amend(obj, labels={names.SURGE_FOR: label_value(node.surge_for)})
+    return build_patch(obj, labels={names.SURGE_FOR: label_value(node.surge_for)})
 
 
 def _fail_if_orphaned_patch(obj: Json, pools: Sequence[Pool], now: datetime) -> list[Json]:
-    claim = parse_live(parse_nodeclaim, f"NodeClaim {obj['metadata']['name']}", obj)
-    if not is_forgotten(claim, pools):
+    claim = parse_api_object(parse_nodeclaim, f"NodeClaim {obj['metadata']['name']}", obj)
+    if not is_orphaned_claim(claim, pools):
         return []
-    return amend(obj, annotations=attempt_over(ClaimState.FAILED, now))
+    return build_patch(obj, annotations=record_attempt_end(ClaimState.FAILED, now))
 
 
 def _removals(keys: Iterable[str]) -> dict[str, str | None]:

@@ -11,7 +11,6 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import Final, Protocol
 
-from hooks.cluster.answers import Json
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import AlreadyExists, NotFound
 from hooks.cluster.resources import (
@@ -20,11 +19,12 @@ from hooks.cluster.resources import (
     NODES,
     PODS,
     Resource,
-    events,
-    field_value,
+    escape_field_value,
+    event_resource_of,
 )
+from hooks.cluster.responses import Json
 
-EVENT_TIME: Final = 1.0
+EVENT_TIMEOUT: Final = 1.0
 """The timeout for creating one Event, in seconds."""
 
 
@@ -93,52 +93,52 @@ class Api(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Verbs:
+class ApiClient:
     """Implements :class:`Api`, the API calls of a NodePool sync, on a real API server."""
 
     connection: Connection
 
-    def within(self, deadline: float) -> Verbs:
+    def within(self, deadline: float) -> ApiClient:
         """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
         return replace(self, connection=self.connection.within(deadline))
 
-    def briefly(self, seconds: float) -> Verbs:
+    def briefly(self, seconds: float) -> ApiClient:
         """Return a copy of this client whose deadline is at most ``seconds`` from now."""
         deadline = self.connection.clock() + seconds
         return self.within(min(self.connection.deadline, deadline))
 
     def get_nodepool(self, name: str) -> Json | None:
         """Return the named NodePool, or None if it does not exist."""
-        return found(lambda: self.connection.get(NODEPOOLS.one(name)))
+        return none_if_not_found(lambda: self.connection.get(NODEPOOLS.object_path(name)))
 
     def get_nodeclaim(self, name: str) -> Json | None:
         """Return the named NodeClaim, or None if it does not exist."""
-        return found(lambda: self.connection.get(NODECLAIMS.one(name)))
+        return none_if_not_found(lambda: self.connection.get(NODECLAIMS.object_path(name)))
 
     def get_node(self, name: str) -> Json | None:
         """Return the named Node, or None if it does not exist."""
-        return found(lambda: self.connection.get(NODES.one(name)))
+        return none_if_not_found(lambda: self.connection.get(NODES.object_path(name)))
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
         """Return the named Pod, or None if it does not exist."""
-        return found(lambda: self.connection.get(PODS.one(name, namespace)))
+        return none_if_not_found(lambda: self.connection.get(PODS.object_path(name, namespace)))
 
     def list_pods_on(self, node: str) -> list[Json]:
         """Return the Pods of all namespaces that are bound to the named Node."""
         if not node:
             # An empty node name would select all unscheduled Pods.
             return []
-        return self.list_all(PODS, f"spec.nodeName={field_value(node)}")
+        return self.list_all(PODS, f"spec.nodeName={escape_field_value(node)}")
 
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         """Return the named object of the given kind, or None if it does not exist.
 
         This method serves the kinds that the hook server only reads.
         """
-        return found(lambda: self.connection.get(kind.one(name, namespace)))
+        return none_if_not_found(lambda: self.connection.get(kind.object_path(name, namespace)))
 
     def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
         """Return the objects of a kind, in all namespaces, that match the field selector ``fields``.
@@ -146,28 +146,28 @@ class Verbs:
         If ``most`` is given, return at most that many objects.
         """
         query = {"fieldSelector": fields} if fields else {}
-        return list(islice(self.connection.items(kind.every(), query), most))
+        return list(islice(self.connection.items(kind.collection_path(), query), most))
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
         """Apply a JSON Patch to a NodeClaim and return the patched NodeClaim.
 
         Raise NotFound if the NodeClaim does not exist, and Conflict if a ``test`` operation fails.
         """
-        return self.connection.patch(NODECLAIMS.one(name), ops)
+        return self.connection.patch(NODECLAIMS.object_path(name), ops)
 
     def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
         """Apply a JSON Patch to a Node and return the patched Node.
 
         Raise NotFound if the Node does not exist, and Conflict if a ``test`` operation fails.
         """
-        return self.connection.patch(NODES.one(name), ops)
+        return self.connection.patch(NODES.object_path(name), ops)
 
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
         """Delete a NodeClaim, provided that its UID and resourceVersion match.
 
         Raise NotFound if the NodeClaim does not exist, and Conflict if either value differs.
         """
-        path = NODECLAIMS.one(name)
+        path = NODECLAIMS.object_path(name)
         self.connection.delete(path, uid=uid, resource_version=resource_version)
 
     def create_event(self, namespace: str, body: Json) -> bool:
@@ -176,15 +176,17 @@ class Verbs:
         The timeout is one second, so that an Event API that hangs leaves time for the following
         writes.
         """
-        connection = self.briefly(EVENT_TIME).connection
+        connection = self.briefly(EVENT_TIMEOUT).connection
         try:
-            connection.create(events(body["apiVersion"]).every(namespace), body)
+            connection.create(
+                event_resource_of(body["apiVersion"]).collection_path(namespace), body
+            )
         except AlreadyExists:
             return False
         return True
 
 
-def found(read: Callable[[], Json]) -> Json | None:
+def none_if_not_found(read: Callable[[], Json]) -> Json | None:
     """Return the object that ``read`` fetches, or None if ``read`` raises NotFound."""
     try:
         return read()

@@ -13,13 +13,13 @@ from typing import Final
 from hooks import names
 from hooks.drain.facts import Facts
 from hooks.drain.model import Deployment, ReadFailure
-from hooks.drain.nodes import remedy
+from hooks.drain.nodes import scheduling_advice
 from hooks.drain.reasons import Answer, Reason
-from hooks.drain.rollout import Obstacle, obstacle
-from hooks.drain.tracking import findings, format_span, format_stamp, timeout_of
-from hooks.drain.writes import Announcement, Finding, PatchDeployment, announcement, patch
+from hooks.drain.rollout import Obstacle, find_obstacle
+from hooks.drain.tracking import format_span, format_stamp, timeout_of, validate_annotations
+from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
 
-SOFTWARE: Final = "noderotation graceful-drain"
+MESSAGE_PREFIX: Final = "noderotation graceful-drain"
 """The prefix of every message and warning that is sent to the client that asked for the eviction."""
 ADVICE: Final = {
     Obstacle.PAUSED: "resume it",
@@ -40,12 +40,12 @@ class Consequences:
     warnings: tuple[str, ...] = ()
     """The AdmissionReview warnings that the client sees when the eviction is allowed."""
     patch: PatchDeployment | None = None
-    announcements: tuple[Announcement, ...] = ()
+    announcements: tuple[DeploymentEvent, ...] = ()
     counts: bool = False
     """Whether this denial counts towards the maximum time for which the Pod's eviction may be denied.
 
     False if the denial is due to a rollout that was requested for another Pod. The time of the first
-    denial that counts is kept in :class:`hooks.drain.model.Remembered`.
+    denial that counts is kept in :class:`hooks.drain.model.DenialHistory`.
     """
 
 
@@ -62,7 +62,7 @@ class Verdict:
     message: str = ""
     warnings: tuple[str, ...] = ()
     patch: PatchDeployment | None = None
-    announcements: tuple[Announcement, ...] = ()
+    announcements: tuple[DeploymentEvent, ...] = ()
     findings: tuple[Finding, ...] = ()
     deployment: str = ""
     """The Deployment's namespace/name, for the log. Empty if no Deployment was read."""
@@ -70,7 +70,9 @@ class Verdict:
     """Whether this denial counts towards the maximum time for which the Pod's eviction may be denied."""
 
 
-def verdict(facts: Facts, answer: Answer, reason: Reason, consequences: Consequences) -> Verdict:
+def build_verdict(
+    facts: Facts, answer: Answer, reason: Reason, consequences: Consequences
+) -> Verdict:
     """Return the verdict that combines a decision table row's answer, reason, messages, patch and Events.
 
     If the Pod's Deployment has been read, the verdict also lists the Deployment's invalid annotations.
@@ -84,13 +86,13 @@ def verdict(facts: Facts, answer: Answer, reason: Reason, consequences: Conseque
         warnings=consequences.warnings,
         patch=consequences.patch,
         announcements=consequences.announcements,
-        findings=findings(deployment, facts.terms) if deployment else (),
+        findings=validate_annotations(deployment, facts.terms) if deployment else (),
         deployment=_name(deployment) if deployment else "",
         counts=consequences.counts,
     )
 
 
-def nothing(_: Facts) -> Consequences:
+def no_consequences(_: Facts) -> Consequences:
     """Return no message, patch or Event, for an eviction decision that needs no explanation."""
     return Consequences()
 
@@ -112,7 +114,7 @@ def pod_not_read(facts: Facts) -> Consequences:
     """
     review = facts.review
     return Consequences(
-        f"{SOFTWARE}: Pod {review.namespace}/{review.pod} can't be read"
+        f"{MESSAGE_PREFIX}: Pod {review.namespace}/{review.pod} can't be read"
         f" ({_read_error(facts.case.pod)}); try again",
         counts=True,
     )
@@ -145,7 +147,7 @@ def timed_out(facts: Facts) -> Consequences:
     )
 
 
-def has_had_its_time(facts: Facts) -> Consequences:
+def denied_too_long(facts: Facts) -> Consequences:
     """Return a warning that the eviction is allowed because it has been denied for the whole timeout.
 
     The time is measured from the first denial that this process remembers. The timeout therefore
@@ -171,8 +173,8 @@ def interrupted(facts: Facts) -> Consequences:
         f"the cloud is about to end Node {pod.node_name}, so Pod {pod.name} can't wait for a"
         " successor; give the Deployment two replicas, or keep it off spot nodes"
     )
-    event = announcement(facts.deployment, names.DRAIN_IMPOSSIBLE, pod.uid, note, facts.terms.now)
-    return Consequences(warnings=(f"{SOFTWARE}: {note}",), announcements=(event,))
+    event = build_event(facts.deployment, names.DRAIN_IMPOSSIBLE, pod.uid, note, facts.terms.now)
+    return Consequences(warnings=(f"{MESSAGE_PREFIX}: {note}",), announcements=(event,))
 
 
 def is_successor(facts: Facts) -> Consequences:
@@ -201,28 +203,31 @@ def no_successor_first(facts: Facts) -> Consequences:
     emitted once for that request, which the Deployment's sync hook then ends.
     """
     deployment = facts.deployment
-    note, event_key = impossible(deployment), _since(facts) if facts.is_tracked else facts.pod.uid
-    event = announcement(deployment, names.DRAIN_IMPOSSIBLE, event_key, note, facts.terms.now)
-    return Consequences(warnings=(f"{SOFTWARE}: {note}",), announcements=(event,))
+    note, event_key = (
+        describe_obstacle(deployment),
+        _since(facts) if facts.is_tracked else facts.pod.uid,
+    )
+    event = build_event(deployment, names.DRAIN_IMPOSSIBLE, event_key, note, facts.terms.now)
+    return Consequences(warnings=(f"{MESSAGE_PREFIX}: {note}",), announcements=(event,))
 
 
-def impossible(deployment: Deployment) -> str:
+def describe_obstacle(deployment: Deployment) -> str:
     """Return a message that names the Deployment field that prevents a zero-downtime rollout, and the fix."""
-    field = obstacle(deployment)
+    field = find_obstacle(deployment)
     advice = f"{field.value} stands against it: {ADVICE[field]}" if field else ""
     return f"Deployment {_name(deployment)} can't get a ready successor first; {advice}"
 
 
 def in_progress(facts: Facts) -> Consequences:
     """Return the message that denies an eviction while an already requested rollout is in progress."""
-    if facts.has_two_ready and facts.deployment.warming:
+    if facts.has_two_ready and facts.deployment.ready_not_available:
         return _deny(
             facts, "its successor hasn't been ready for minReadySeconds yet", _since(facts)
         )
     return _deny(facts, "its successor isn't ready yet", _since(facts))
 
 
-def adopted(facts: Facts) -> Consequences:
+def adopt_rollout(facts: Facts) -> Consequences:
     """Return the denial, patch and Events that make an eviction wait for a rollout that is already running.
 
     The patch sets both the ``restarted-at`` and the ``rolled-for`` annotation to the same time, so that
@@ -233,7 +238,7 @@ def adopted(facts: Facts) -> Consequences:
     return _begin_tracking(facts, note, since, rolled_for=since)
 
 
-def requested(facts: Facts) -> Consequences:
+def request_rollout(facts: Facts) -> Consequences:
     """Return the denial, patch and Events that request a rollout to replace the Pod before its eviction.
 
     The patch sets the ``restarted-at`` annotation. It also removes any ``rolled-for`` annotation of an
@@ -252,42 +257,44 @@ def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | No
     return Consequences(
         message=denial.message,
         counts=True,
-        patch=patch(
+        patch=build_patch(
             deployment,
             (names.DRAIN_RESTARTED_AT, since),
             (names.DRAIN_ROLLED_FOR, rolled_for),
             (names.DRAIN_LAST_POD_UID, facts.pod.uid),
         ),
         announcements=(
-            triggered(deployment, since, note, facts.terms.now),
+            triggered_event(deployment, since, note, facts.terms.now),
             *_node_tolerated_events(facts, since),
         ),
     )
 
 
-def _node_tolerated_events(facts: Facts, since: str) -> tuple[Announcement, ...]:
+def _node_tolerated_events(facts: Facts, since: str) -> tuple[DeploymentEvent, ...]:
     """Return a warning Event if the new Pod could be scheduled on the draining Node, otherwise no Events.
 
     The rollout is worth doing anyway, because the scheduler may choose another Node.
     """
-    if not facts.successor_may_stay:
+    if not facts.successor_may_use_same_node:
         return ()
     note = (
         f"the successor of Pod {facts.pod.name} may come up on Node {facts.pod.node_name}, though"
-        f" that is being drained: {remedy(facts.deployment)}"
+        f" that is being drained: {scheduling_advice(facts.deployment)}"
     )
     return (
-        announcement(facts.deployment, names.DRAIN_NODE_TOLERATED, since, note, facts.terms.now),
+        build_event(facts.deployment, names.DRAIN_NODE_TOLERATED, since, note, facts.terms.now),
     )
 
 
-def triggered(deployment: Deployment, since: str, note: str, now: datetime) -> Announcement:
+def triggered_event(
+    deployment: Deployment, since: str, note: str, now: datetime
+) -> DeploymentEvent:
     """Return the GracefulDrainTriggered Event, which reports that an eviction is waiting for a rollout.
 
     Both the webhook and the Deployment's sync hook try to create this Event, in case the webhook fails
     to.
     """
-    return announcement(deployment, names.DRAIN_TRIGGERED, since, note, now)
+    return build_event(deployment, names.DRAIN_TRIGGERED, since, note, now)
 
 
 def _deny(facts: Facts, cause: str, since: str) -> Consequences:
@@ -295,14 +302,14 @@ def _deny(facts: Facts, cause: str, since: str) -> Consequences:
     deployment, terms = facts.deployment, facts.terms
     until = facts.tracking.until or _new_request_time(facts) + timeout_of(deployment, terms)
     return Consequences(
-        f"{SOFTWARE}: {cause} (Deployment {_name(deployment)}, since {since},"
+        f"{MESSAGE_PREFIX}: {cause} (Deployment {_name(deployment)}, since {since},"
         f" until {format_stamp(until)} at most)",
         counts=not facts.is_for_another_pod,
     )
 
 
 def _warn(text: str) -> Consequences:
-    return Consequences(warnings=(f"{SOFTWARE}: {text}",))
+    return Consequences(warnings=(f"{MESSAGE_PREFIX}: {text}",))
 
 
 def _name(deployment: Deployment) -> str:

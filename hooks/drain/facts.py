@@ -12,8 +12,9 @@ from typing import TypeVar
 
 from hooks.drain import nodes, owner, rollout
 from hooks.drain.model import (
-    Case,
     Deployment,
+    DrainContext,
+    EvictionCase,
     Kind,
     Node,
     Owner,
@@ -22,10 +23,9 @@ from hooks.drain.model import (
     ReadFailure,
     ReplicaSet,
     Review,
-    Terms,
     Unread,
 )
-from hooks.drain.tracking import State, Tracking, timeout_of, tracking
+from hooks.drain.tracking import State, Tracking, timeout_of, tracking_of
 
 T = TypeVar("T")
 _FINISHED_PHASES = frozenset({"Succeeded", "Failed"})
@@ -49,7 +49,7 @@ class Facts:
     indicates a bug in the decision table.
     """
 
-    case: Case
+    case: EvictionCase
 
     # --- The objects that have been read, and the next one to read. ---
     @property
@@ -58,7 +58,7 @@ class Facts:
         return self.case.review
 
     @property
-    def terms(self) -> Terms:
+    def terms(self) -> DrainContext:
         """The current time and the graceful drain's settings."""
         return self.case.terms
 
@@ -95,19 +95,19 @@ class Facts:
 
     # --- The Pod. ---
     @property
-    def cannot_be_read(self) -> bool:
+    def pod_read_failed(self) -> bool:
         """Whether reading the Pod from the API server failed."""
         return isinstance(self.case.pod, ReadFailure)
 
     @property
-    def could_not_be_read_for_long(self) -> bool:
+    def pod_read_failed_too_long(self) -> bool:
         """Whether reading the Pod from the API server has been failing for at least the rollout timeout."""
-        return self.cannot_be_read and self._is_denied_for(self.terms.rollout_timeout)
+        return self.pod_read_failed and self._is_denied_for(self.terms.rollout_timeout)
 
     @property
     def is_another_pod(self) -> bool:
         """Whether the eviction's UID precondition refers to an earlier Pod with the same name."""
-        return self.review.uid_wanted not in {None, self.pod.uid}
+        return self.review.precondition_uid not in {None, self.pod.uid}
 
     @property
     def is_finished(self) -> bool:
@@ -122,10 +122,12 @@ class Facts:
         return isinstance(node, Node) and nodes.is_interrupted(node)
 
     @property
-    def successor_may_stay(self) -> bool:
+    def successor_may_use_same_node(self) -> bool:
         """Whether the Pod's Node is being drained and a replacement Pod could still be scheduled on it."""
         node = self.case.node
-        return isinstance(node, Node) and nodes.ignores_drain(self.deployment, self.pod, node)
+        return isinstance(node, Node) and nodes.can_schedule_on_draining_node(
+            self.deployment, self.pod, node
+        )
 
     # --- The Pod's owners. ---
     @property
@@ -159,7 +161,7 @@ class Facts:
     @property
     def tracking(self) -> Tracking:
         """The state of the Deployment's rollout request: absent, invalid, active or timed out."""
-        return tracking(self.deployment, self.terms)
+        return tracking_of(self.deployment, self.terms)
 
     @property
     def is_tracked(self) -> bool:
@@ -184,8 +186,8 @@ class Facts:
         be removed. During a requested rollout, all ready Pods must also have passed minReadySeconds.
         """
         if self.is_of_older_revision:
-            return self.has_two_ready and rollout.has_ready_update(self.deployment)
-        if self.is_tracked and self.deployment.warming:
+            return self.has_two_ready and rollout.has_available_updated_pod(self.deployment)
+        if self.is_tracked and self.deployment.ready_not_available:
             return False
         return self.has_two_ready and rollout.is_observed(self.deployment)
 
@@ -206,7 +208,7 @@ class Facts:
         """
         is_unobserved = not rollout.is_observed(self.deployment)
         return self.is_of_older_revision or (
-            is_unobserved and owner.is_left_behind(self.replica_set, self.deployment)
+            is_unobserved and owner.has_outdated_template(self.replica_set, self.deployment)
         )
 
     @property
@@ -224,7 +226,7 @@ class Facts:
         if self.is_for_another_pod:
             return True
         is_current = owner.is_current(self.replica_set, self.deployment)
-        return is_current or not (self.is_of_older_revision or self.is_written_down)
+        return is_current or not (self.is_of_older_revision or self.is_last_tracked_pod)
 
     @property
     def is_for_another_pod(self) -> bool:
@@ -232,7 +234,7 @@ class Facts:
         return self.deployment.last_pod_uid not in {None, self.pod.uid}
 
     @property
-    def is_written_down(self) -> bool:
+    def is_last_tracked_pod(self) -> bool:
         """Whether the ``last-pod-uid`` annotation shows that the last rollout was requested for this Pod."""
         return self.deployment.last_pod_uid == self.pod.uid
 
@@ -245,10 +247,10 @@ class Facts:
         rollout is over.
         """
         is_remembered = self.case.remembered.recorded and not self.is_being_replaced
-        return is_remembered or self.is_written_down
+        return is_remembered or self.is_last_tracked_pod
 
     @property
-    def has_had_its_time(self) -> bool:
+    def is_denied_too_long(self) -> bool:
         """Whether this process has been denying the Pod's eviction for at least the rollout timeout.
 
         The time comes from memory, so changes to the Deployment's annotations do not reset it. The
@@ -259,9 +261,9 @@ class Facts:
         return is_waiting and self._is_denied_for(timeout_of(self.deployment, self.terms))
 
     @property
-    def has_no_successor_first(self) -> bool:
+    def has_rollout_obstacle(self) -> bool:
         """Whether the Deployment's spec prevents a new Pod from being ready before the old one is removed."""
-        return rollout.obstacle(self.deployment) is not None
+        return rollout.find_obstacle(self.deployment) is not None
 
     def _is_denied_for(self, span: timedelta) -> bool:
         since = self.case.remembered.denied_since

@@ -28,14 +28,14 @@ Span: TypeAlias = timedelta | Malformed | None
 Revision: TypeAlias = int | Malformed | None
 """The deployment.kubernetes.io/revision annotation: a number, Malformed if invalid, or None if missing.
 
-:func:`hooks.protocol.apps.read_revision` parses the annotation.
+:func:`hooks.protocol.apps.parse_revision` parses the annotation.
 """
-Share: TypeAlias = int | str | None
+IntOrPercent: TypeAlias = int | str | None
 """A maxSurge or maxUnavailable value: a number, a percentage string, or None for the default of 25%."""
 
 
 @dataclass(frozen=True, slots=True)
-class Terms:
+class DrainContext:
     """The inputs to a graceful drain decision that are not cluster objects: the time and the settings."""
 
     now: datetime
@@ -57,7 +57,7 @@ class Review:
     """Whether the request is a CREATE on the ``eviction`` subresource of a Pod."""
     dry_run: bool = False
     """Whether the AdmissionReview's dryRun or the Eviction's deleteOptions.dryRun asks for a dry run."""
-    uid_wanted: str | None = None
+    precondition_uid: str | None = None
     """The Pod UID in the Eviction's deleteOptions.preconditions.uid, or None if it is not set."""
 
 
@@ -140,8 +140,8 @@ class Strategy:
     """A Deployment's spec.strategy, which defines how the Deployment replaces its Pods."""
 
     type: str = "RollingUpdate"
-    max_surge: Share = None
-    max_unavailable: Share = None
+    max_surge: IntOrPercent = None
+    max_unavailable: IntOrPercent = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,7 +180,7 @@ class Deployment:
     """The number of Pods that have the current template (status.updatedReplicas)."""
     ready: int = 0
     """The number of ready Pods (status.readyReplicas)."""
-    warming: int = 0
+    ready_not_available: int = 0
     """The number of Pods that are ready but not yet available, because minReadySeconds has not passed."""
     unavailable: int = 0
     """The number of desired Pods that are not available (status.unavailableReplicas)."""
@@ -240,7 +240,7 @@ class Read:
 
 
 @dataclass(frozen=True, slots=True)
-class Remembered:
+class DenialHistory:
     """What the webhook process remembers about earlier attempts to evict a Pod.
 
     The webhook relies on this memory if the annotations on the Deployment are removed.
@@ -257,7 +257,7 @@ class Remembered:
 
 
 @dataclass(frozen=True, slots=True)
-class Case:
+class EvictionCase:
     """An eviction request, together with the objects that have been read so far to decide on it.
 
     ``pod``, ``replica_set`` and ``deployment`` each hold the object, :class:`Unread` if it has not been
@@ -265,17 +265,17 @@ class Case:
     """
 
     review: Review
-    terms: Terms
+    terms: DrainContext
     pod: Pod | ReadFailure | Unread | None = Unread.UNREAD
     replica_set: ReplicaSet | ReadFailure | Unread | None = Unread.UNREAD
     deployment: Deployment | ReadFailure | Unread | None = Unread.UNREAD
-    remembered: Remembered = Remembered()
+    remembered: DenialHistory = DenialHistory()
     node: Node | Unread | None = Unread.UNREAD
     """The Pod's Node. None if the Node does not exist or if reading it failed."""
 
 
 @dataclass(frozen=True, slots=True)
-class Survivor:
+class RemainingPod:
     """The Pod that remains after a Deployment's rollout is complete, and its Node if the Node exists."""
 
     pod: Pod

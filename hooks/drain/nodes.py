@@ -42,7 +42,7 @@ def is_interrupted(node: Node) -> bool:
     return node.interrupted or any(taint.key in _INTERRUPTION_TAINT_KEYS for taint in node.taints)
 
 
-def ignores_drain(deployment: Deployment, pod: Pod, node: Node) -> bool:
+def can_schedule_on_draining_node(deployment: Deployment, pod: Pod, node: Node) -> bool:
     """Return whether the Node is being drained and a replacement for the Pod could still be placed on it.
 
     That is possible if the Deployment's template sets nodeName, or if the Pod tolerates every taint on
@@ -58,7 +58,7 @@ def ignores_drain(deployment: Deployment, pod: Pod, node: Node) -> bool:
     )
 
 
-def remedy(deployment: Deployment) -> str:
+def scheduling_advice(deployment: Deployment) -> str:
     """Return advice on how to change the Deployment so that its new Pods stay off a draining Node."""
     if deployment.pinned:
         return "take spec.template.spec.nodeName out"

@@ -42,10 +42,10 @@ def is_older(replica_set: ReplicaSet, deployment: Deployment) -> bool:
         and isinstance(deployment_revision, int)
         and set_revision < deployment_revision
     )
-    return has_lower_revision and is_left_behind(replica_set, deployment)
+    return has_lower_revision and has_outdated_template(replica_set, deployment)
 
 
-def is_left_behind(replica_set: ReplicaSet, deployment: Deployment) -> bool:
+def has_outdated_template(replica_set: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the ReplicaSet's Pod template differs from the Deployment's current template.
 
     This detects a rollout before the revisions do. The revisions stay equal until the Deployment

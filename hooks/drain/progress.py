@@ -14,26 +14,26 @@ from datetime import timedelta
 from typing import Final
 
 from hooks import names
-from hooks.drain.consequences import impossible, triggered
+from hooks.drain.consequences import describe_obstacle, triggered_event
 from hooks.drain.facts import is_opted_out
-from hooks.drain.model import Deployment, Malformed, Survivor, Terms
-from hooks.drain.nodes import ignores_drain, remedy
+from hooks.drain.model import Deployment, DrainContext, Malformed, RemainingPod
+from hooks.drain.nodes import can_schedule_on_draining_node, scheduling_advice
 from hooks.drain.reasons import Outcome, Stage
-from hooks.drain.rollout import is_complete, is_settled, obstacle
+from hooks.drain.rollout import find_obstacle, is_complete, is_settled
 from hooks.drain.tracking import (
     State,
     Tracking,
-    findings,
     format_span,
     format_stamp,
     timeout_of,
-    tracking,
+    tracking_of,
+    validate_annotations,
 )
-from hooks.drain.writes import Announcement, Finding, PatchDeployment, announcement, patch
+from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
 
 RESYNC: Final = timedelta(seconds=10)
 """The longest interval between two syncs of a Deployment for which a rollout has been requested."""
-SOON: Final = timedelta(seconds=2)
+SHORT_RESYNC: Final = timedelta(seconds=2)
 """The resync interval after a patch conflict, and while waiting for another rollout to finish."""
 
 
@@ -57,17 +57,17 @@ class Step:
     """The actions that one sync of a Deployment takes on its rollout request.
 
     If ``patch`` or ``ending`` is set, the caller must read the Deployment from the API server and call
-    :func:`confirm` before acting. ``clear`` means that the hook response removes the ``restarted-at``
-    annotation. ``look_again`` is the delay until the next sync, or None if no resync is needed. The
+    :func:`confirm_step` before acting. ``clear`` means that the hook response removes the ``restarted-at``
+    annotation. ``resync_after`` is the delay until the next sync, or None if no resync is needed. The
     Events in ``announcements`` are created after the patch, or when the annotation is removed.
     """
 
     stage: Stage = Stage.NOT_TRACKED
     patch: PatchDeployment | None = None
     clear: bool = False
-    look_again: timedelta | None = None
+    resync_after: timedelta | None = None
     ending: Ending | None = None
-    announcements: tuple[Announcement, ...] = ()
+    announcements: tuple[DeploymentEvent, ...] = ()
     findings: tuple[Finding, ...] = ()
     withdrawn_at: str | None = None
     """The value for the ``withdrawn-at`` annotation, set if the request ends before its rollout started.
@@ -82,11 +82,11 @@ class View:
     """A Deployment and the state of its rollout request, as input to the sync hook's decision table."""
 
     deployment: Deployment
-    terms: Terms
+    terms: DrainContext
     tracking: Tracking
     begun: bool
     """Whether this process remembers starting a rollout for the current ``restarted-at`` value."""
-    survivor: Survivor | None = None
+    survivor: RemainingPod | None = None
 
     @property
     def has_rolled(self) -> bool:
@@ -112,11 +112,11 @@ def _do_nothing(_: View) -> Step:
 
 
 def _wait(view: View) -> Step:
-    return Step(look_again=min(RESYNC, _time_left(view)))
+    return Step(resync_after=min(RESYNC, _time_left(view)))
 
 
 def _wait_briefly(view: View) -> Step:
-    return Step(look_again=min(SOON, _time_left(view)))
+    return Step(resync_after=min(SHORT_RESYNC, _time_left(view)))
 
 
 def _time_left(view: View) -> timedelta:
@@ -155,10 +155,14 @@ def _complete(view: View) -> Step:
             f" {names.POD_TEMPLATE_RESTARTED_AT} in its Pod template"
         )
         return _end_with_event(view, Outcome.REVERTED, names.DRAIN_REVERTED, note, took)
-    if survivor and survivor.node and ignores_drain(deployment, survivor.pod, survivor.node):
+    if (
+        survivor
+        and survivor.node
+        and can_schedule_on_draining_node(deployment, survivor.pod, survivor.node)
+    ):
         note = (
             f"the successor, Pod {survivor.pod.name}, came up on Node {survivor.node.name}, which is being"
-            f" drained, and will go with it: {remedy(deployment)}"
+            f" drained, and will go with it: {scheduling_advice(deployment)}"
         )
         return _end_with_event(view, Outcome.MISPLACED, names.DRAIN_MISPLACED, note, took)
     note = f"the rollout that was requested at {_since(view)} is complete after {format_span(took)}"
@@ -180,13 +184,13 @@ def _give_up(view: View) -> Step:
     The webhook emits the same Event if an eviction arrives before this sync. So, unlike a completion or
     a timeout, this outcome is counted in the metrics even if the Event already exists.
     """
-    note, now = impossible(view.deployment), view.terms.now
-    event = announcement(view.deployment, names.DRAIN_IMPOSSIBLE, _since(view), note, now)
+    note, now = describe_obstacle(view.deployment), view.terms.now
+    event = build_event(view.deployment, names.DRAIN_IMPOSSIBLE, _since(view), note, now)
     return replace(_cancel_with(Outcome.IMPOSSIBLE)(view), announcements=(event,))
 
 
 def _end_with_event(view: View, outcome: Outcome, reason: str, note: str, took: timedelta) -> Step:
-    event = announcement(view.deployment, reason, _since(view), note, view.terms.now)
+    event = build_event(view.deployment, reason, _since(view), note, view.terms.now)
     return Step(clear=True, ending=Ending(outcome, event.name, took), announcements=(event,))
 
 
@@ -200,9 +204,9 @@ def _start_rollout(view: View) -> Step:
     rolled_for = (names.DRAIN_ROLLED_FOR, since)
     note = "a rollout begins, so that a successor comes before the only Pod goes"
     return Step(
-        patch=patch(deployment, rolled_for, restarted_at=since),
-        look_again=min(RESYNC, _time_left(view)),
-        announcements=(triggered(deployment, since, note, view.terms.now),),
+        patch=build_patch(deployment, rolled_for, restarted_at=since),
+        resync_after=min(RESYNC, _time_left(view)),
+        announcements=(triggered_event(deployment, since, note, view.terms.now),),
     )
 
 
@@ -251,7 +255,7 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(Stage.TIMED_OUT, lambda v: v.tracking.state is State.TIMED_OUT, _time_out),
     Row(
         Stage.NO_SUCCESSOR_FIRST,
-        lambda v: obstacle(v.deployment) is not None,
+        lambda v: find_obstacle(v.deployment) is not None,
         _give_up,
     ),
     Row(Stage.ROLLING, lambda v: v.has_rolled, _wait),
@@ -270,7 +274,11 @@ The last row always matches. It handles a rollout that has been requested but ha
 
 
 def next_step(
-    deployment: Deployment, terms: Terms, *, begun: bool = False, survivor: Survivor | None = None
+    deployment: Deployment,
+    terms: DrainContext,
+    *,
+    begun: bool = False,
+    survivor: RemainingPod | None = None,
 ) -> Step:
     """Return the actions that a sync should take on the Deployment's rollout request.
 
@@ -281,12 +289,14 @@ def next_step(
     The caller reads it once the stage is COMPLETED, so that a reverted rollout or a misplaced Pod can
     be reported.
     """
-    view = View(deployment, terms, tracking(deployment, terms), begun, survivor)
+    view = View(deployment, terms, tracking_of(deployment, terms), begun, survivor)
     row = next(row for row in TABLE if row.matches(view))
-    return replace(row.follows(view), stage=row.stage, findings=findings(deployment, terms))
+    return replace(
+        row.follows(view), stage=row.stage, findings=validate_annotations(deployment, terms)
+    )
 
 
-def confirm(live: Deployment | None, terms: Terms, *, begun: bool = False) -> Step:
+def confirm_step(live: Deployment | None, terms: DrainContext, *, begun: bool = False) -> Step:
     """Return the sync's actions, decided again from a Deployment freshly read from the API server.
 
     Call this before patching the Deployment or ending its rollout request, because Metacontroller's
@@ -298,4 +308,4 @@ def confirm(live: Deployment | None, terms: Terms, *, begun: bool = False) -> St
     step = next_step(live, terms, begun=begun) if live is not None else Step()
     if step.patch is not None or step.ending is not None:
         return step
-    return Step(step.stage, look_again=SOON, findings=step.findings)
+    return Step(step.stage, resync_after=SHORT_RESYNC, findings=step.findings)

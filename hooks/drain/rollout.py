@@ -11,7 +11,7 @@ import re
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from hooks.drain.model import Deployment, Share, Strategy
+from hooks.drain.model import Deployment, IntOrPercent, Strategy
 
 _ROLLING_UPDATE: Final = "RollingUpdate"
 _DEFAULT_PERCENTAGE: Final = "25%"
@@ -34,7 +34,7 @@ class Bounds(NamedTuple):
     unavailable: int
 
 
-def bounds(strategy: Strategy, replicas: int) -> Bounds | None:
+def resolve_bounds(strategy: Strategy, replicas: int) -> Bounds | None:
     """Return maxSurge and maxUnavailable as numbers of Pods, or None if either value is invalid.
 
     As in the Deployment controller, a percentage of ``replicas`` is rounded up for maxSurge and down
@@ -48,7 +48,7 @@ def bounds(strategy: Strategy, replicas: int) -> Bounds | None:
     return Bounds(surge, 1 if surge == unavailable == 0 else unavailable)
 
 
-def obstacle(deployment: Deployment) -> Obstacle | None:
+def find_obstacle(deployment: Deployment) -> Obstacle | None:
     """Return the Deployment field that prevents a new Pod from being ready before the old Pod is removed.
 
     Return None if no field does. For one replica, a maxUnavailable of at least 1, or of 100%, lets the
@@ -63,7 +63,7 @@ def obstacle(deployment: Deployment) -> Obstacle | None:
     surge = _resolve(strategy.max_surge, deployment.replicas, up=True)
     if not surge:
         return Obstacle.SURGE
-    limits = bounds(strategy, deployment.replicas)
+    limits = resolve_bounds(strategy, deployment.replicas)
     return Obstacle.UNAVAILABLE if limits is None or limits.unavailable else None
 
 
@@ -77,12 +77,12 @@ def is_settled(deployment: Deployment) -> bool:
     return is_observed(deployment) and deployment.updated == deployment.total
 
 
-def has_ready_update(deployment: Deployment) -> bool:
+def has_available_updated_pod(deployment: Deployment) -> bool:
     """Return whether at least one available Pod of the Deployment is certain to have the current template.
 
     This is certain when there are more available Pods than Pods with an older template.
     """
-    return deployment.ready - deployment.warming > deployment.total - deployment.updated
+    return deployment.ready - deployment.ready_not_available > deployment.total - deployment.updated
 
 
 def is_complete(deployment: Deployment) -> bool:
@@ -93,7 +93,7 @@ def is_complete(deployment: Deployment) -> bool:
     )
 
 
-def _resolve(value: Share, total: int, *, up: bool) -> int | None:
+def _resolve(value: IntOrPercent, total: int, *, up: bool) -> int | None:
     value = _DEFAULT_PERCENTAGE if value is None else value
     if isinstance(value, int):
         return value if value >= 0 else None

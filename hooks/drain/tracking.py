@@ -13,13 +13,13 @@ from enum import Enum
 from typing import Final
 
 from hooks import names
-from hooks.drain.model import Deployment, Malformed, Terms
+from hooks.drain.model import Deployment, DrainContext, Malformed
 from hooks.drain.writes import Code, Finding
 
-AHEAD: Final = timedelta(minutes=5)
+MAX_CLOCK_SKEW: Final = timedelta(minutes=5)
 """How far in the future the ``restarted-at`` annotation may be, to allow for clock skew between machines."""
 
-LONGEST_TIMEOUT: Final = timedelta(days=1)
+MAX_ROLLOUT_TIMEOUT: Final = timedelta(days=1)
 """The maximum for a Deployment's ``rollout-timeout`` annotation. The global setting has the same limit."""
 _MAX_QUOTE_LENGTH: Final = 64
 """How many characters of an annotation value a message quotes. A value can be up to 256 KiB long."""
@@ -48,7 +48,7 @@ class Tracking:
     """When the rollout request times out. From then on, evictions are no longer denied."""
 
 
-def tracking(deployment: Deployment, terms: Terms) -> Tracking:
+def tracking_of(deployment: Deployment, terms: DrainContext) -> Tracking:
     """Return the current state of the rollout request in the Deployment's ``restarted-at`` annotation.
 
     Every value has a state, including a missing or invalid one.
@@ -56,14 +56,14 @@ def tracking(deployment: Deployment, terms: Terms) -> Tracking:
     since = deployment.restarted_at
     if since is None:
         return Tracking(State.NONE)
-    if isinstance(since, Malformed) or since - terms.now > AHEAD:
+    if isinstance(since, Malformed) or since - terms.now > MAX_CLOCK_SKEW:
         return Tracking(State.UNUSABLE)
     timeout = timeout_of(deployment, terms)
     is_over = terms.now - since >= timeout
     return Tracking(State.TIMED_OUT if is_over else State.LIVE, since, since + timeout)
 
 
-def timeout_of(deployment: Deployment, terms: Terms) -> timedelta:
+def timeout_of(deployment: Deployment, terms: DrainContext) -> timedelta:
     """Return the maximum time for which the eviction of this Deployment's Pod is denied.
 
     This is the Deployment's ``rollout-timeout`` annotation, capped at 24 hours, if it is a positive
@@ -71,11 +71,11 @@ def timeout_of(deployment: Deployment, terms: Terms) -> timedelta:
     """
     override = deployment.rollout_timeout
     if isinstance(override, timedelta) and override > timedelta(0):
-        return min(override, LONGEST_TIMEOUT)
+        return min(override, MAX_ROLLOUT_TIMEOUT)
     return terms.rollout_timeout
 
 
-def findings(deployment: Deployment, terms: Terms) -> tuple[Finding, ...]:
+def validate_annotations(deployment: Deployment, terms: DrainContext) -> tuple[Finding, ...]:
     """Return the problems with the Deployment's ``rollout-timeout`` and ``restarted-at`` annotations.
 
     These problems are only reported. They never block a drain.
@@ -101,12 +101,12 @@ def format_span(span: timedelta) -> str:
     return f"{sign}{whole}{seconds.total_seconds():g}s"
 
 
-def _check_timeout(deployment: Deployment, terms: Terms) -> Finding | None:
+def _check_timeout(deployment: Deployment, terms: DrainContext) -> Finding | None:
     override = deployment.rollout_timeout
     if override is None or override == timeout_of(deployment, terms):
         return None
     text = override.text if isinstance(override, Malformed) else format_span(override)
-    is_too_long = isinstance(override, timedelta) and override > LONGEST_TIMEOUT
+    is_too_long = isinstance(override, timedelta) and override > MAX_ROLLOUT_TIMEOUT
     problem = "longer than 24h" if is_too_long else "no positive duration such as 15m"
     effective = timeout_of(deployment, terms)
     return Finding(
@@ -120,14 +120,14 @@ def _quoted(text: str) -> str:
     return repr(text if len(text) <= _MAX_QUOTE_LENGTH else f"{text[:_MAX_QUOTE_LENGTH]}...")
 
 
-def _check_restarted_at(deployment: Deployment, terms: Terms) -> Finding | None:
+def _check_restarted_at(deployment: Deployment, terms: DrainContext) -> Finding | None:
     since = deployment.restarted_at
     if isinstance(since, Malformed):
         return Finding(
             Code.TRACKING_UNREADABLE,
             f"annotation {names.DRAIN_RESTARTED_AT} ({_quoted(since.text)}) is no time: it is removed",
         )
-    if since is not None and since - terms.now > AHEAD:
+    if since is not None and since - terms.now > MAX_CLOCK_SKEW:
         return Finding(
             Code.TRACKING_AHEAD,
             f"annotation {names.DRAIN_RESTARTED_AT} ({format_stamp(since)}) lies too far ahead of"

@@ -14,11 +14,11 @@ from typing import Final
 from hooks.drain import consequences
 from hooks.drain.consequences import Consequences, Verdict
 from hooks.drain.facts import Facts
-from hooks.drain.model import Case, Kind, Read, ReadFailure
+from hooks.drain.model import EvictionCase, Kind, Read, ReadFailure
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import State
 
-__all__ = ["TABLE", "Row", "Verdict", "decide_eviction", "failed"]
+__all__ = ["TABLE", "Row", "Verdict", "allow_after_failure", "decide_eviction"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Row:
     reason: Reason
     answer: Answer
     matches: Callable[[Facts], bool]
-    follows: Callable[[Facts], Consequences] = consequences.nothing
+    follows: Callable[[Facts], Consequences] = consequences.no_consequences
 
 
 _POD, _REPLICA_SET, _DEPLOYMENT = Kind.POD, Kind.REPLICA_SET, Kind.DEPLOYMENT
@@ -53,14 +53,14 @@ TABLE: Final[tuple[Row, ...]] = (
         _POD,
         Reason.POD_NOT_READ,
         _ALLOW,
-        lambda f: f.could_not_be_read_for_long,
+        lambda f: f.pod_read_failed_too_long,
         consequences.pod_not_read_for_long,
     ),
     Row(
         _POD,
         Reason.POD_NOT_READ,
         _DENY,
-        lambda f: f.cannot_be_read,
+        lambda f: f.pod_read_failed,
         consequences.pod_not_read,
     ),
     Row(_POD, Reason.POD_GONE, _ALLOW, lambda f: f.case.pod is None),
@@ -114,7 +114,7 @@ TABLE: Final[tuple[Row, ...]] = (
         Reason.IS_SUCCESSOR,
         _DENY,
         lambda f: (
-            f.is_tracked and f.has_two_ready and f.may_be_successor and not f.has_had_its_time
+            f.is_tracked and f.has_two_ready and f.may_be_successor and not f.is_denied_too_long
         ),
         consequences.is_successor,
     ),
@@ -130,15 +130,15 @@ TABLE: Final[tuple[Row, ...]] = (
         _DEPLOYMENT,
         Reason.NO_SUCCESSOR_FIRST,
         _ALLOW,
-        lambda f: f.has_no_successor_first,
+        lambda f: f.has_rollout_obstacle,
         consequences.no_successor_first,
     ),
     Row(
         _DEPLOYMENT,
         Reason.ROLLOUT_TIMED_OUT,
         _ALLOW,
-        lambda f: f.has_had_its_time,
-        consequences.has_had_its_time,
+        lambda f: f.is_denied_too_long,
+        consequences.denied_too_long,
     ),
     Row(
         _DEPLOYMENT,
@@ -152,14 +152,14 @@ TABLE: Final[tuple[Row, ...]] = (
         Reason.ROLLOUT_ADOPTED,
         _DENY,
         lambda f: f.is_being_replaced,
-        consequences.adopted,
+        consequences.adopt_rollout,
     ),
     Row(
         _DEPLOYMENT,
         Reason.ROLLOUT_REQUESTED,
         _DENY,
         lambda _: True,
-        consequences.requested,
+        consequences.request_rollout,
     ),
 )
 """The rows that decide an eviction, in the order in which they are checked.
@@ -169,7 +169,7 @@ no rollout is replacing yet.
 """
 
 
-def decide_eviction(case: Case) -> Verdict | Read:
+def decide_eviction(case: EvictionCase) -> Verdict | Read:
     """Return whether to allow or deny an eviction, or which object must be read before that can be decided.
 
     The function has no side effects and returns a result for every input. Start with a case that holds
@@ -178,22 +178,22 @@ def decide_eviction(case: Case) -> Verdict | Read:
 
     If the verdict has a ``patch``, apply the patch before responding. After a resourceVersion conflict,
     read the Deployment again and call again. If the patch fails for another reason, or is still needed
-    after two conflicts, respond with :func:`failed`.
+    after two conflicts, respond with :func:`allow_after_failure`.
     """
     facts = Facts(case)
     row = next(row for row in TABLE if facts.next_read(row.after) or row.matches(facts))
     read = facts.next_read(row.after)
     if read is not None:
         return read
-    return consequences.verdict(facts, row.answer, row.reason, row.follows(facts))
+    return consequences.build_verdict(facts, row.answer, row.reason, row.follows(facts))
 
 
-def failed(reason: Reason, what: str) -> Verdict:
+def allow_after_failure(reason: Reason, what: str) -> Verdict:
     """Return a verdict that allows the eviction, with a warning, because the webhook itself has failed.
 
     ``reason`` is one of the last group of :class:`Reason`. ``what`` describes the failure in the
     warning.
     """
     return Verdict(
-        Answer.ALLOW, reason, warnings=(f"{consequences.SOFTWARE}: {what}; not protected",)
+        Answer.ALLOW, reason, warnings=(f"{consequences.MESSAGE_PREFIX}: {what}; not protected",)
     )

@@ -32,7 +32,7 @@ class PatchDeployment:
 
 
 @dataclass(frozen=True, slots=True)
-class Announcement:
+class DeploymentEvent:
     """An Event to create for a Deployment, in the Deployment's namespace.
 
     The same occurrence always gets the same ``name``, which prevents duplicates. ``reason`` is a key of
@@ -65,7 +65,7 @@ class Finding:
     message: str
 
 
-def patch(
+def build_patch(
     deployment: Deployment,
     *annotations: tuple[str, str | None],
     restarted_at: str | None = None,
@@ -84,15 +84,15 @@ def patch(
     )
 
 
-def announcement(
+def build_event(
     deployment: Deployment, reason: str, key: str, note: str, at: datetime
-) -> Announcement:
+) -> DeploymentEvent:
     """Return an Event to create for the Deployment.
 
     The Event's name is derived from ``reason`` and ``key``, so repeating them creates no second Event.
     """
     digest = hashlib.sha256(f"{deployment.uid} {reason} {key}".encode()).hexdigest()
-    return Announcement(
+    return DeploymentEvent(
         name=f"{names.DRAIN_CONTROLLER}-{digest[:40]}",
         reason=reason,
         note=note,

@@ -18,8 +18,8 @@ from pydantic import TypeAdapter
 from typing_extensions import TypedDict
 
 from hooks.drain.model import Review
+from hooks.protocol.common_fields import Name
 from hooks.protocol.errors import ShapeError
-from hooks.protocol.metadata import Name
 from hooks.protocol.validation import from_bytes
 
 V1: Final = "admission.k8s.io/v1"
@@ -27,8 +27,8 @@ V1BETA1: Final = "admission.k8s.io/v1beta1"
 PODS: Final = "pods"
 EVICTION: Final = "eviction"
 CREATE: Final = "CREATE"
-LONGEST_UID: Final = 128
-LONGEST: Final[Mapping[str, int]] = MappingProxyType({"namespace": 63, "name": 253})
+MAX_UID_LENGTH: Final = 128
+MAX_FIELD_LENGTHS: Final[Mapping[str, int]] = MappingProxyType({"namespace": 63, "name": 253})
 """The maximum length, in characters, of a namespace and of a Pod name.
 
 These are the limits of Kubernetes. The webhook must neither store a longer value nor send it back.
@@ -36,7 +36,7 @@ These are the limits of Kubernetes. The webhook must neither store a longer valu
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class AdmissionRequest:
     """A parsed AdmissionReview: the UID and API version for the response, and the eviction to decide on.
 
     If the UID is usable but the rest of the AdmissionReview is invalid, ``review`` is the validation
@@ -105,7 +105,7 @@ class ReviewShape(TypedDict):
 _REVIEW: Final = TypeAdapter(ReviewShape)
 
 
-def parse_review(body: bytes) -> Question:
+def parse_review(body: bytes) -> AdmissionRequest:
     """Parse the AdmissionReview in the body of a request to ``/admission/eviction``.
 
     Raises ShapeError if the body has no usable request UID, because no response is possible without
@@ -116,13 +116,13 @@ def parse_review(body: bytes) -> Question:
     except ShapeError as error:
         return _parse_invalid_review(body, error)
     request = shape["request"]
-    if len(request["uid"]) > LONGEST_UID:
-        raise _too_long_error("uid", LONGEST_UID)
+    if len(request["uid"]) > MAX_UID_LENGTH:
+        raise _too_long_error("uid", MAX_UID_LENGTH)
     try:
         review: Review | ShapeError = _parse_request(request)
     except ShapeError as error:
         review = error
-    return Question(request["uid"], _response_version(shape.get("apiVersion")), review)
+    return AdmissionRequest(request["uid"], _response_version(shape.get("apiVersion")), review)
 
 
 def _parse_request(request: RequestShape) -> Review:
@@ -139,7 +139,7 @@ def _parse_request(request: RequestShape) -> Review:
         pod=_matching_field("name", _bounded_field("name", request), meta.get("name")),
         # `kubectl drain --dry-run=server` sets dryRun only in the Eviction's deleteOptions.
         dry_run=bool(request.get("dryRun")) or bool(options.get("dryRun")),
-        uid_wanted=(options.get("preconditions") or {}).get("uid"),
+        precondition_uid=(options.get("preconditions") or {}).get("uid"),
     )
 
 
@@ -163,16 +163,16 @@ def _matching_field(field: str, in_request: str, in_eviction: str | None) -> str
     value = in_request or in_eviction
     if not value:
         raise ShapeError(f"request.{field}", "is missing")
-    if len(value) > LONGEST[field]:
-        raise _too_long_error(f"object.metadata.{field}", LONGEST[field])
+    if len(value) > MAX_FIELD_LENGTHS[field]:
+        raise _too_long_error(f"object.metadata.{field}", MAX_FIELD_LENGTHS[field])
     return value
 
 
 def _bounded_field(field: Literal["namespace", "name"], request: RequestShape) -> str:
     """Return the request's name or namespace ("" if absent), or raise ShapeError if it is too long."""
     text = request.get(field) or ""
-    if len(text) > LONGEST[field]:
-        raise _too_long_error(field, LONGEST[field])
+    if len(text) > MAX_FIELD_LENGTHS[field]:
+        raise _too_long_error(field, MAX_FIELD_LENGTHS[field])
     return text
 
 
@@ -180,7 +180,7 @@ def _too_long_error(field: str, max_length: int) -> ShapeError:
     return ShapeError(f"request.{field}", f"is longer than {max_length} characters")
 
 
-def _parse_invalid_review(body: bytes, error: ShapeError) -> Question:
+def _parse_invalid_review(body: bytes, error: ShapeError) -> AdmissionRequest:
     """Return the UID and API version of an invalid AdmissionReview, together with ``error``.
 
     Raises ``error`` if the body has no usable request UID.
@@ -191,9 +191,9 @@ def _parse_invalid_review(body: bytes, error: ShapeError) -> Question:
         raise error from None
     request = parsed.get("request") if isinstance(parsed, dict) else None
     uid = request.get("uid") if isinstance(request, dict) else None
-    if not isinstance(uid, str) or not 0 < len(uid) <= LONGEST_UID:
+    if not isinstance(uid, str) or not 0 < len(uid) <= MAX_UID_LENGTH:
         raise error
-    return Question(uid, _response_version(parsed.get("apiVersion")), error)
+    return AdmissionRequest(uid, _response_version(parsed.get("apiVersion")), error)
 
 
 def _response_version(requested: object) -> str:

@@ -32,22 +32,22 @@ from hooks.drain.nodes import CORDON
 from hooks.protocol import core
 from hooks.protocol.apps_shapes import (
     DeploymentShape,
-    EvictedShape,
-    OwnerDetail,
+    EvictedPodShape,
+    OwnerReferenceShape,
     ReplicaSetShape,
     StrategyShape,
     TemplateShape,
 )
-from hooks.protocol.metadata import READY, holds
+from hooks.protocol.common_fields import READY, is_condition_true
 from hooks.protocol.validation import from_object
-from hooks.rotation.model.durations import parse_duration, parse_stamp
+from hooks.rotation.model.durations import parse_duration, parse_timestamp
 
 _ROLLING_UPDATE: Final = "RollingUpdate"
 _POD_TEMPLATE_HASH: Final = "pod-template-hash"
 _MAX_REVISION_DIGITS: Final = 18
 """The maximum number of digits in a Deployment revision, which must fit a signed 64-bit integer."""
 
-_POD: Final = TypeAdapter(EvictedShape)
+_POD: Final = TypeAdapter(EvictedPodShape)
 _REPLICA_SET: Final = TypeAdapter(ReplicaSetShape)
 _DEPLOYMENT: Final = TypeAdapter(DeploymentShape)
 
@@ -63,7 +63,7 @@ def parse_pod(value: object) -> Pod:
         uid=meta["uid"],
         owners=_owners(meta.get("ownerReferences")),
         phase=status.get("phase") or "",
-        ready=holds(status.get("conditions"), READY),
+        ready=is_condition_true(status.get("conditions"), READY),
         terminating=bool(meta.get("deletionTimestamp")),
         node_name=spec.get("nodeName") or "",
         tolerations=tuple(
@@ -102,7 +102,7 @@ def parse_replica_set(value: object) -> ReplicaSet:
         name=meta["name"],
         uid=meta["uid"],
         owners=_owners(meta.get("ownerReferences")),
-        revision=read_revision((meta.get("annotations") or {}).get(names.REVISION)),
+        revision=parse_revision((meta.get("annotations") or {}).get(names.REVISION)),
         template=_without_hash(spec.get("template") or {}),
     )
 
@@ -139,9 +139,9 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         total=status.get("replicas") or 0,
         updated=status.get("updatedReplicas") or 0,
         ready=ready,
-        warming=ready - available,
+        ready_not_available=ready - available,
         unavailable=status.get("unavailableReplicas") or 0,
-        revision=read_revision(annotations.get(names.REVISION)),
+        revision=parse_revision(annotations.get(names.REVISION)),
         restarted_at=_parse_timestamp(annotations.get(names.DRAIN_RESTARTED_AT)),
         rolled_for=_parse_timestamp(annotations.get(names.DRAIN_ROLLED_FOR)),
         last_pod_uid=annotations.get(names.DRAIN_LAST_POD_UID),
@@ -150,7 +150,7 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
     )
 
 
-def _owners(shapes: Iterable[OwnerDetail] | None) -> tuple[Owner, ...]:
+def _owners(shapes: Iterable[OwnerReferenceShape] | None) -> tuple[Owner, ...]:
     return tuple(
         Owner(
             api_version=shape["apiVersion"],
@@ -191,7 +191,7 @@ def _strategy(shape: StrategyShape | None) -> Strategy:
 
 
 def _parse_timestamp(text: str | None) -> Stamp:
-    parsed = parse_stamp(text)
+    parsed = parse_timestamp(text)
     return parsed if parsed is None or isinstance(parsed, datetime) else Malformed(parsed.text)
 
 
@@ -204,7 +204,7 @@ def _parse_optional_duration(text: str | None) -> Span:
         return Malformed(text)
 
 
-def read_revision(text: str | None) -> Revision:
+def parse_revision(text: str | None) -> Revision:
     """Parse the value of the ``deployment.kubernetes.io/revision`` annotation as an integer.
 
     Return None if the annotation is absent, and ``Malformed`` if the value is not a valid revision.

@@ -10,11 +10,11 @@ from typing import NotRequired
 from pydantic import ConfigDict, StrictBool, StrictInt, with_config
 from typing_extensions import TypedDict
 
+from hooks.protocol.common_fields import ConditionShape, Name
 from hooks.protocol.core_shapes import TolerationShape
-from hooks.protocol.metadata import ConditionShape, Name
 
 
-class OwnerDetail(TypedDict):
+class OwnerReferenceShape(TypedDict):
     """An entry of ``metadata.ownerReferences``, with the UID that distinguishes owners of the same name."""
 
     apiVersion: str
@@ -24,7 +24,7 @@ class OwnerDetail(TypedDict):
     controller: NotRequired[bool | None]
 
 
-class OwnedMeta(TypedDict):
+class WorkloadMeta(TypedDict):
     """The ``metadata`` of a Pod, ReplicaSet or Deployment."""
 
     name: Name
@@ -34,29 +34,29 @@ class OwnedMeta(TypedDict):
     generation: NotRequired[StrictInt | None]
     deletionTimestamp: NotRequired[str | None]
     annotations: NotRequired[dict[str, str] | None]
-    ownerReferences: NotRequired[list[OwnerDetail] | None]
+    ownerReferences: NotRequired[list[OwnerReferenceShape] | None]
 
 
-class EvictedStatus(TypedDict, total=False):
+class EvictedPodStatus(TypedDict, total=False):
     """The ``status`` of a Pod that is being evicted."""
 
     phase: str | None
     conditions: list[ConditionShape] | None
 
 
-class Placement(TypedDict, total=False):
+class EvictedPodSpec(TypedDict, total=False):
     """The ``spec`` fields of a Pod that name its Node and the taints that it tolerates."""
 
     nodeName: str | None
     tolerations: list[TolerationShape] | None
 
 
-class EvictedShape(TypedDict):
+class EvictedPodShape(TypedDict):
     """The schema of a Pod that is being evicted."""
 
-    metadata: OwnedMeta
-    spec: NotRequired[Placement | None]
-    status: NotRequired[EvictedStatus | None]
+    metadata: WorkloadMeta
+    spec: NotRequired[EvictedPodSpec | None]
+    status: NotRequired[EvictedPodStatus | None]
 
 
 @with_config(ConfigDict(extra="allow"))
@@ -83,11 +83,11 @@ class ReplicaSetSpec(TypedDict, total=False):
 class ReplicaSetShape(TypedDict):
     """The schema of a ReplicaSet."""
 
-    metadata: OwnedMeta
+    metadata: WorkloadMeta
     spec: NotRequired[ReplicaSetSpec | None]
 
 
-class RollingShape(TypedDict, total=False):
+class RollingUpdateShape(TypedDict, total=False):
     """A Deployment's ``spec.strategy.rollingUpdate``. Each value is a number or a percentage of replicas."""
 
     maxSurge: StrictInt | str | None
@@ -98,7 +98,7 @@ class StrategyShape(TypedDict, total=False):
     """The ``spec.strategy`` of a Deployment, which specifies how its Pods are replaced."""
 
     type: str | None
-    rollingUpdate: RollingShape | None
+    rollingUpdate: RollingUpdateShape | None
 
 
 class DeploymentSpec(TypedDict, total=False):
@@ -125,6 +125,6 @@ class DeploymentStatus(TypedDict, total=False):
 class DeploymentShape(TypedDict):
     """The schema of a Deployment."""
 
-    metadata: OwnedMeta
+    metadata: WorkloadMeta
     spec: NotRequired[DeploymentSpec | None]
     status: NotRequired[DeploymentStatus | None]

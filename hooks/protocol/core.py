@@ -14,22 +14,28 @@ from pydantic import TypeAdapter
 
 from hooks import names
 from hooks.protocol import placement
+from hooks.protocol.common_fields import (
+    READY,
+    OwnerShape,
+    is_condition_true,
+    parse_quantities,
+    parse_taints,
+)
 from hooks.protocol.core_shapes import (
-    BudgetShape,
     ContainerShape,
     DaemonSetShape,
-    Granted,
     NodeShape,
+    PDBShape,
     PodShape,
     PodStatus,
+    ResourceStatus,
     TolerationShape,
 )
 from hooks.protocol.errors import ShapeError
-from hooks.protocol.metadata import READY, OwnerShape, amounts, holds, taints
 from hooks.protocol.validation import from_object
-from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.objects import Budget, Container, Node, Pod, Resources
-from hooks.rotation.successor.effective import larger
+from hooks.rotation.successor.pod_requests import max_resources
 
 _ALWAYS: Final = "Always"
 _ALWAYS_ALLOW: Final = "AlwaysAllow"
@@ -42,7 +48,7 @@ _NODECLAIM: Final = "NodeClaim"
 _NODE: Final = TypeAdapter(NodeShape)
 _POD: Final = TypeAdapter(PodShape)
 _DAEMON_SET: Final = TypeAdapter(DaemonSetShape)
-_PDB: Final = TypeAdapter(BudgetShape)
+_PDB: Final = TypeAdapter(PDBShape)
 
 
 def parse_node(value: object) -> Node:
@@ -55,7 +61,7 @@ def parse_pod(value: object) -> Pod:
     return pod_from(from_object(_POD, value))
 
 
-def parse_any_pod(value: Mapping[str, Any]) -> Pod:
+def parse_pod_leniently(value: Mapping[str, Any]) -> Pod:
     """Parse a Pod that noderotation does not own, without failing if the Pod is invalid.
 
     For an invalid Pod, the result has only the name, the namespace and the error message (in
@@ -82,7 +88,7 @@ def parse_daemon_set(value: object) -> Pod:
     return pod_from({"metadata": meta, "spec": shape["spec"]["template"]["spec"]})
 
 
-def parse_budget(value: object) -> Budget:
+def parse_pdb(value: object) -> Budget:
     """Parse a PodDisruptionBudget, or raise ShapeError if ``value`` is not a valid one."""
     shape = from_object(_PDB, value)
     meta = shape["metadata"]
@@ -126,10 +132,12 @@ def node_from(shape: NodeShape) -> Node:
         do_not_disrupt_owned=annotations.get("owned") == names.TRUE,
         cordoned_by_us=annotations.get("cordoned") == names.TRUE,
         unschedulable=bool(spec.get("unschedulable")),
-        ready=holds(status.get("conditions"), READY),
+        ready=is_condition_true(status.get("conditions"), READY),
         deleting=bool(meta.get("deletionTimestamp")),
-        taints=taints(spec.get("taints")),
-        allocatable=None if allocatable is None else amounts(allocatable, "status.allocatable"),
+        taints=parse_taints(spec.get("taints")),
+        allocatable=None
+        if allocatable is None
+        else parse_quantities(allocatable, "status.allocatable"),
     )
 
 
@@ -150,13 +158,13 @@ def pod_from(shape: PodShape) -> Pod:
         uid=meta.get("uid") or "",
         labels=labels,
         phase=status.get("phase") or "",
-        started=parse_stamp(status.get("startTime")),
+        started=parse_timestamp(status.get("startTime")),
         deleting=bool(meta.get("deletionTimestamp")),
-        ends_by=parse_stamp(meta.get("deletionTimestamp")),
+        ends_by=parse_timestamp(meta.get("deletionTimestamp")),
         node_name=spec.get("nodeName") or "",
         controller_kind=owner["kind"],
         controller_name=owner["name"],
-        created=parse_stamp(meta.get("creationTimestamp")),
+        created=parse_timestamp(meta.get("creationTimestamp")),
         mirror="mirror" in annotations,
         # Prefer the annotation: it has the full NodeClaim name, which the label may truncate.
         surge_for=annotations.get("surge_for") or labels.get(names.SURGE_FOR),
@@ -166,9 +174,9 @@ def pod_from(shape: PodShape) -> Pod:
         init_containers=_containers(
             spec.get("initContainers"), status.get("initContainerStatuses"), "spec.initContainers"
         ),
-        overhead=amounts(spec.get("overhead"), "spec.overhead"),
-        pod_requests=amounts(pod_level.get("requests"), "spec.resources.requests"),
-        pod_limits=amounts(pod_level.get("limits"), "spec.resources.limits"),
+        overhead=parse_quantities(spec.get("overhead"), "spec.overhead"),
+        pod_requests=parse_quantities(pod_level.get("requests"), "spec.resources.requests"),
+        pod_limits=parse_quantities(pod_level.get("limits"), "spec.resources.limits"),
         pod_granted=_granted_resources(status) if pod_level else None,
         resize_infeasible=_is_resize_infeasible(status),
         node_selector=spec.get("nodeSelector") or {},
@@ -177,7 +185,7 @@ def pod_from(shape: PodShape) -> Pod:
         ),
         affinity=placement.pod_terms(affinity.get("podAffinity"), meta),
         anti_affinity=placement.pod_terms(affinity.get("podAntiAffinity"), meta),
-        spread=placement.spread(spec, meta),
+        spread=placement.spread_constraints(spec, meta),
         tolerations=placement.tolerations(spec),
         host_ports=placement.host_ports(spec),
         volumes=placement.volumes(spec, meta),
@@ -208,7 +216,7 @@ def _controller(owners: Iterable[OwnerShape] | None) -> OwnerShape:
 
 
 def _containers(
-    shapes: Iterable[ContainerShape] | None, statuses: Iterable[Granted] | None, field: str
+    shapes: Iterable[ContainerShape] | None, statuses: Iterable[ResourceStatus] | None, field: str
 ) -> tuple[Container, ...]:
     by_name = {status.get("name"): status for status in statuses or ()}
     return tuple(
@@ -217,21 +225,23 @@ def _containers(
     )
 
 
-def _container(shape: ContainerShape, status: Granted, field: str) -> Container:
+def _container(shape: ContainerShape, status: ResourceStatus, field: str) -> Container:
     resources = shape.get("resources") or {}
     return Container(
-        requests=amounts(resources.get("requests"), f"{field}.resources.requests"),
-        limits=amounts(resources.get("limits"), f"{field}.resources.limits"),
+        requests=parse_quantities(resources.get("requests"), f"{field}.resources.requests"),
+        limits=parse_quantities(resources.get("limits"), f"{field}.resources.limits"),
         restartable=shape.get("restartPolicy") == _ALWAYS,
         granted=_granted_resources(status),
     )
 
 
-def _granted_resources(status: Granted) -> Resources | None:
+def _granted_resources(status: ResourceStatus) -> Resources | None:
     """Return the larger of the allocated and the actual requests in a status, or None if it has neither."""
-    allocated = amounts(status.get("allocatedResources"), "status.allocatedResources")
-    actual = amounts((status.get("resources") or {}).get("requests"), "status.resources.requests")
-    return larger(allocated, actual) or None
+    allocated = parse_quantities(status.get("allocatedResources"), "status.allocatedResources")
+    actual = parse_quantities(
+        (status.get("resources") or {}).get("requests"), "status.resources.requests"
+    )
+    return max_resources(allocated, actual) or None
 
 
 def _is_resize_infeasible(status: PodStatus) -> bool:

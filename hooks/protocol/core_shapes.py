@@ -13,7 +13,7 @@ from pydantic import Field, StrictBool, StrictInt
 from typing_extensions import TypedDict
 
 from hooks import names
-from hooks.protocol.metadata import (
+from hooks.protocol.common_fields import (
     ConditionDetail,
     ConditionShape,
     Name,
@@ -24,7 +24,7 @@ from hooks.protocol.metadata import (
 )
 
 
-class Marks(TypedDict, total=False):
+class KnownAnnotations(TypedDict, total=False):
     """The annotations of a Node or Pod that noderotation reads."""
 
     surge_for: Annotated[str, Field(alias=names.SURGE_FOR)]
@@ -43,7 +43,7 @@ class ObjectMeta(TypedDict):
     resourceVersion: NotRequired[str | None]
     creationTimestamp: NotRequired[str | None]
     deletionTimestamp: NotRequired[str | None]
-    annotations: NotRequired[Marks | None]
+    annotations: NotRequired[KnownAnnotations | None]
     labels: NotRequired[dict[str, str] | None]
     ownerReferences: NotRequired[list[OwnerShape] | None]
 
@@ -95,7 +95,7 @@ class ContainerShape(TypedDict, total=False):
     ports: list[PortShape] | None
 
 
-class Granted(TypedDict, total=False):
+class ResourceStatus(TypedDict, total=False):
     """The status fields that report the resources the kubelet has given to a container or a whole Pod."""
 
     name: str | None
@@ -150,7 +150,7 @@ class PodAffinity(TypedDict, total=False):
     requiredDuringSchedulingIgnoredDuringExecution: list[PodTermShape] | None
 
 
-class ClaimSource(TypedDict):
+class PVCSource(TypedDict):
     """The reference from a Pod's volume to a PersistentVolumeClaim."""
 
     claimName: str
@@ -160,7 +160,7 @@ class VolumeShape(TypedDict, total=False):
     """An entry of a Pod's ``spec.volumes``."""
 
     name: str | None
-    persistentVolumeClaim: ClaimSource | None
+    persistentVolumeClaim: PVCSource | None
     ephemeral: object
 
 
@@ -203,14 +203,14 @@ class PodSpec(TypedDict, total=False):
     resourceClaims: list[object] | None
 
 
-class PodStatus(Granted, total=False):
+class PodStatus(ResourceStatus, total=False):
     """The ``status`` of a Pod."""
 
     phase: str | None
     startTime: str | None
     resize: str | None
-    containerStatuses: list[Granted] | None
-    initContainerStatuses: list[Granted] | None
+    containerStatuses: list[ResourceStatus] | None
+    initContainerStatuses: list[ResourceStatus] | None
     conditions: list[ConditionDetail] | None
 
 
@@ -241,7 +241,7 @@ class DaemonSetShape(TypedDict):
     spec: DaemonSetSpec
 
 
-class BudgetSpec(TypedDict, total=False):
+class PDBSpec(TypedDict, total=False):
     """The ``spec`` of a PodDisruptionBudget."""
 
     selector: SelectorShape | None
@@ -250,7 +250,7 @@ class BudgetSpec(TypedDict, total=False):
     unhealthyPodEvictionPolicy: str | None
 
 
-class BudgetStatus(TypedDict, total=False):
+class PDBStatus(TypedDict, total=False):
     """The ``status`` of a PodDisruptionBudget."""
 
     disruptionsAllowed: StrictInt | None
@@ -260,9 +260,9 @@ class BudgetStatus(TypedDict, total=False):
     conditions: list[ConditionDetail] | None
 
 
-class BudgetShape(TypedDict):
+class PDBShape(TypedDict):
     """The schema of a PodDisruptionBudget."""
 
     metadata: ObjectMeta
-    spec: NotRequired[BudgetSpec | None]
-    status: NotRequired[BudgetStatus | None]
+    spec: NotRequired[PDBSpec | None]
+    status: NotRequired[PDBStatus | None]

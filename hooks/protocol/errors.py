@@ -23,6 +23,6 @@ class ShapeError(Exception):
         self.field = field
         self.message = message
 
-    def inside(self, parent: str) -> ShapeError:
+    def with_parent(self, parent: str) -> ShapeError:
         """Return a copy of this error whose field path is prefixed with ``parent``."""
         return ShapeError(f"{parent}.{self.field}", self.message)

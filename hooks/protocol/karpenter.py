@@ -19,6 +19,14 @@ from typing import Any, Final, Literal
 from pydantic import TypeAdapter
 
 from hooks import names
+from hooks.protocol.common_fields import (
+    CONDITION_TRUE,
+    READY,
+    parse_quantities,
+    parse_requirements,
+    parse_taints,
+    require_timestamp,
+)
 from hooks.protocol.karpenter_shapes import (
     ClaimAnnotations,
     ClaimDetails,
@@ -30,18 +38,17 @@ from hooks.protocol.karpenter_shapes import (
     Template,
     TemplateSpec,
 )
-from hooks.protocol.metadata import HOLDS, READY, amounts, instant, requirements, taints
 from hooks.protocol.validation import from_object
-from hooks.rotation.model.durations import parse_span, parse_stamp
+from hooks.rotation.model.durations import parse_karpenter_duration, parse_timestamp
 from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
     Malformed,
     Mode,
+    ParsedDuration,
     Pool,
     Requirement,
     Resources,
-    Span,
 )
 
 _REGISTERED: Final = "Registered"
@@ -99,9 +106,11 @@ def parse_nodeclaim(value: object) -> Claim:
     allocatable = status.get("allocatable")
     return replace(
         claim,
-        requirements=requirements(spec.get("requirements")),
-        allocatable=None if allocatable is None else amounts(allocatable, "status.allocatable"),
-        capacity=amounts(status.get("capacity"), "status.capacity") or None,
+        requirements=parse_requirements(spec.get("requirements")),
+        allocatable=None
+        if allocatable is None
+        else parse_quantities(allocatable, "status.allocatable"),
+        capacity=parse_quantities(status.get("capacity"), "status.capacity") or None,
         conditions=tuple(
             (entry["type"], entry["status"], entry.get("reason") or "")
             for entry in status.get("conditions") or ()
@@ -122,18 +131,20 @@ def claim_from(shape: ClaimShape) -> Claim:
     for condition in status.get("conditions") or ():
         kind = condition["type"]
         if kind == READY:
-            ready = condition["status"] == HOLDS
+            ready = condition["status"] == CONDITION_TRUE
         elif kind == _REGISTERED:
-            registered = condition["status"] == HOLDS
+            registered = condition["status"] == CONDITION_TRUE
         elif kind == _DRIFTED:
-            drifted = condition["status"] == HOLDS
+            drifted = condition["status"] == CONDITION_TRUE
     deleted = meta.get("deletionTimestamp")
     claim = Claim(
         name=meta["name"],
         uid=meta["uid"],
-        created=instant(meta["creationTimestamp"], "metadata.creationTimestamp"),
+        created=require_timestamp(meta["creationTimestamp"], "metadata.creationTimestamp"),
         resource_version=meta.get("resourceVersion") or "",
-        deleting_since=instant(deleted, "metadata.deletionTimestamp") if deleted else None,
+        deleting_since=require_timestamp(deleted, "metadata.deletionTimestamp")
+        if deleted
+        else None,
         ready=ready,
         registered=registered,
         drifted=drifted,
@@ -141,8 +152,8 @@ def claim_from(shape: ClaimShape) -> Claim:
         hostname=labels.get("hostname") or node_name,
         pool=labels.get("pool", ""),
         instance_type=labels.get("instance_type", ""),
-        expire_after=parse_span(spec.get("expireAfter")),
-        termination_grace_period=parse_span(spec.get("terminationGracePeriod")),
+        expire_after=parse_karpenter_duration(spec.get("expireAfter")),
+        termination_grace_period=parse_karpenter_duration(spec.get("terminationGracePeriod")),
     )
     annotations = meta.get("annotations")
     return _with_annotations(claim, annotations) if annotations else claim
@@ -167,13 +178,13 @@ def _with_annotations(claim: Claim, annotations: ClaimAnnotations) -> Claim:
     return replace(
         claim,
         state=_parse_state(annotations.get("state")),
-        started_at=parse_stamp(annotations.get("started_at")),
-        failed_at=parse_stamp(annotations.get("failed_at")),
+        started_at=parse_timestamp(annotations.get("started_at")),
+        failed_at=parse_timestamp(annotations.get("failed_at")),
         retry_count=_parse_count(annotations.get("retry_count")),
         # Only failures caused by a lack of capacity relax the successor node's requirements. If
         # this count is invalid, attribute every failure to another cause, so nothing is relaxed.
         other_failures=other_failures if isinstance(other_failures, int) else sys.maxsize,
-        frozen_attempt=parse_stamp(annotations.get("frozen_attempt")),
+        frozen_attempt=parse_timestamp(annotations.get("frozen_attempt")),
         surge_claim=annotations.get("surge_claim") or None,
         due_requested=annotations.get("due") == names.TRUE,
     )
@@ -209,9 +220,9 @@ def pool_from(shape: PoolShape) -> Pool:
         resource_version=meta.get("resourceVersion") or "",
         labels=labels,
         deleting=bool(meta.get("deletionTimestamp")),
-        freeze=parse_stamp(annotations.get("freeze")),
-        last_failure_at=parse_stamp(annotations.get("last_failure_at")),
-        due_before=parse_stamp(annotations.get("due_before")),
+        freeze=parse_timestamp(annotations.get("freeze")),
+        last_failure_at=parse_timestamp(annotations.get("last_failure_at")),
+        due_before=parse_timestamp(annotations.get("due_before")),
         awaited=annotations.get("awaited"),
         renewed_before=annotations.get("renewed_before"),
         static=spec.get("replicas") is not None,
@@ -225,8 +236,8 @@ def pool_from(shape: PoolShape) -> Pool:
             "terminationGracePeriod", template_spec, defaults
         ),
         requirements=_template_requirements(template, template_spec),
-        taints=taints(template_spec.get("taints")),
-        limits=amounts(spec.get("limits"), "spec.limits"),
+        taints=parse_taints(template_spec.get("taints")),
+        limits=parse_quantities(spec.get("limits"), "spec.limits"),
         used=_used_resources(status),
         not_ready=_not_ready_reason(status),
         not_registering=_registration_problem(status),
@@ -261,13 +272,13 @@ def _with_lane_state(
         anchor=annotations.get("anchor") or None,
         anchor_uid=annotations.get("anchor_uid") or None,
         delete_decided=annotations.get("delete_decided") == names.DRAINING,
-        draining_at=parse_stamp(annotations.get("draining_at")),
+        draining_at=parse_timestamp(annotations.get("draining_at")),
         surge_wait=annotations.get("surge_wait") or None,
         mode=_parse_mode(annotations.get("mode")),
         workloads=_split_commas(annotations.get("workloads")),
         last_workloads=_split_commas(annotations.get("last_workloads")),
         abort=annotations.get("abort") or None,
-        last_rotation_at=parse_stamp(annotations.get("last_rotation_at")),
+        last_rotation_at=parse_timestamp(annotations.get("last_rotation_at")),
         leftovers=frozenset(
             _ROTATION_SCOPED[field] for field in _ROTATION_SCOPED.keys() & annotations
         ),
@@ -295,9 +306,9 @@ def _template_duration(
     field: Literal["expireAfter", "terminationGracePeriod"],
     spec: TemplateSpec,
     defaults: Mapping[str, str],
-) -> Span:
+) -> ParsedDuration:
     text = spec.get(field)
-    return parse_span(defaults.get(field) if text is None else text)
+    return parse_karpenter_duration(defaults.get(field) if text is None else text)
 
 
 def _parse_mode(text: str | None) -> Mode:
@@ -307,7 +318,7 @@ def _parse_mode(text: str | None) -> Mode:
 def _template_requirements(template: Template, spec: TemplateSpec) -> tuple[Requirement, ...]:
     """Return the requirements of a NodePool's template, plus an ``In`` requirement for each label."""
     labels = (template.get("metadata") or {}).get("labels") or {}
-    return requirements(spec.get("requirements")) + tuple(
+    return parse_requirements(spec.get("requirements")) + tuple(
         Requirement(key, _IN, (value,)) for key, value in sorted(labels.items())
     )
 
@@ -315,11 +326,11 @@ def _template_requirements(template: Template, spec: TemplateSpec) -> tuple[Requ
 def _not_ready_reason(status: PoolStatus) -> str | None:
     """Return why the NodePool's Ready condition is not True, or None if it is True or absent."""
     for condition in status.get("conditions") or ():
-        if condition["type"] == READY and condition["status"] != HOLDS:
+        if condition["type"] == READY and condition["status"] != CONDITION_TRUE:
             reason = condition.get("message") or condition.get("reason") or condition["status"]
             # After each edit of the NodePool, Ready is briefly Unknown although its message lists
             # only conditions that are True. Treat that state as ready.
-            just_edited = all(part.endswith(f"={HOLDS}") for part in reason.split(", "))
+            just_edited = all(part.endswith(f"={CONDITION_TRUE}") for part in reason.split(", "))
             return None if just_edited and condition["status"] == "Unknown" else reason
     return None
 
@@ -337,6 +348,6 @@ def _used_resources(status: PoolStatus) -> Resources:
 
     ``status.nodes`` is a newer field than ``status.resources.nodes``, and takes precedence.
     """
-    used = amounts(status.get("resources"), "status.resources")
+    used = parse_quantities(status.get("resources"), "status.resources")
     count = status.get("nodes")
     return used if count is None else {**used, _NODES: Fraction(count)}

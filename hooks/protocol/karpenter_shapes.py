@@ -14,7 +14,7 @@ from pydantic import Field, OnErrorOmit, StrictInt
 from typing_extensions import TypedDict
 
 from hooks import names
-from hooks.protocol.metadata import (
+from hooks.protocol.common_fields import (
     ConditionDetail,
     ConditionShape,
     Name,

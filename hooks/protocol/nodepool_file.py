@@ -17,11 +17,17 @@ from typing import Any, Final
 from pydantic import TypeAdapter, ValidationError
 
 from hooks.protocol import suggestions
-from hooks.protocol.fields import Fields, meant
 from hooks.protocol.karpenter import defaults_of, parse_nodepool
 from hooks.protocol.karpenter_shapes import PoolShape
-from hooks.protocol.problems import Location, labelled, problem, problems, refused
-from hooks.protocol.validation import path
+from hooks.protocol.manifest_errors import (
+    Location,
+    field_finding,
+    invalid_value_message,
+    metadata_findings,
+    validation_findings,
+)
+from hooks.protocol.unknown_fields import Fields, misplaced_field_advice
+from hooks.protocol.validation import format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.objects import Pool
 from hooks.rotation.model.quantity import parse_quantity
@@ -37,12 +43,12 @@ _DURATION_FIELDS: Final[Mapping[str, tuple[re.Pattern[str], str, Callable[[objec
             "expireAfter": (
                 re.compile(f"{_DURATION}|Never"),
                 "must be Never, or a duration such as 336h",
-                lambda found: suggestions.duration_or(found, "Never"),
+                lambda found: suggestions.duration_or_keyword_hint(found, "Never"),
             ),
             "terminationGracePeriod": (
                 re.compile(_DURATION),
                 "must be a duration such as 1h",
-                suggestions.duration,
+                suggestions.duration_hint,
             ),
         }
     )
@@ -152,16 +158,16 @@ def _check_misplaced_fields(value: Json) -> Iterator[Finding]:
     for place, names in _FIELDS.items():
         steps = tuple(place.split(".")) if place else ()
         for name in _dict_at(value, *steps):
-            advice = "" if name in names else meant(name, place, _FIELDS)
+            advice = "" if name in names else misplaced_field_advice(name, place, _FIELDS)
             if advice:
-                field = path((*steps, name))
+                field = format_field_path((*steps, name))
                 text = f"{field} {advice}; where it stands it has no effect"
                 yield warning(ObjectCode.UNKNOWN_FIELD, text, field)
 
 
 def _check_metadata(value: Json) -> Iterator[tuple[Location, Finding]]:
     for place in (("metadata",), ("spec", "template", "metadata")):
-        yield from labelled(_INVALID, _dict_at(value, *place), *place)
+        yield from metadata_findings(_INVALID, _dict_at(value, *place), *place)
 
 
 def _check_durations(value: Json) -> Iterator[Finding]:
@@ -176,9 +182,9 @@ def _check_durations(value: Json) -> Iterator[Finding]:
         text = spec.get(name)
         if text is None or (isinstance(text, str) and pattern.fullmatch(text)):
             continue
-        spec[name] = f"({suggestions.shown(text)})"
-        advice = refused(message, text, suggest(text))
-        yield problem(_INVALID, (*_TEMPLATE_SPEC, name), advice)
+        spec[name] = f"({suggestions.format_value(text)})"
+        advice = invalid_value_message(message, text, suggest(text))
+        yield field_finding(_INVALID, (*_TEMPLATE_SPEC, name), advice)
 
 
 def _check_quantities(value: Json) -> Iterator[tuple[Location, Finding]]:
@@ -187,8 +193,8 @@ def _check_quantities(value: Json) -> Iterator[tuple[Location, Finding]]:
             try:
                 parse_quantity(amount)
             except ValueError:
-                message = refused("must be a quantity such as 100 or 1.5Gi", amount)
-                yield (*place, name), problem(_INVALID, (*place, name), message)
+                message = invalid_value_message("must be a quantity such as 100 or 1.5Gi", amount)
+                yield (*place, name), field_finding(_INVALID, (*place, name), message)
 
 
 def _check_requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
@@ -199,15 +205,17 @@ def _check_requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
     for index, requirement in enumerate(_dict_at(value, *_TEMPLATE_SPEC).get("requirements", ())):
         place, operator = (*_TEMPLATE_SPEC, "requirements", index), requirement.get("operator")
         if operator not in _OPERATORS:
-            hint = suggestions.one_of(operator, _OPERATORS)
-            message = refused(f"must be one of {', '.join(_OPERATORS)}", operator, hint)
-            yield place, problem(_INVALID, (*place, "operator"), message)
+            hint = suggestions.choice_hint(operator, _OPERATORS)
+            message = invalid_value_message(
+                f"must be one of {', '.join(_OPERATORS)}", operator, hint
+            )
+            yield place, field_finding(_INVALID, (*place, "operator"), message)
         for value_index, text in enumerate(requirement.get("values") or ()):
             if not _LABEL_VALUE.fullmatch(text):
-                message = refused(
+                message = invalid_value_message(
                     "must be a label's value: up to 63 letters, digits, - _ and .", text
                 )
-                yield place, problem(_INVALID, (*place, "values", value_index), message)
+                yield place, field_finding(_INVALID, (*place, "values", value_index), message)
 
 
 def _check_schema(value: Json) -> list[tuple[Location, Finding]]:
@@ -215,5 +223,5 @@ def _check_schema(value: Json) -> list[tuple[Location, Finding]]:
     try:
         _SHAPE.validate_python(value)
     except ValidationError as error:
-        return problems(error, _INVALID, _FIELDS)
+        return validation_findings(error, _INVALID, _FIELDS)
     return []

@@ -17,15 +17,15 @@ from pydantic import Field, TypeAdapter
 from typing_extensions import TypedDict
 
 from hooks import names
+from hooks.protocol.common_fields import Name
 from hooks.protocol.core import node_from, pod_from
 from hooks.protocol.core_shapes import NodeShape, PodShape
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import claim_from, pool_from
 from hooks.protocol.karpenter_shapes import ClaimShape, PoolShape
-from hooks.protocol.metadata import Name
 from hooks.protocol.policy import PolicyShape, policy_from
 from hooks.protocol.validation import from_bytes
-from hooks.rotation.model.objects import BrokenPolicy, Claim, Node, Pod, Policy, Pool
+from hooks.rotation.model.objects import Claim, InvalidPolicy, Node, Pod, Policy, Pool
 
 S = TypeVar("S")
 V = TypeVar("V")
@@ -39,7 +39,7 @@ class SyncRequest:
     """
 
     pool: Pool
-    policies: tuple[Policy | BrokenPolicy, ...]
+    policies: tuple[Policy | InvalidPolicy, ...]
     claims: tuple[Claim, ...]
     nodes: tuple[Node, ...]
     placeholders: tuple[Pod, ...]
@@ -102,22 +102,24 @@ def parse_sync(body: bytes) -> SyncRequest:
     Raises ShapeError, with the path of the field, if a required field is missing or a field has the
     wrong type. ``related`` must have a key for each kind that the customize hook asks for. An empty or
     null value means that there are no objects of that kind. Invalid annotations and invalid
-    RotationPolicies do not raise: they are returned as ``Malformed`` and :class:`BrokenPolicy`.
+    RotationPolicies do not raise: they are returned as ``Malformed`` and :class:`InvalidPolicy`.
     """
     shape = from_bytes(_SYNC, body)
     related = shape["related"]
     try:
         pool = pool_from(shape["object"])
     except ShapeError as error:
-        raise error.inside("object") from None
+        raise error.with_parent("object") from None
     if not pool.uid:
         raise ShapeError("object.metadata.uid", "is missing")
     return SyncRequest(
         pool=pool,
-        policies=grouped(f"related.{names.ROTATIONPOLICY_GROUP}", policy_from, related["policies"]),
-        claims=grouped(f"related.{names.NODECLAIM_GROUP}", claim_from, related["claims"]),
-        nodes=grouped(f"related.{names.NODE_GROUP}", node_from, related["nodes"]),
-        placeholders=grouped(
+        policies=parse_object_map(
+            f"related.{names.ROTATIONPOLICY_GROUP}", policy_from, related["policies"]
+        ),
+        claims=parse_object_map(f"related.{names.NODECLAIM_GROUP}", claim_from, related["claims"]),
+        nodes=parse_object_map(f"related.{names.NODE_GROUP}", node_from, related["nodes"]),
+        placeholders=parse_object_map(
             f"attachments.{names.POD_GROUP}", pod_from, shape["attachments"]["pods"]
         ),
     )
@@ -131,7 +133,9 @@ def parse_customize(body: bytes) -> str:
     return from_bytes(_CUSTOMIZE, body)["parent"]["metadata"]["name"]
 
 
-def grouped(field: str, read: Callable[[S], V], shapes: Mapping[str, S] | None) -> tuple[V, ...]:
+def parse_object_map(
+    field: str, read: Callable[[S], V], shapes: Mapping[str, S] | None
+) -> tuple[V, ...]:
     """Apply the parser ``read`` to each object in one of Metacontroller's maps from name to object.
 
     ``field`` is the path of the map in the request. If ``read`` raises ShapeError, this path and the
@@ -142,5 +146,5 @@ def grouped(field: str, read: Callable[[S], V], shapes: Mapping[str, S] | None) 
         try:
             values.append(read(shape))
         except ShapeError as error:
-            raise error.inside(f"{field}.{key}") from None
+            raise error.with_parent(f"{field}.{key}") from None
     return tuple(values)

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
+from hooks.protocol.common_fields import parse_requirements
 from hooks.protocol.core_shapes import (
     NodeTerms,
     ObjectMeta,
@@ -15,7 +16,6 @@ from hooks.protocol.core_shapes import (
     SelectorShape,
 )
 from hooks.protocol.errors import ShapeError
-from hooks.protocol.metadata import requirements
 from hooks.rotation.model.objects import (
     HostPort,
     PodTerm,
@@ -37,7 +37,9 @@ def selector(shape: SelectorShape | None) -> Selector | None:
     if shape is None:
         return None
     labels = shape.get("matchLabels") or {}
-    return Selector(tuple(sorted(labels.items())), requirements(shape.get("matchExpressions")))
+    return Selector(
+        tuple(sorted(labels.items())), parse_requirements(shape.get("matchExpressions"))
+    )
 
 
 def node_terms(required: NodeTerms | None) -> tuple[tuple[Requirement, ...], ...]:
@@ -47,7 +49,8 @@ def node_terms(required: NodeTerms | None) -> tuple[tuple[Requirement, ...], ...
     ``matchFields`` keeps its key, ``metadata.name``.
     """
     return tuple(
-        requirements(term.get("matchExpressions")) + requirements(term.get("matchFields"))
+        parse_requirements(term.get("matchExpressions"))
+        + parse_requirements(term.get("matchFields"))
         for term in (required["nodeSelectorTerms"] if required else ())
     )
 
@@ -57,7 +60,7 @@ def pod_terms(affinity: PodAffinity | None, meta: ObjectMeta) -> tuple[PodTerm, 
     return _parse_terms((affinity or {}).get(REQUIRED) or (), meta, "spec.affinity")
 
 
-def spread(spec: PodSpec, meta: ObjectMeta) -> tuple[PodTerm, ...]:
+def spread_constraints(spec: PodSpec, meta: ObjectMeta) -> tuple[PodTerm, ...]:
     """Return a Pod's hard topology spread constraints, omitting those with ``ScheduleAnyway``."""
     shapes = spec.get("topologySpreadConstraints") or ()
     hard = (shape for shape in shapes if shape.get("whenUnsatisfiable") != "ScheduleAnyway")

@@ -1,11 +1,11 @@
-"""Parsing of a RotationPolicy into a :class:`Policy`, or into a :class:`BrokenPolicy` if it is invalid.
+"""Parsing of a RotationPolicy into a :class:`Policy`, or into a :class:`InvalidPolicy` if it is invalid.
 
 The same parser handles policies from hook requests, from files and from the API server. An invalid
 policy does not raise an exception, so other policies keep working. If its selector is valid, an invalid
 policy still takes precedence over less specific policies for the NodePools that it selects.
 
 The schema is in :mod:`hooks.protocol.policy_shapes`, the error messages are in
-:mod:`hooks.protocol.problems`, and :mod:`hooks.rotation.policy` interprets valid policies.
+:mod:`hooks.protocol.manifest_errors`, and :mod:`hooks.rotation.policy` interprets valid policies.
 """
 
 from __future__ import annotations
@@ -19,34 +19,39 @@ from pydantic import Field, ValidationError
 from typing_extensions import TypedDict
 
 from hooks.lru import LRUCache
-from hooks.protocol.fields import fields_of, unknown
-from hooks.protocol.metadata import Name, instant
+from hooks.protocol.common_fields import Name, require_timestamp
+from hooks.protocol.manifest_errors import (
+    Location,
+    field_finding,
+    metadata_findings,
+    validation_findings,
+)
 from hooks.protocol.policy_formats import AUTO
 from hooks.protocol.policy_shapes import (
-    ExclusionPart,
+    ExclusionPeriod,
     MaintenanceWindow,
     NodePoolSelector,
     PolicySpec,
 )
-from hooks.protocol.problems import Location, labelled, problem, problems
+from hooks.protocol.unknown_fields import fields_of, unknown_field_message
 from hooks.rotation.model.codes import Finding, ObjectCode
 from hooks.rotation.model.durations import parse_duration
 from hooks.rotation.model.objects import (
-    BrokenPolicy,
     Exclusion,
+    InvalidPolicy,
     Policy,
     Requirement,
     Selector,
     Window,
 )
-from hooks.rotation.policy.feasibility import blockers_of_policy
-from hooks.rotation.policy.windows import DAYS
+from hooks.rotation.policy.feasibility import fatal_findings_of_policy
+from hooks.rotation.policy.windows import WEEKDAY_NAMES
 
 _MINUTES_PER_DAY: Final = 24 * 60
 _TOP_LEVEL: Final = frozenset({"apiVersion", "kind", "metadata", "spec", "status"})
 _FIELDS: Final = MappingProxyType({"": _TOP_LEVEL, **fields_of(PolicySpec, "spec")})
 _INVALID: Final = ObjectCode.POLICY_INVALID
-_CACHE: Final = LRUCache[str, Policy | BrokenPolicy](512)
+_CACHE: Final = LRUCache[str, Policy | InvalidPolicy](512)
 _MAX_CACHE_KEY_LENGTH: Final = 8192
 _SELECTOR: Final = "nodePoolSelector"
 _REQUIRED_FIELD_STAND_INS: Final = MappingProxyType(
@@ -78,8 +83,8 @@ class PolicyShape(TypedDict):
     spec: NotRequired[Any]
 
 
-def parse_policy(value: Mapping[str, Any]) -> Policy | BrokenPolicy:
-    """Parse a RotationPolicy, or return a :class:`BrokenPolicy` with all its problems if it is invalid.
+def parse_policy(value: Mapping[str, Any]) -> Policy | InvalidPolicy:
+    """Parse a RotationPolicy, or return a :class:`InvalidPolicy` with all its problems if it is invalid.
 
     The policy can come from a hook request, a file or the API server. Some values that the API server
     would reject, such as an empty list of maintenance windows, can still be parsed.
@@ -99,9 +104,9 @@ def parse_policy(value: Mapping[str, Any]) -> Policy | BrokenPolicy:
     findings += [finding for _, finding in spec_problems]
     if not findings:
         return policy
-    return BrokenPolicy(
+    return InvalidPolicy(
         name=policy.name,
-        problems=(*findings, *blockers_of_policy(policy)),
+        problems=(*findings, *fatal_findings_of_policy(policy)),
         selector=None
         if any(place[:1] in {(), (_SELECTOR,)} for place, _ in spec_problems)
         else policy.selector,
@@ -110,7 +115,7 @@ def parse_policy(value: Mapping[str, Any]) -> Policy | BrokenPolicy:
     )
 
 
-def policy_from(shape: PolicyShape) -> Policy | BrokenPolicy:
+def policy_from(shape: PolicyShape) -> Policy | InvalidPolicy:
     """Parse a RotationPolicy from a hook request, using a cache keyed by the policy's content.
 
     Every sync request contains all policies, so the cache avoids parsing them again on each sync.
@@ -128,10 +133,12 @@ def _check_outside_spec(value: Mapping[str, Any], name: object) -> Iterator[Find
     """Yield a finding for each problem outside a policy's ``spec``: unknown fields and invalid metadata."""
     for key in value:
         if key not in _TOP_LEVEL:
-            yield problem(_INVALID, (str(key),), unknown(str(key), "", _FIELDS))
+            yield field_finding(_INVALID, (str(key),), unknown_field_message(str(key), "", _FIELDS))
     if not isinstance(name, str) or not name:
-        yield problem(_INVALID, ("metadata", "name"), "must be given")
-    yield from (finding for _, finding in labelled(_INVALID, value.get("metadata"), "metadata"))
+        yield field_finding(_INVALID, ("metadata", "name"), "must be given")
+    yield from (
+        finding for _, finding in metadata_findings(_INVALID, value.get("metadata"), "metadata")
+    )
 
 
 def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Finding]]]:
@@ -141,12 +148,12 @@ def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Findi
     valid stand-in if the field is required.
     """
     if spec is None:
-        missing = problem(_INVALID, ("spec",), "must be given")
+        missing = field_finding(_INVALID, ("spec",), "must be given")
         return PolicySpec.model_validate(dict(_REQUIRED_FIELD_STAND_INS)), [((), missing)]
     try:
         return PolicySpec.model_validate(spec), []
     except ValidationError as error:
-        spec_problems = problems(error, _INVALID, _FIELDS, "spec")
+        spec_problems = validation_findings(error, _INVALID, _FIELDS, "spec")
     invalid_keys = {place[0] for place, _ in spec_problems if place}
     items = spec.items() if isinstance(spec, dict) else ()
     valid_fields = {key: part for key, part in items if key not in invalid_keys}
@@ -195,7 +202,7 @@ def _selector(part: NodePoolSelector) -> Selector:
 def _window(part: MaintenanceWindow) -> Window:
     return Window(
         timezone=part.timezone,
-        days=frozenset(DAYS.index(day) for day in part.days),
+        days=frozenset(WEEKDAY_NAMES.index(day) for day in part.days),
         start=_minutes_since_midnight(part.start),
         end=_minutes_since_midnight(part.end) or _MINUTES_PER_DAY,
     )
@@ -206,8 +213,12 @@ def _minutes_since_midnight(clock: str) -> int:
     return int(hours) * 60 + int(minutes)
 
 
-def _exclusion(part: ExclusionPart) -> Exclusion:
-    return Exclusion(instant(part.start, "start"), instant(part.end, "end"), part.reason or "")
+def _exclusion(part: ExclusionPeriod) -> Exclusion:
+    return Exclusion(
+        require_timestamp(part.start, "start"),
+        require_timestamp(part.end, "end"),
+        part.reason or "",
+    )
 
 
 def _optional_duration(text: str | None) -> timedelta | None:

@@ -14,7 +14,7 @@ from typing import Annotated, Final
 from pydantic import AfterValidator, BeforeValidator, WithJsonSchema
 from pydantic_core import PydanticCustomError
 
-from hooks.rotation.model.durations import ZERO, parse_duration, parse_stamp
+from hooks.rotation.model.durations import ZERO, parse_duration, parse_timestamp
 from hooks.rotation.policy.zones import is_known_zone
 
 AUTO: Final = "auto"
@@ -23,10 +23,10 @@ _GO_DURATION: Final = (
 )
 DURATION: Final = f"^{_GO_DURATION}$"
 AGE_THRESHOLD: Final = f"^({AUTO}|{_GO_DURATION})$"
-START: Final = "^([01][0-9]|2[0-3]):[0-5][0-9]$"
-END: Final = "^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$"
-ZONE: Final = "^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+)*$"
-INSTANT: Final = (
+WINDOW_START: Final = "^([01][0-9]|2[0-3]):[0-5][0-9]$"
+WINDOW_END: Final = "^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$"
+TIME_ZONE: Final = "^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+)*$"
+TIMESTAMP: Final = (
     "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?"
     "(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$"
 )
@@ -52,7 +52,7 @@ def is_label_key(text: str) -> bool:
 def _validation_error(kind: str, message: str) -> PydanticCustomError:
     """Return a pydantic error of type ``kind`` whose message states what the value must be.
 
-    :mod:`hooks.protocol.problems` uses ``kind`` to add the actual value and a suggested correction.
+    :mod:`hooks.protocol.manifest_errors` uses ``kind`` to add the actual value and a suggested correction.
     """
     return PydanticCustomError(kind, "{says}", {"says": message})
 
@@ -100,7 +100,7 @@ def _validate_time_zone(text: str) -> str:
 
 
 def _validate_timestamp(text: str) -> str:
-    if not isinstance(parse_stamp(text), datetime):
+    if not isinstance(parse_timestamp(text), datetime):
         raise _validation_error("size", "must be a time that exists")
     return text
 
@@ -121,7 +121,7 @@ PositiveDuration = Annotated[
 ]
 """A Go duration string, such as ``15m``, that is greater than zero."""
 
-ZeroOrMore = Annotated[
+NonNegativeDuration = Annotated[
     str,
     _pattern_validator(DURATION, 64, "duration", _DURATION_MESSAGE),
     AfterValidator(_duration_validator(ZERO, "must not be negative")),
@@ -142,36 +142,40 @@ The CRD rejects a zero or negative duration. This type accepts one, and a later 
 
 WindowStart = Annotated[
     str,
-    _pattern_validator(START, 16, "clock", 'must be HH:MM from "00:00" to "23:59", in quotes'),
-    _string_schema(START, 16),
+    _pattern_validator(
+        WINDOW_START, 16, "clock", 'must be HH:MM from "00:00" to "23:59", in quotes'
+    ),
+    _string_schema(WINDOW_START, 16),
 ]
 """The local time of day, as HH:MM, at which a maintenance window opens."""
 
 WindowEnd = Annotated[
     str,
-    _pattern_validator(END, 16, "clock", 'must be HH:MM from "00:00" to "24:00", in quotes'),
-    _string_schema(END, 16),
+    _pattern_validator(WINDOW_END, 16, "clock", 'must be HH:MM from "00:00" to "24:00", in quotes'),
+    _string_schema(WINDOW_END, 16),
 ]
 """The local time of day, as HH:MM, at which a maintenance window closes.
 
 Both 00:00 and 24:00 mean the first midnight after the window opens.
 """
 
-Zone = Annotated[
+TimeZoneName = Annotated[
     str,
-    _pattern_validator(ZONE, 64, "zone", _TIME_ZONE_MESSAGE),
+    _pattern_validator(TIME_ZONE, 64, "zone", _TIME_ZONE_MESSAGE),
     AfterValidator(_validate_time_zone),
-    _string_schema(ZONE, 64),
+    _string_schema(TIME_ZONE, 64),
 ]
 """The name of a time zone in the IANA database, such as ``Europe/Berlin``."""
 
-Instant = Annotated[
+TimestampString = Annotated[
     str,
     _pattern_validator(
-        INSTANT, 35, "instant", "must be an RFC 3339 time such as 2026-12-24T00:00:00Z"
+        TIMESTAMP, 35, "instant", "must be an RFC 3339 time such as 2026-12-24T00:00:00Z"
     ),
     AfterValidator(_validate_timestamp),
-    WithJsonSchema({"type": "string", "format": "date-time", "maxLength": 35, "pattern": INSTANT}),
+    WithJsonSchema(
+        {"type": "string", "format": "date-time", "maxLength": 35, "pattern": TIMESTAMP}
+    ),
 ]
 """An RFC 3339 timestamp, which must end in ``Z`` or a UTC offset."""
 

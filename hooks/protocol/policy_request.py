@@ -19,26 +19,26 @@ from pydantic import Field, TypeAdapter
 from typing_extensions import TypedDict
 
 from hooks import names
+from hooks.protocol.common_fields import READY
 from hooks.protocol.karpenter import pool_from
 from hooks.protocol.karpenter_shapes import PoolShape
-from hooks.protocol.metadata import READY
-from hooks.protocol.nodepool_request import grouped
+from hooks.protocol.nodepool_request import parse_object_map
 from hooks.protocol.policy import PolicyShape, parse_policy, policy_from
 from hooks.protocol.validation import from_bytes
-from hooks.rotation.model.durations import parse_stamp
-from hooks.rotation.model.objects import BrokenPolicy, Policy, Pool, Selector
-from hooks.rotation.reports.ready_condition import Shown
+from hooks.rotation.model.durations import parse_timestamp
+from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool, Selector
+from hooks.rotation.reports.ready_condition import PreviousCondition
 
 
 @dataclass(frozen=True, slots=True)
 class PolicyRequest:
     """A parsed request to ``/sync/rotationpolicy``. ``policies`` and ``pools`` are sorted by name."""
 
-    policy: Policy | BrokenPolicy
-    policies: tuple[Policy | BrokenPolicy, ...]
+    policy: Policy | InvalidPolicy
+    policies: tuple[Policy | InvalidPolicy, ...]
     """All RotationPolicies in the cluster, including the one being synced."""
     pools: tuple[Pool, ...]
-    shown: Shown | None
+    current_ready: PreviousCondition | None
     """The Ready condition in the policy's current status, or None if it is absent or invalid."""
 
 
@@ -84,13 +84,15 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
 
     Raises ShapeError if a required field is missing or a field has the wrong type, like
     :func:`hooks.protocol.nodepool_request.parse_sync`. A policy with an invalid spec does not raise: it
-    is returned as a :class:`BrokenPolicy`, even if it is the policy being synced.
+    is returned as a :class:`InvalidPolicy`, even if it is the policy being synced.
     """
     shape = from_bytes(_SYNC, body)
     related = shape["related"]
     policy = parse_policy(shape["parent"])
-    policies = grouped(f"related.{names.ROTATIONPOLICY_GROUP}", policy_from, related["policies"])
-    pools = grouped(f"related.{names.NODEPOOL_GROUP}", pool_from, related["pools"])
+    policies = parse_object_map(
+        f"related.{names.ROTATIONPOLICY_GROUP}", policy_from, related["policies"]
+    )
+    pools = parse_object_map(f"related.{names.NODEPOOL_GROUP}", pool_from, related["pools"])
     # Metacontroller takes the parent and the related objects from different caches, so its two copies
     # of this policy can differ. Use the parent, because the response applies to the parent.
     others = [other for other in policies if other.name != policy.name]
@@ -98,7 +100,7 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
         policy=policy,
         policies=tuple(sorted([*others, policy], key=lambda item: item.name)),
         pools=tuple(sorted(pools, key=lambda pool: pool.name)),
-        shown=next(_ready_conditions(shape["parent"].get("status")), None),
+        current_ready=next(_ready_conditions(shape["parent"].get("status")), None),
     )
 
 
@@ -110,13 +112,13 @@ def parse_policy_customize(body: bytes) -> Selector | None:
     return parse_policy(from_bytes(_CUSTOMIZE, body)["parent"]).selector
 
 
-def _ready_conditions(status: object) -> Iterator[Shown]:
+def _ready_conditions(status: object) -> Iterator[PreviousCondition]:
     conditions = status.get("conditions") if isinstance(status, dict) else None
     for condition in conditions if isinstance(conditions, list) else ():
         if not isinstance(condition, dict) or condition.get("type") != READY:
             continue
         since = condition.get("lastTransitionTime")
-        transition_time = parse_stamp(since) if isinstance(since, str) else None
+        transition_time = parse_timestamp(since) if isinstance(since, str) else None
         ready_status = condition.get("status")
         if isinstance(ready_status, str) and isinstance(transition_time, datetime):
-            yield Shown(ready_status, transition_time)
+            yield PreviousCondition(ready_status, transition_time)

@@ -26,17 +26,17 @@ from pydantic import (
 from pydantic_core import PydanticCustomError
 
 from hooks import names
-from hooks.protocol.metadata import instant
+from hooks.protocol.common_fields import require_timestamp
 from hooks.protocol.policy_formats import (
     AgeThreshold,
-    Instant,
     LabelKey,
     LabelValue,
+    NonNegativeDuration,
     PositiveDuration,
+    TimestampString,
+    TimeZoneName,
     WindowEnd,
     WindowStart,
-    ZeroOrMore,
-    Zone,
     is_label_key,
 )
 
@@ -62,8 +62,10 @@ def _only_value(value: object, message: str) -> AfterValidator:
     return AfterValidator(check)
 
 
-One = Annotated[int, _only_value(1, "must be 1"), WithJsonSchema({"type": "integer", "enum": [1]})]
-Never = Annotated[
+AlwaysOne = Annotated[
+    int, _only_value(1, "must be 1"), WithJsonSchema({"type": "integer", "enum": [1]})
+]
+AlwaysFalse = Annotated[
     bool,
     _only_value(value=False, message="must be false: it doesn't exist yet"),
     WithJsonSchema({"type": "boolean", "enum": [False]}),
@@ -71,7 +73,7 @@ Never = Annotated[
 Day = Literal["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
 
 
-class PolicyPart(BaseModel):
+class PolicyModel(BaseModel):
     """The base class of the models that make up a RotationPolicy's ``spec``.
 
     The models reject unknown fields and do not coerce types. Like the API server, they drop null
@@ -86,7 +88,7 @@ class PolicyPart(BaseModel):
         return without_nulls(value)
 
 
-class MatchExpression(PolicyPart):
+class MatchExpression(PolicyModel):
     """An entry of ``matchExpressions`` in a Kubernetes label selector."""
 
     key: LabelKey
@@ -106,7 +108,7 @@ class MatchExpression(PolicyPart):
         return values
 
 
-class NodePoolSelector(PolicyPart):
+class NodePoolSelector(PolicyModel):
     """The label selector for the NodePools that a policy applies to. An empty one selects all of them."""
 
     match_labels: (
@@ -125,13 +127,13 @@ class NodePoolSelector(PolicyPart):
         return labels
 
 
-class MaintenanceWindow(PolicyPart):
+class MaintenanceWindow(PolicyModel):
     """A weekly time range in which rotations may start.
 
     ``days`` lists the days on which the window opens, even if the window closes after midnight.
     """
 
-    timezone: Zone
+    timezone: TimeZoneName
     days: Annotated[list[Day], Field(max_length=7, json_schema_extra={"minItems": 1})]
     start: WindowStart
     end: WindowEnd
@@ -146,47 +148,49 @@ class MaintenanceWindow(PolicyPart):
         return end
 
 
-class ExclusionPart(PolicyPart):
+class ExclusionPeriod(PolicyModel):
     """An entry of ``spec.exclusions``: a period in which no rotation starts, even in a maintenance window."""
 
-    start: Instant
-    end: Instant
+    start: TimestampString
+    end: TimestampString
     reason: Annotated[str, Field(max_length=256)] | None = None
 
     @field_validator("end")
     @classmethod
     def _check_end_after_start(cls, end: str, info: ValidationInfo) -> str:
         start = info.data.get("start")
-        if start is not None and instant(start, "start") >= instant(end, "end"):
+        if start is not None and require_timestamp(start, "start") >= require_timestamp(end, "end"):
             raise PydanticCustomError("empty", "must be later than start")
         return end
 
 
-Keys = Annotated[list[LabelKey], Field(max_length=32)]
+LabelKeys = Annotated[list[LabelKey], Field(max_length=32)]
 
 
-class MatchNodeRequirements(PolicyPart):
+class MatchNodeRequirements(PolicyModel):
     """The keys of the node labels that a replacement node must, or should, share with the old node."""
 
-    required: Keys = Field(default=[names.ZONE_LABEL, names.ARCH_LABEL, names.CAPACITY_TYPE_LABEL])
-    preferred: Keys = Field(default=[])
+    required: LabelKeys = Field(
+        default=[names.ZONE_LABEL, names.ARCH_LABEL, names.CAPACITY_TYPE_LABEL]
+    )
+    preferred: LabelKeys = Field(default=[])
 
 
-class ForcefulFallback(PolicyPart):
+class ForcefulFallback(PolicyModel):
     """The setting that allows deleting a node that is about to expire without a ready replacement node."""
 
     enabled: bool = False
 
 
-class Surge(PolicyPart):
+class Surge(PolicyModel):
     """The ``spec.surge`` of a RotationPolicy: how a node is replaced, and the timeouts and pauses to use."""
 
-    max_unavailable: One = Field(default=1, alias="maxUnavailable")
-    parallelism: Annotated[int, Field(ge=1, le=names.MOST_LANES)] | None = None
+    max_unavailable: AlwaysOne = Field(default=1, alias="maxUnavailable")
+    parallelism: Annotated[int, Field(ge=1, le=names.MAX_LANES)] | None = None
     cordon: Literal["AtOnce", "WhenReady"] | None = None
     ready_timeout: PositiveDuration = Field(default="15m", alias="readyTimeout")
-    cooldown_after: ZeroOrMore = Field(default="10m", alias="cooldownAfter")
-    failure_pause: ZeroOrMore | None = Field(default=None, alias="failurePause")
+    cooldown_after: NonNegativeDuration = Field(default="10m", alias="cooldownAfter")
+    failure_pause: NonNegativeDuration | None = Field(default=None, alias="failurePause")
     drain_estimate: PositiveDuration | None = Field(default=None, alias="drainEstimate")
     provisioning_estimate: PositiveDuration | None = Field(
         default=None, alias="provisioningEstimate"
@@ -200,13 +204,13 @@ class Surge(PolicyPart):
     )
 
 
-class PrePull(PolicyPart):
+class PrePull(PolicyModel):
     """The ``spec.prePull`` of a RotationPolicy, reserved for image pre-pulling, which is not implemented."""
 
-    enabled: Never = False
+    enabled: AlwaysFalse = False
 
 
-class PolicySpec(PolicyPart):
+class PolicySpec(PolicyModel):
     """The ``spec`` of a RotationPolicy.
 
     The CRD rejects an empty ``maintenanceWindows``, a ``minRotationChances`` below 1 and an
@@ -227,7 +231,7 @@ class PolicySpec(PolicyPart):
     min_rotation_chances: int = Field(
         default=2, le=100_000, alias="minRotationChances", json_schema_extra={"minimum": 1}
     )
-    exclusions: Annotated[list[ExclusionPart], Field(max_length=256)] | None = None
+    exclusions: Annotated[list[ExclusionPeriod], Field(max_length=256)] | None = None
     suspend: bool = False
     dry_run: bool = Field(default=False, alias="dryRun")
     rotate_drifted: bool | None = Field(default=None, alias="rotateDrifted")

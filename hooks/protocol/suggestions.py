@@ -14,8 +14,8 @@ from difflib import get_close_matches
 from types import MappingProxyType
 from typing import Final
 
-from hooks.rotation.model.durations import ZERO, format_setting
-from hooks.rotation.policy.windows import DAYS
+from hooks.rotation.model.durations import ZERO, format_manifest_duration
+from hooks.rotation.policy.windows import WEEKDAY_NAMES
 from hooks.rotation.policy.zones import known_zones
 
 _TYPOGRAPHIC_QUOTES: Final = (
@@ -50,7 +50,7 @@ _TIMESTAMP: Final = re.compile(
     r"(?:(Z|UTC)|([+-][0-9]{2}):?([0-9]{2}))?",
     re.IGNORECASE,
 )
-_DAYS: Final = tuple(day.casefold() for day in DAYS)
+_DAYS: Final = tuple(day.casefold() for day in WEEKDAY_NAMES)
 _RANGE_SEPARATOR: Final = re.compile(r" ?(?:[-\u2013]|\.\.|\bto\b|\bthrough\b) ?")
 _WITHOUT_QUOTES: Final = ", without quotes"
 _ZONES_BY_ABBREVIATION: Final = MappingProxyType(
@@ -80,7 +80,7 @@ _ZONES_BY_ABBREVIATION: Final = MappingProxyType(
 """The most likely IANA time zone for each common abbreviation that the IANA database lacks."""
 
 
-def shown(value: object) -> str:
+def format_value(value: object) -> str:
     """Format a manifest value for an error message, so that the user recognises it from the file.
 
     A long string is truncated. A list or a mapping is described only by its type.
@@ -94,7 +94,7 @@ def shown(value: object) -> str:
     return "a list" if isinstance(value, list) else "an object"
 
 
-def of_any_text(value: object) -> str:
+def general_hint(value: object) -> str:
     """Return a hint if a string contains an unrendered template or typographic quotes, and otherwise "".
 
     These mistakes can occur in any field.
@@ -106,22 +106,22 @@ def of_any_text(value: object) -> str:
     return "use straight quotes" if any(char in _TYPOGRAPHIC_QUOTES for char in value) else ""
 
 
-def nothing(_: object) -> str:
+def no_hint(_: object) -> str:
     """Return an empty hint, for the kinds of error where no correction can be suggested."""
     return ""
 
 
-def listed(value: object) -> str:
+def list_hint(value: object) -> str:
     """Suggest brackets around a string that was given where a list is expected. Return "" for other types."""
     return f"write [{value[:_MAX_VALUE_LENGTH]}]" if isinstance(value, str) else ""
 
 
-def quoted(value: object) -> str:
+def string_hint(value: object) -> str:
     """Suggest quotes around a value that YAML parsed as a number or boolean. Return "" for a string."""
     return "" if isinstance(value, str) else "put what stands there in quotes"
 
 
-def clock(value: object) -> str:
+def time_of_day_hint(value: object) -> str:
     """Suggest the HH:MM form of a time such as ``2:00``, ``2am`` or ``0200``. Return "" if not recognised."""
     match = _TIME_OF_DAY.fullmatch(_normalize(value))
     if match is None:
@@ -132,7 +132,7 @@ def clock(value: object) -> str:
     return f'write "{hours:02}:{minutes:02}"'
 
 
-def duration(value: object) -> str:
+def duration_hint(value: object) -> str:
     """Suggest the Go duration for a value such as ``14d``, ``15 minutes`` or ``PT15M``.
 
     For a bare number, suggest adding a unit. Return "" if the value is not recognised.
@@ -147,23 +147,25 @@ def duration(value: object) -> str:
         if part.start() != position:
             return ""
         total, position = total + float(part[1].replace(",", ".")) * _UNITS[part[2][0]], part.end()
-    return f"write {format_setting(total)}" if total > ZERO and position == len(text) else ""
+    return (
+        f"write {format_manifest_duration(total)}" if total > ZERO and position == len(text) else ""
+    )
 
 
-def duration_or(value: object, word: str) -> str:
+def duration_or_keyword_hint(value: object, word: str) -> str:
     """Suggest a correction for a field that accepts a duration or the keyword ``word``, such as ``Never``.
 
     Return "" if the value resembles neither.
     """
-    return f"write {word}" if _normalize(value) == word.casefold() else duration(value)
+    return f"write {word}" if _normalize(value) == word.casefold() else duration_hint(value)
 
 
-def age(value: object) -> str:
+def age_threshold_hint(value: object) -> str:
     """Suggest ``auto`` or a Go duration for an invalid ``ageThreshold``, or return "" if neither fits."""
-    return duration_or(value, "auto")
+    return duration_or_keyword_hint(value, "auto")
 
 
-def zone(value: object) -> str:
+def time_zone_hint(value: object) -> str:
     """Suggest an IANA time zone for an abbreviation, a bare city name or a misspelt time zone.
 
     For a UTC offset, advise using a named time zone. Return "" if the value is not recognised.
@@ -189,7 +191,7 @@ def zone(value: object) -> str:
     return f"write {zones[cities.get(matches[0], matches[0])]}"
 
 
-def instant(value: object) -> str:
+def timestamp_hint(value: object) -> str:
     """Suggest the full RFC 3339 form of a timestamp that lacks its time of day, seconds or UTC offset.
 
     Return "" if the value is not recognised.
@@ -201,7 +203,7 @@ def instant(value: object) -> str:
     return f"write {match[1]}T{match[2] or '00:00'}{match[3] or ':00'}{offset}"
 
 
-def truth(value: object) -> str:
+def boolean_hint(value: object) -> str:
     """Suggest ``true`` or ``false`` for a boolean written as a string or as 0 or 1. Otherwise return ""."""
     for literal, words in (("true", "true yes on 1"), ("false", "false no off 0")):
         if _normalize(value) in words.split():
@@ -209,13 +211,13 @@ def truth(value: object) -> str:
     return ""
 
 
-def whole(value: object) -> str:
+def integer_hint(value: object) -> str:
     """Suggest removing the quotes from an integer that was written as a string. Otherwise return ""."""
     text = _normalize(value)
     return f"write {int(text)}{_WITHOUT_QUOTES}" if _NUMBER.fullmatch(text) else ""
 
 
-def one_of(value: object, choices: Iterable[str]) -> str:
+def choice_hint(value: object, choices: Iterable[str]) -> str:
     """Suggest the entry of ``choices`` that a value resembles, such as ``Mon`` for ``Monday``.
 
     The value may differ in case, be longer or be misspelt. For a range of weekdays, every day in the
@@ -252,7 +254,7 @@ def _expand_days(text: str, words: list[str]) -> list[str]:
     return list(dict.fromkeys(matches))
 
 
-def field(value: str, names: Iterable[str]) -> str:
+def field_name_hint(value: str, names: Iterable[str]) -> str:
     """Suggest the entry of ``names`` that a slightly misspelt field name stands for, or return "".
 
     The match must be close, so that a new field with a merely similar name is not taken for a typo.
@@ -269,5 +271,5 @@ def _normalize(value: object) -> str:
     """
     if isinstance(value, bool) or not isinstance(value, (str, int)):
         return ""
-    text = unicodedata.normalize("NFKC", value if isinstance(value, str) else shown(value))
+    text = unicodedata.normalize("NFKC", value if isinstance(value, str) else format_value(value))
     return text[:_MAX_VALUE_LENGTH].strip(_TYPOGRAPHIC_QUOTES + "'\" ").casefold()

@@ -43,7 +43,7 @@ def from_object(adapter: TypeAdapter[T], value: object) -> T:
         raise _shape_error(error) from None
 
 
-def path(location: Sequence[str | int]) -> str:
+def format_field_path(location: Sequence[str | int]) -> str:
     """Format a sequence of keys and list indexes as a path such as ``spec.maintenanceWindows[1].start``."""
     text = ""
     for step in location:
@@ -53,7 +53,9 @@ def path(location: Sequence[str | int]) -> str:
 
 def _shape_error(error: ValidationError) -> ShapeError:
     first = error.errors(include_url=False, include_context=False, include_input=False)[0]
-    return ShapeError(path(first["loc"]) or "body", _error_message(first["type"], first["msg"]))
+    return ShapeError(
+        format_field_path(first["loc"]) or "body", _error_message(first["type"], first["msg"])
+    )
 
 
 def _error_message(kind: str, message: str) -> str:

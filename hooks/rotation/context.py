@@ -21,7 +21,7 @@ from typing import Final
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.guards import delete_guard, is_frozen, surge_ready
-from hooks.rotation.checks.pre_delete import Objection, objection
+from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.start import (
     Candidate,
     Reservations,
@@ -30,8 +30,8 @@ from hooks.rotation.checks.start import (
     start_blocker,
     still_draining,
 )
-from hooks.rotation.cleanup.orphans import Strays, find_strays
-from hooks.rotation.model.decision import SOON, Decision, Manifest, Step
+from hooks.rotation.cleanup.orphans import OrphanCleanup, plan_orphan_cleanup
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step
 from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
@@ -45,15 +45,15 @@ from hooks.rotation.model.objects import (
 )
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import DeleteCandidate, PatchClaim
-from hooks.rotation.policy.governance import Governance, govern
+from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
+from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.schedule import Schedule, is_overdue
-from hooks.rotation.state.lanes import names_claim, other_anchors
+from hooks.rotation.state.lanes import is_rotating_claim, other_rotating_claims
 from hooks.rotation.state.node_marks import marked_for
-from hooks.rotation.state.workloads import WorkloadReservation, holds_of_others
-from hooks.rotation.successor.placeholder import name_of
+from hooks.rotation.state.workloads import WorkloadReservation, reservations_of_others
+from hooks.rotation.successor.placeholder import placeholder_name_for
 
-MAX_AHEAD: Final = timedelta(minutes=5)
+MAX_CLOCK_SKEW: Final = timedelta(minutes=5)
 """How far a ``started-at`` annotation may lie in the future and still count as clock skew.
 
 A timestamp that lies further in the future is treated as invalid.
@@ -63,8 +63,8 @@ A timestamp that lies further in the future is treated as invalid.
 class View:
     """A NodePool and its related objects, as the sync request shows them to one lane.
 
-    ``pod`` is the lane's placeholder Pod, if there is one. A step returns ``kept`` as its placeholder to
-    keep that Pod. ``reader`` reads current objects from the API server.
+    ``pod`` is the lane's placeholder Pod, if there is one. A step returns ``kept_placeholder`` as its
+    placeholder to keep that Pod. ``reader`` reads current objects from the API server.
     """
 
     def __init__(self, obs: Observation, reader: Reader) -> None:
@@ -73,12 +73,12 @@ class View:
         self.now = obs.now
         self.reader = reader
         self.pod = placeholder_of(obs)
-        self.kept = kept(self.pod)
+        self.kept_placeholder = manifest_to_keep(self.pod)
 
     @lazy
     def governance(self) -> Governance:
         """The RotationPolicy that applies to the NodePool, or the reason why no policy applies."""
-        return govern(self.obs.policies, self.pool.labels)
+        return resolve_governance(self.obs.policies, self.pool.labels)
 
     @lazy
     def governed(self) -> Governed | None:
@@ -90,7 +90,7 @@ class View:
     def _claims_by_name(self) -> Mapping[str, Claim]:
         return {claim.name: claim for claim in self.obs.claims}
 
-    def seen(self, name: str | None) -> Claim | None:
+    def claim_named(self, name: str | None) -> Claim | None:
         """Return the NodeClaim with this name from the sync request, or None if the request has none."""
         return self._claims_by_name.get(name) if name else None
 
@@ -104,11 +104,11 @@ class View:
         return None if self.pool.anchor is None else self._find_active_claim(self.pool.anchor)
 
     def _find_active_claim(self, name: str) -> Claim | None:
-        cached = self.seen(name)
-        if cached is not None and names_claim(self.pool, name, cached.uid):
+        cached = self.claim_named(name)
+        if cached is not None and is_rotating_claim(self.pool, name, cached.uid):
             return cached
         current = self.reader.claim(name)
-        if current is None or not names_claim(self.pool, name, current.uid):
+        if current is None or not is_rotating_claim(self.pool, name, current.uid):
             return None
         # Without a recorded UID, accept a NodeClaim of this name only if it belongs to this NodePool.
         return current if self.pool.anchor_uid or current.pool == self.pool.name else None
@@ -122,7 +122,7 @@ class View:
         """Return a decision that changes nothing, keeps the placeholder Pod and syncs again soon."""
         return stop(self.obs, reason)
 
-    def related(self, name: str) -> Node | None:
+    def node_named(self, name: str) -> Node | None:
         """Return the Node with this name from the sync request, or None if the request has none.
 
         The request contains only Nodes that have noderotation's ``surge-for`` label.
@@ -137,13 +137,13 @@ class View:
 
     def claim_of(self, host: Node) -> Claim | None:
         """Return the NodeClaim of the Node ``host``, or None if the sync request does not contain it."""
-        owner = self.seen(host.owner_claim)
+        owner = self.claim_named(host.owner_claim)
         return owner or next((c for c in self.obs.claims if c.node_name == host.name), None)
 
     @lazy
-    def strays(self) -> Strays:
+    def strays(self) -> OrphanCleanup:
         """The annotations and labels that noderotation set in the NodePool and that no rotation uses."""
-        return find_strays(self.obs, self.reader)
+        return plan_orphan_cleanup(self.obs, self.reader)
 
 
 class Governed:
@@ -167,7 +167,7 @@ class Governed:
             obs.pool,
             self.policy,
             obs.suspended,
-            still_draining(obs.claims, other_anchors(obs.pool)),
+            still_draining(obs.claims, other_rotating_claims(obs.pool)),
         )
 
     @lazy
@@ -195,7 +195,7 @@ class Rotation:
         self.reader = view.reader
 
     @property
-    def surging(self) -> bool:
+    def is_surge(self) -> bool:
         """Whether the rotation is a surge, which provisions the new node before deleting the old one.
 
         Surge is the default mode.
@@ -211,10 +211,11 @@ class Rotation:
     def started_at(self) -> datetime | None:
         """The start time of the current attempt, from the NodeClaim's ``started-at`` annotation.
 
-        The value is None if the annotation is missing, invalid, or more than ``MAX_AHEAD`` in the future.
+        The value is None if the annotation is missing, invalid, or more than ``MAX_CLOCK_SKEW`` in the
+        future.
         """
         stamp = self.claim.started_at
-        if stamp is None or isinstance(stamp, Malformed) or stamp - self.now > MAX_AHEAD:
+        if stamp is None or isinstance(stamp, Malformed) or stamp - self.now > MAX_CLOCK_SKEW:
             return None
         return stamp
 
@@ -234,7 +235,7 @@ class Rotation:
         pod = self.view.pod
         if pod is None or not pod.node_name:
             return None
-        return self.view.related(pod.node_name) or self.reader.node(pod.node_name)
+        return self.view.node_named(pod.node_name) or self.reader.node(pod.node_name)
 
     @property
     def successor(self) -> str | None:
@@ -273,7 +274,7 @@ class GovernedRotation(Rotation):
         return is_overdue(self.policy, self.started_at, self.now)
 
     @property
-    def runs(self) -> bool:
+    def placeholder_is_running(self) -> bool:
         """Whether the sync request shows the placeholder Pod as Running and not being deleted.
 
         Until then, there is no point in asking the API server whether the successor node is ready.
@@ -282,12 +283,12 @@ class GovernedRotation(Rotation):
         return pod is not None and pod.phase == "Running" and not pod.deleting
 
     @lazy
-    def unready(self) -> Reason | None:
+    def not_ready_reason(self) -> Reason | None:
         """The reason why the old node's Pods cannot move to the successor node yet, or None if they can.
 
         The objects that this depends on are read from the API server.
         """
-        return self.not_up or (
+        return self.not_up_reason or (
             self._pre_delete_objection.reason if self._pre_delete_objection else None
         )
 
@@ -298,8 +299,12 @@ class GovernedRotation(Rotation):
         The API server is asked only if nothing else blocks the deletion: the placeholder Pod is running,
         the NodeClaim is ``pending``, and the NodePool is not frozen. Otherwise the value is None.
         """
-        worth_checking = self.runs and self.is_state(ClaimState.PENDING) and not self.view.frozen
-        return self._pre_delete_objection if worth_checking and self.not_up is None else None
+        worth_checking = (
+            self.placeholder_is_running
+            and self.is_state(ClaimState.PENDING)
+            and not self.view.frozen
+        )
+        return self._pre_delete_objection if worth_checking and self.not_up_reason is None else None
 
     @property
     def awaits_handover(self) -> bool:
@@ -311,39 +316,41 @@ class GovernedRotation(Rotation):
         return self.objection is not None and self.objection.awaits_handover
 
     @lazy
-    def not_up(self) -> Reason | None:
+    def not_up_reason(self) -> Reason | None:
         """The reason why the placeholder Pod is not running on a usable Node, or None if it is.
 
-        This is the part of :attr:`unready` that does not examine the old node's Pods.
+        This is the part of :attr:`not_ready_reason` that does not examine the old node's Pods.
         """
         return surge_ready(self.reader, self.pool.name, self.claim, self.successor)
 
     @lazy
     def _pre_delete_objection(self) -> Objection | None:
-        return objection(self.reader, self.deletion(), self.pool, self.claim)
+        return find_delete_objection(self.reader, self.deletion(), self.pool, self.claim)
 
     @property
-    def cordon_is_due(self) -> bool:
+    def awaits_cordon(self) -> bool:
         """Whether the policy has ``cordon: WhenReady`` and the request shows no cordon on the old node."""
-        node = self.view.related(self.claim.node_name)
+        node = self.view.node_named(self.claim.node_name)
         return not self.policy.cordon_at_once and (node is None or not node.unschedulable)
 
     @lazy
-    def rivals(self) -> tuple[WorkloadReservation, ...]:
+    def conflicting_reservations(self) -> tuple[WorkloadReservation, ...]:
         """The reservations of other rotations that include a workload of this rotation.
 
         The other NodePools are read from the API server.
         """
-        reservations = holds_of_others(self.reader, self.pool, self.view.obs.policies, self.now)
+        reservations = reservations_of_others(
+            self.reader, self.pool, self.view.obs.policies, self.now
+        )
         return tuple(other for other in reservations if other.workloads & self.pool.workloads)
 
-    def deletion(self) -> DeleteCandidate:
+    def deletion(self) -> DeleteRotatedClaim:
         """Return the write that deletes the NodeClaim being rotated.
 
         The write carries the values that :func:`delete_guard` needs to check it just before it is sent.
         """
         situation = self.governed.situation
-        return DeleteCandidate(
+        return DeleteRotatedClaim(
             pool=self.pool.name,
             claim=self.claim.name,
             uid=self.claim.uid,
@@ -357,7 +364,7 @@ class GovernedRotation(Rotation):
         )
 
     @lazy
-    def refusal(self) -> Reason | None:
+    def delete_refusal(self) -> Reason | None:
         """The reason why the NodeClaim must not be deleted now, or None if it may be deleted.
 
         This is the result of :func:`delete_guard`, which reads from the API server.
@@ -373,11 +380,11 @@ class GovernedRotation(Rotation):
 def placeholder_of(obs: Observation) -> Pod | None:
     """Return the placeholder Pod of the lane's rotation from the sync request, or None if it has none."""
     anchor = obs.pool.anchor
-    name = name_of(anchor) if anchor is not None else None
+    name = placeholder_name_for(anchor) if anchor is not None else None
     return next((pod for pod in obs.placeholders if pod.name == name), None)
 
 
-def kept(pod: Pod | None) -> Manifest | None:
+def manifest_to_keep(pod: Pod | None) -> Manifest | None:
     """Return the manifest that makes Metacontroller keep an existing placeholder Pod.
 
     The manifest only identifies the Pod, because the other fields do not matter for a Pod that exists.
@@ -395,5 +402,11 @@ def stop(obs: Observation, reason: Reason) -> Decision:
     The decision has no writes and changes no annotations. It keeps an existing placeholder Pod, but does
     not create one.
     """
-    manifest = kept(placeholder_of(obs))
-    return Decision(Step.STOP, reason, claim=obs.pool.anchor, placeholder=manifest, look_again=SOON)
+    manifest = manifest_to_keep(placeholder_of(obs))
+    return Decision(
+        Step.STOP,
+        reason,
+        claim=obs.pool.anchor,
+        placeholder=manifest,
+        resync_after=SHORT_RESYNC_DELAY,
+    )

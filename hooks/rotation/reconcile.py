@@ -27,61 +27,63 @@ from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
 from hooks import names
-from hooks.rotation.checks.guards import ROLLBACK, may_fall_back
+from hooks.rotation.checks.guards import STEP_BACK_REASONS, may_delete_without_successor
 from hooks.rotation.checks.start import backoff_is_over
 from hooks.rotation.context import GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.objects import ClaimState, Malformed, Observation
-from hooks.rotation.model.reader import Once, Reader
+from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.reports.gauges import figures, short_leads
-from hooks.rotation.reports.invalid_state import malformed
-from hooks.rotation.reports.pool_warnings import conditions
-from hooks.rotation.reports.request_completed import with_renewal
-from hooks.rotation.state.annotations import clear, keyed, rested
+from hooks.rotation.reports.gauges import claims_with_short_lead, compute_gauges
+from hooks.rotation.reports.invalid_state import report_invalid_annotations
+from hooks.rotation.reports.pool_warnings import pool_warning_events
+from hooks.rotation.reports.request_completed import with_request_completed_event
+from hooks.rotation.state.annotations import clear_idle_lanes, clear_rotation, with_lane_keys
 from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.steps import drain, finish, rollback, wait
 from hooks.rotation.steps.start import begin, give_way
 
-Seen = TypeVar("Seen")
+ContextT = TypeVar("ContextT")
 
 
 @dataclass(frozen=True, slots=True)
-class Row(Generic[Seen]):
+class Row(Generic[ContextT]):
     """One rule of the rotation state machine: a step, and the conditions under which a sync takes it."""
 
     step: Step
-    sees: Callable[[Seen], bool]
+    request_condition: Callable[[ContextT], bool]
     """The condition that is checked against the sync request alone."""
-    decides: Callable[[Seen], Decision]
+    action: Callable[[ContextT], Decision]
     """The step function, which returns the decision."""
-    reads: Callable[[Seen], bool] | None = None
+    api_condition: Callable[[ContextT], bool] | None = None
     """An optional second condition, which may read from the API server. It runs only if the first is true."""
 
-    def matches(self, context: Seen) -> bool:
+    def matches(self, context: ContextT) -> bool:
         """Return whether the conditions of this row are true, so that the sync should take its step."""
-        return self.sees(context) and (self.reads is None or self.reads(context))
+        return self.request_condition(context) and (
+            self.api_condition is None or self.api_condition(context)
+        )
 
 
 @dataclass(frozen=True, slots=True)
-class Section(Generic[Seen]):
+class Section(Generic[ContextT]):
     """A group of state machine rows that apply in the same situation, such as "the NodeClaim is gone"."""
 
-    about: str
+    description: str
     """A description of the situation, for readers of the table."""
-    finds: Callable[[View], Seen | None]
+    build_context: Callable[[View], ContextT | None]
     """The function that builds the context for the rows. It returns None if the section does not apply."""
-    rows: tuple[Row[Seen], ...]
+    rows: tuple[Row[ContextT], ...]
 
     def decide(self, view: View) -> Decision | None:
         """Return the decision of the first matching row, or None if no row of this section applies."""
-        context = self.finds(view)
+        context = self.build_context(view)
         if context is None:
             return None
-        return next((row.decides(context) for row in self.rows if row.matches(context)), None)
+        return next((row.action(context) for row in self.rows if row.matches(context)), None)
 
 
-WAITING: Final = (None, ClaimState.PENDING, ClaimState.FAILED)
+STATES_BEFORE_DRAINING: Final = (None, ClaimState.PENDING, ClaimState.FAILED)
 """The values of a NodeClaim's ``state`` annotation before noderotation commits to deleting the NodeClaim."""
 
 
@@ -103,12 +105,12 @@ def _if_governed(view: View) -> GovernedRotation | None:
 
 def _if_surge(view: View) -> GovernedRotation | None:
     rotation = _if_governed(view)
-    return rotation if rotation is not None and rotation.surging else None
+    return rotation if rotation is not None and rotation.is_surge else None
 
 
 def _if_without_successor(view: View) -> GovernedRotation | None:
     rotation = _if_governed(view)
-    return rotation if rotation is not None and not rotation.surging else None
+    return rotation if rotation is not None and not rotation.is_surge else None
 
 
 # --- Conditions that use only the sync request. ---
@@ -129,8 +131,8 @@ def _has_not_begun(rotation: GovernedRotation) -> bool:
 
 
 def _may_decide_to_delete(rotation: GovernedRotation) -> bool:
-    blocked = rotation.view.frozen or rotation.cordon_is_due
-    return rotation.is_state(ClaimState.PENDING) and rotation.runs and not blocked
+    blocked = rotation.view.frozen or rotation.awaits_cordon
+    return rotation.is_state(ClaimState.PENDING) and rotation.placeholder_is_running and not blocked
 
 
 def _needs_rollback(rotation: GovernedRotation) -> bool:
@@ -163,13 +165,13 @@ def _already_failed(rotation: GovernedRotation) -> bool:
 
 
 def _must_yield(rotation: GovernedRotation) -> bool:
-    return (rotation.surging and rotation.view.frozen and rotation.is_state(None)) or bool(
-        rotation.rivals
+    return (rotation.is_surge and rotation.view.frozen and rotation.is_state(None)) or bool(
+        rotation.conflicting_reservations
     )
 
 
 def _successor_is_ready(rotation: GovernedRotation) -> bool:
-    return rotation.unready is None
+    return rotation.not_ready_reason is None
 
 
 def _successor_is_up(rotation: GovernedRotation) -> bool:
@@ -178,20 +180,20 @@ def _successor_is_up(rotation: GovernedRotation) -> bool:
     The old node's Pods are not examined here. The sync that decided to delete the NodeClaim examined them,
     and :func:`delete_guard` examines them again just before the deletion.
     """
-    return rotation.not_up is None
+    return rotation.not_up_reason is None
 
 
 def _may_resume_delete(rotation: GovernedRotation) -> bool:
-    return rotation.refusal in {None, Reason.DECISION_MISSING}
+    return rotation.delete_refusal in {None, Reason.DECISION_MISSING}
 
 
 def _may_cancel_delete(rotation: GovernedRotation) -> bool:
     """Return whether the rotation may be cancelled, because its NodeClaim is not about to be deleted.
 
     A NodeClaim that is marked ``draining`` qualifies only if :func:`delete_guard` refuses the deletion for
-    one of the reasons in ``ROLLBACK``.
+    one of the reasons in ``STEP_BACK_REASONS``.
     """
-    return not _is_marked_draining(rotation) or rotation.refusal in ROLLBACK
+    return not _is_marked_draining(rotation) or rotation.delete_refusal in STEP_BACK_REASONS
 
 
 TABLE: Final[tuple[Section[Any], ...]] = (
@@ -212,7 +214,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
             ),
             Row(
                 Step.DELETED_BY_OTHERS,
-                lambda r: r.is_state(*WAITING) and r.claim.deleting,
+                lambda r: r.is_state(*STATES_BEFORE_DRAINING) and r.claim.deleting,
                 finish.deleted_by_others,
             ),
             Row(Step.EXPIRED, lambda r: r.is_state(ClaimState.EXPIRED), finish.expired),
@@ -274,22 +276,22 @@ TABLE: Final[tuple[Section[Any], ...]] = (
             Row(Step.REST, _already_failed, rollback.rest),
             Row(
                 Step.ABORT_FALLBACK,
-                lambda r: r.aborted and r.is_state(*WAITING, ClaimState.DRAINING),
+                lambda r: r.aborted and r.is_state(*STATES_BEFORE_DRAINING, ClaimState.DRAINING),
                 rollback.abort_fallback,
                 _may_cancel_delete,
             ),
             Row(
                 Step.DELETE_WITHOUT_SUCCESSOR,
                 lambda r: (
-                    r.is_state(*WAITING)
+                    r.is_state(*STATES_BEFORE_DRAINING)
                     and r.pool.delete_decided
-                    and may_fall_back(r.governed.situation, r.claim)
+                    and may_delete_without_successor(r.governed.situation, r.claim)
                 ),
                 drain.delete_without_successor,
             ),
             Row(
                 Step.WITHDRAW_FALLBACK,
-                lambda r: r.is_state(*WAITING, ClaimState.DRAINING),
+                lambda r: r.is_state(*STATES_BEFORE_DRAINING, ClaimState.DRAINING),
                 drain.withdraw_fallback,
                 _may_cancel_delete,
             ),
@@ -307,31 +309,37 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     The function is pure except for ``reader``, which is used only when a step needs current objects from
     the API server. Any exception from ``reader`` propagates, and nothing is decided in that case.
     """
-    view = View(obs, Once(reader))
+    view = View(obs, CachingReader(reader))
     decision = _choose_step(view)
     decision = replace(
-        decision, annotations=keyed(obs.pool, decision.annotations), lane=obs.pool.lane
+        decision, annotations=with_lane_keys(obs.pool, decision.annotations), lane=obs.pool.lane
     )
     if not obs.last_turn:
         return decision
-    decision = with_renewal(obs, decision)
+    decision = with_request_completed_event(obs, decision)
     pool_changes = (
-        {} if obs.pool.deleting else rested(lanes_of(obs.pool), view.governance.policy, obs.now)
+        {}
+        if obs.pool.deleting
+        else clear_idle_lanes(lanes_of(obs.pool), view.governance.policy, obs.now)
     )
     if decision.awaited != obs.pool.awaited and not obs.pool.deleting:
         pool_changes[names.AWAITED] = decision.awaited
-    orphans, (lines, events), short_lead = view.strays, malformed(obs), short_leads(view)
+    orphans, (lines, events), short_lead = (
+        view.strays,
+        report_invalid_annotations(obs),
+        claims_with_short_lead(view),
+    )
     return replace(
         decision,
         annotations={**pool_changes, **decision.annotations},
         writes=orphans.writes + decision.writes,
         reports=lines + orphans.reports + decision.reports,
-        announcements=(
-            *decision.announcements,
+        events=(
+            *decision.events,
             *events,
-            *conditions(view, decision, short_lead),
+            *pool_warning_events(view, decision, short_lead),
         ),
-        figures=figures(view, decision, short_lead),
+        figures=compute_gauges(view, decision, short_lead),
     )
 
 
@@ -345,7 +353,9 @@ def _choose_step(view: View) -> Decision:
         for other in view.pool.siblings
     ):
         # An earlier lane rotates the same NodeClaim. A noderotation version without lanes chose it there.
-        return Decision(Step.GIVE_WAY, Reason.ANCHOR_ELSEWHERE, annotations=clear(view.pool))
+        return Decision(
+            Step.GIVE_WAY, Reason.ANCHOR_ELSEWHERE, annotations=clear_rotation(view.pool)
+        )
     decisions = (section.decide(view) for section in TABLE)
     return next((decision for decision in decisions if decision is not None), None) or view.stop(
         _no_match_reason(view)
@@ -358,5 +368,7 @@ def _no_match_reason(view: View) -> Reason:
     Usually :func:`delete_guard` has refused the deletion for a reason that does not cancel the deletion.
     """
     rotation = _if_governed(view)
-    refusal = rotation.refusal if rotation is not None and _is_marked_draining(rotation) else None
+    refusal = (
+        rotation.delete_refusal if rotation is not None and _is_marked_draining(rotation) else None
+    )
     return refusal or Reason.UNKNOWN_STATE

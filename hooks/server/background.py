@@ -20,7 +20,7 @@ from gunicorn.glogging import Logger
 
 PAUSE: Final = 0.1
 """The seconds to wait after each background job before starting the next one."""
-MOST: Final = 10_000
+MAX_QUEUED_JOBS: Final = 10_000
 """The maximum number of queued jobs. Further jobs are dropped with a warning in the log."""
 
 
@@ -31,7 +31,7 @@ class BackgroundTasks:
     without pauses.
     """
 
-    def __init__(self, log: Logger, *, pause: float = PAUSE, most: int = MOST) -> None:
+    def __init__(self, log: Logger, *, pause: float = PAUSE, most: int = MAX_QUEUED_JOBS) -> None:
         self._log = log
         self._executor = ThreadPoolExecutor(1, "background")
         self._pause = pause
@@ -47,7 +47,7 @@ class BackgroundTasks:
                 "dropped what was left to do after an answer: too much of that waits already"
             )
 
-    def hurry(self) -> None:
+    def stop_pausing(self) -> None:
         """Stop pausing between jobs, because the process is about to exit."""
         self._shutting_down.set()
 

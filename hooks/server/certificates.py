@@ -19,17 +19,17 @@ from gunicorn.glogging import Logger
 from hooks.server.expiry import Expiry
 from hooks.settings import OPTIONS, Settings
 
-PROTOCOL: Final = "http/1.1"
+ALPN_PROTOCOL: Final = "http/1.1"
 """The protocol that the server selects through ALPN.
 
 A client that offers only other protocols continues as if it had not used ALPN.
 """
-TRIES: Final = 3
+MAX_LOAD_ATTEMPTS: Final = 3
 """The maximum number of attempts to load certificate files that keep changing while they are loaded.
 
 After the last attempt, the previous certificate stays in use, and the next connection tries again.
 """
-WATCH: Final = 60.0
+POLL_INTERVAL: Final = 60.0
 """The interval in seconds at which the certificate files are reread even if no new connection arrives.
 
 Clients keep their connections open for days, so new connections alone would reveal a change too late.
@@ -83,7 +83,7 @@ class CertificateFiles:
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         context.options |= ssl.OP_NO_RENEGOTIATION
         context.num_tickets = 0
-        context.set_alpn_protocols([PROTOCOL])
+        context.set_alpn_protocols([ALPN_PROTOCOL])
         try:
             context.load_cert_chain(self.cert, self.key, password=_reject_password_prompt)
         except (OSError, ValueError) as error:
@@ -143,7 +143,7 @@ class Certificates:
         self._clock = clock
         self._last_poll = 0.0
         self._expiry = Expiry(clock)
-        self._expiry.follow(self._context, files.cert)
+        self._expiry.track(self._context, files.cert)
 
     def not_after(self) -> float | None:
         """Return the expiry time of the serving certificate as a Unix timestamp, or None if unknown."""
@@ -156,10 +156,10 @@ class Certificates:
         when no client connects. An expired certificate is logged too.
         """
         now = self._clock()
-        if not self._last_poll <= now < self._last_poll + WATCH:
+        if not self._last_poll <= now < self._last_poll + POLL_INTERVAL:
             self._last_poll = now
             self.context(log)
-        self._expiry.tell(self._files.cert, log)
+        self._expiry.log_if_expiring(self._files.cert, log)
 
     def context(self, log: Logger) -> ssl.SSLContext:
         """Return the TLS context for a new connection, after reloading the files if they have changed.
@@ -184,7 +184,7 @@ class Certificates:
 
         The files are reread after loading, so that a context never mixes two versions of the files.
         """
-        for _ in range(TRIES):
+        for _ in range(MAX_LOAD_ATTEMPTS):
             contents_before, loaded = contents, _try_load(self._files)
             contents = self._files.contents()
             if contents == contents_before:
@@ -197,7 +197,7 @@ class Certificates:
             return
         self._context = loaded
         self._warned = False
-        self._expiry.follow(loaded, self._files.cert)
+        self._expiry.track(loaded, self._files.cert)
         log.info("read the certificate anew: %s", self._files.cert)
 
     def _warn_once(self, error: CertificateError, log: Logger) -> None:

@@ -16,9 +16,9 @@ from typing import Final
 
 from gunicorn.glogging import Logger
 
-SOON: Final = 7 * 24 * 3600.0
+WARN_BEFORE_EXPIRY: Final = 7 * 24 * 3600.0
 """The seconds before a certificate expires at which warnings start. The Prometheus alert uses the same."""
-AGAIN: Final = 24 * 3600.0
+WARNING_INTERVAL: Final = 24 * 3600.0
 """The seconds after which the log message about an expiring or expired certificate is repeated."""
 
 _NO_CHECK_TIME: Final = ssl.VerifyFlags(0x200000)
@@ -38,21 +38,23 @@ class Expiry:
         self._clock = clock
         self._next_log_time = 0.0
 
-    def follow(self, context: ssl.SSLContext, cert: Path) -> None:
+    def track(self, context: ssl.SSLContext, cert: Path) -> None:
         """Record the expiry time of a certificate that was just loaded from ``cert`` into ``context``."""
         self.not_after = not_after(context, cert)
         self._next_log_time = 0.0
 
-    def tell(self, cert: Path, log: Logger) -> None:
+    def log_if_expiring(self, cert: Path, log: Logger) -> None:
         """Log a warning if the certificate expires soon, or an error if it has expired.
 
         Each of the two messages is logged as soon as it applies, and then once a day.
         """
         now, expires_at = self._clock(), self.not_after
-        if expires_at is None or now < max(expires_at - SOON, self._next_log_time):
+        if expires_at is None or now < max(expires_at - WARN_BEFORE_EXPIRY, self._next_log_time):
             return
         expired = now >= expires_at
-        self._next_log_time = now + AGAIN if expired else min(now + AGAIN, expires_at)
+        self._next_log_time = (
+            now + WARNING_INTERVAL if expired else min(now + WARNING_INTERVAL, expires_at)
+        )
         log.log(
             ERROR if expired else WARNING,
             "the certificate in %s %s at %s; renew it, or the API server goes on without asking us",

@@ -21,11 +21,11 @@ from gunicorn.workers.gthread import TConn
 from typing_extensions import override
 
 from hooks.server.certificates import Certificates
-from hooks.server.refusals import refusal
+from hooks.server.error_responses import build_error_response
 
 HANDSHAKE_TIME: Final = 5.0
 """The seconds within which a client must complete the TLS handshake after its connection is accepted."""
-MOST_HANDSHAKES: Final = 128
+MAX_HANDSHAKES: Final = 128
 """The maximum number of concurrent TLS handshakes.
 
 At the limit, a new handshake aborts the oldest one, so stalled clients cannot lock out other clients.
@@ -65,7 +65,7 @@ class Handshakes:
     due: dict[TConn, float] = field(default_factory=dict)
     """The deadline of each connection's handshake, in seconds of the monotonic clock."""
 
-    def concern(self, conn: TConn) -> bool:
+    def needs_handshake(self, conn: TConn) -> bool:
         """Return whether a connection arrived on the TLS address and still needs a handshake."""
         return conn.server == self.server and not isinstance(conn.sock, ssl.SSLSocket)
 
@@ -74,7 +74,7 @@ class Handshakes:
 
         If too many handshakes are in progress, abort the oldest one first.
         """
-        if len(self.due) >= MOST_HANDSHAKES:
+        if len(self.due) >= MAX_HANDSHAKES:
             self._abort(next(iter(self.due)), "gave way to a newer one")
         context = self.certificates.context(self.log)
         try:
@@ -87,7 +87,7 @@ class Handshakes:
         self.poller.register(conn.sock, EVENT_READ, partial(self._advance, conn))
         self.due[conn] = time.monotonic() + HANDSHAKE_TIME
 
-    def hurry(self, seconds: float) -> None:
+    def shorten_deadlines(self, seconds: float) -> None:
         """Shorten the deadlines so that every handshake in progress ends within ``seconds`` from now."""
         latest = time.monotonic() + seconds
         self.due.update({conn: min(deadline, latest) for conn, deadline in self.due.items()})
@@ -134,6 +134,6 @@ class Handshakes:
         if error.reason == _PLAIN_HTTP_REASON:
             try:
                 # Bypass the TLS layer, because this client does not use TLS.
-                socket.socket.send(conn.sock, refusal(PlainRequest()))
+                socket.socket.send(conn.sock, build_error_response(PlainRequest()))
             except OSError:
                 self.log.debug("the refusal did not reach its peer")

@@ -12,9 +12,9 @@ from collections.abc import Callable
 from enum import Enum, auto
 from typing import Final
 
-LARGEST_HEAD: Final = 64 * 1024
+MAX_HEADER_BYTES: Final = 64 * 1024
 """The maximum size in bytes of a request's request line and headers together, or of its trailers."""
-LONGEST_SIZE: Final = 1024
+MAX_CHUNK_SIZE_LINE: Final = 1024
 """The maximum length in bytes of the line that gives a chunk's size in a chunked request body."""
 
 _END_OF_LINE: Final = b"\r\n"
@@ -41,10 +41,10 @@ class Progress(Enum):
     """The request's headers, its trailers or a chunk's size line exceed their length limit."""
 
 
-class Incoming:
+class IncomingRequest:
     """The bytes of one HTTP request that have been received so far.
 
-    ``due`` is the deadline for the complete request, in seconds of the monotonic clock. ``asks_first``
+    ``due`` is the deadline for the complete request, in seconds of the monotonic clock. ``expects_continue``
     is true if the client waits for ``100 Continue`` before it sends the body.
 
     The server does not wait for the body if it is larger than ``body_limit`` bytes, or if ``admits``
@@ -54,12 +54,12 @@ class Incoming:
 
     due: float
     data: bytearray
-    asks_first: bool
+    expects_continue: bool
 
     def __init__(self, due: float, body_limit: int, admits: Callable[[bytes | None], bool]) -> None:
         self.due = due
         self.data = bytearray()
-        self.asks_first = False
+        self.expects_continue = False
         self._body_limit = body_limit
         self._admits = admits
         self._position = 0
@@ -68,7 +68,7 @@ class Incoming:
         self._body_size = 0
 
     @property
-    def held(self) -> int:
+    def buffered_bytes(self) -> int:
         """The number of bytes buffered for this request, or 0 while its headers are still incomplete.
 
         Headers are small, so a request counts towards the memory limit only once its body is awaited.
@@ -79,7 +79,7 @@ class Incoming:
         """Append received bytes to the buffer, and return the resulting state of the request."""
         self.data += data
         if self._in_head and not self._find_body():
-            return _partial_or_overlong(len(self.data), LARGEST_HEAD)
+            return _partial_or_overlong(len(self.data), MAX_HEADER_BYTES)
         if self._chunked:
             return self._scan_chunks()
         return Progress.READY if len(self.data) >= self._position else Progress.PARTIAL
@@ -99,7 +99,7 @@ class Incoming:
         return True
 
     def _read_body_headers(self, head: bytes) -> None:
-        self.asks_first = _EXPECT_CONTINUE.search(head) is not None
+        self.expects_continue = _EXPECT_CONTINUE.search(head) is not None
         self._chunked = _CHUNKED.search(head) is not None
         length = _CONTENT_LENGTH.search(head)
         if length is not None and int(length[1]) <= self._body_limit:
@@ -124,12 +124,12 @@ class Incoming:
                 return Progress.PARTIAL
             self._body_size += length
             self._position = next_chunk
-        return _partial_or_overlong(len(self.data) - self._position, LONGEST_SIZE)
+        return _partial_or_overlong(len(self.data) - self._position, MAX_CHUNK_SIZE_LINE)
 
     def _scan_trailers(self, last_size_line_end: int) -> Progress:
         if self.data.find(_END_OF_HEAD, last_size_line_end) >= 0:
             return Progress.READY
-        return _partial_or_overlong(len(self.data) - last_size_line_end, LARGEST_HEAD)
+        return _partial_or_overlong(len(self.data) - last_size_line_end, MAX_HEADER_BYTES)
 
 
 def _partial_or_overlong(length: int, limit: int) -> Progress:

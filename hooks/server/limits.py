@@ -14,12 +14,12 @@ from typing import Final
 
 from gunicorn.workers.gthread import TConn
 
-MOST_AT_FIRST: Final = 512
+MAX_WAITING_ON_MAIN_ADDRESS: Final = 512
 """The maximum number of connections that wait for their client on the first listening address.
 
 The first address is the TLS address. If the server does not use TLS, all addresses share this limit.
 """
-MOST_AT_OTHERS: Final = 64
+MAX_WAITING_ON_OTHER_ADDRESSES: Final = 64
 """The maximum number of connections that wait for their client on all non-TLS addresses of a TLS server.
 
 The separate limit reserves capacity for probes and metrics scrapes.
@@ -33,25 +33,27 @@ An AdmissionReview has only a few KiB.
 
 
 @dataclass(frozen=True, slots=True)
-class Waiting:
+class WaitingConnection:
     """A connection on which the server waits for the client to send a request, finish one, or disconnect.
 
-    ``since`` is when the wait began, in seconds of the monotonic clock. ``held`` is the number of bytes
-    buffered for a request whose body is incomplete.
+    ``since`` is when the wait began, in seconds of the monotonic clock. ``buffered_bytes`` is the number of
+    bytes buffered for a request whose body is incomplete.
     """
 
     conn: TConn
     since: float
-    held: int = 0
+    buffered_bytes: int = 0
 
 
-def excess(waiting: list[Waiting], first: object | None) -> list[TConn]:
+def select_excess_connections(
+    waiting: list[WaitingConnection], first: object | None
+) -> list[TConn]:
     """Return the connections to close so that the number of waiting connections is within the limits.
 
     The connections that have waited longest are selected. ``first`` is the listening address that has
     its own limit, or None if all addresses share one limit.
     """
-    if len(waiting) <= MOST_AT_OTHERS:
+    if len(waiting) <= MAX_WAITING_ON_OTHER_ADDRESSES:
         return []
     oldest_first = sorted(waiting, key=attrgetter("since"))
     on_first = [entry.conn for entry in oldest_first if first is None or entry.conn.server == first]
@@ -59,18 +61,20 @@ def excess(waiting: list[Waiting], first: object | None) -> list[TConn]:
         entry.conn for entry in oldest_first if first is not None and entry.conn.server != first
     ]
     return (
-        on_first[: max(0, len(on_first) - MOST_AT_FIRST)]
-        + on_others[: max(0, len(on_others) - MOST_AT_OTHERS)]
+        on_first[: max(0, len(on_first) - MAX_WAITING_ON_MAIN_ADDRESS)]
+        + on_others[: max(0, len(on_others) - MAX_WAITING_ON_OTHER_ADDRESSES)]
     )
 
 
-def largest(waiting: list[Waiting], max_bytes: int) -> Iterator[Waiting]:
+def select_largest_buffers(
+    waiting: list[WaitingConnection], max_bytes: int
+) -> Iterator[WaitingConnection]:
     """Yield the connections to close, largest buffer first, until the rest buffer at most ``max_bytes``."""
-    total = sum(entry.held for entry in waiting)
+    total = sum(entry.buffered_bytes for entry in waiting)
     if total <= max_bytes:
         return
-    for entry in sorted(waiting, key=attrgetter("held"), reverse=True):
+    for entry in sorted(waiting, key=attrgetter("buffered_bytes"), reverse=True):
         if total <= max_bytes:
             return
-        total -= entry.held
+        total -= entry.buffered_bytes
         yield entry

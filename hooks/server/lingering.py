@@ -30,11 +30,11 @@ LINGER: Final = 2.0
 class LingeringConnections:
     """The connections that the server has half-closed and that wait for the client to close its side.
 
-    ``over`` is called with each connection that is ready to be closed completely.
+    ``on_close`` is called with each connection that is ready to be closed completely.
     """
 
     poller: BaseSelector
-    over: Callable[[TConn], None]
+    on_close: Callable[[TConn], None]
     due: dict[TConn, float] = field(default_factory=dict)
     """The time at which each connection is closed at the latest, in seconds of the monotonic clock."""
 
@@ -57,9 +57,9 @@ class LingeringConnections:
             self.end(conn)
 
     def end(self, conn: TConn) -> None:
-        """Stop waiting for the client to disconnect, and pass the connection to ``over`` to be closed."""
+        """Stop waiting for the client to disconnect, and pass the connection to ``on_close`` to be closed."""
         del self.due[conn]
-        self.over(conn)
+        self.on_close(conn)
 
     def _on_readable(self, conn: TConn, peer: socket.socket) -> None:
         if receive(peer) == b"":

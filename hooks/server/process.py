@@ -16,30 +16,32 @@ from typing_extensions import override
 from hooks.app.checks import HookToken
 from hooks.app.routes import WsgiApp
 from hooks.server.certificates import Certificates, certificate_files
-from hooks.server.handshakes import MOST_HANDSHAKES
-from hooks.server.limits import MOST_AT_FIRST, MOST_AT_OTHERS
+from hooks.server.handshakes import MAX_HANDSHAKES
+from hooks.server.limits import MAX_WAITING_ON_MAIN_ADDRESS, MAX_WAITING_ON_OTHER_ADDRESSES
 from hooks.server.logs import ServerLogger, configure_libraries
 from hooks.server.worker import WholeRequestWorker
 from hooks.settings import Settings
 
-KEPT: Final = 120
+KEEPALIVE_SECONDS: Final = 120
 """The seconds for which an idle connection stays open.
 
 This is longer than the 90 seconds of Go's HTTP client, so that the client closes the connection first.
 """
-CONNECTIONS: Final = MOST_AT_FIRST + MOST_AT_OTHERS + MOST_HANDSHAKES
+MAX_CONNECTIONS: Final = (
+    MAX_WAITING_ON_MAIN_ADDRESS + MAX_WAITING_ON_OTHER_ADDRESSES + MAX_HANDSHAKES
+)
 """The maximum number of open connections, not counting those whose request a thread is handling.
 
 The number stays below the common limit of 1024 open files.
 """
-HELD: Final = (16 * 1024**2, 256 * 1024**2)
+BUFFER_LIMIT_BOUNDS: Final = (16 * 1024**2, 256 * 1024**2)
 """The lower and upper bound, in bytes, of the memory limit for all incomplete request bodies together.
 
 Within these bounds, the limit is four times the maximum size of one body.
 """
 
 
-def options(
+def gunicorn_options(
     settings: Settings, serving_certificates: Certificates | None = None
 ) -> dict[str, object]:
     """Return the gunicorn settings that differ from gunicorn's defaults.
@@ -53,7 +55,9 @@ def options(
 
     class Worker(WholeRequestWorker):
         body_limit = settings.body_limit
-        held = min(max(HELD[0], 4 * settings.body_limit), HELD[1])
+        buffer_limit = min(
+            max(BUFFER_LIMIT_BOUNDS[0], 4 * settings.body_limit), BUFFER_LIMIT_BOUNDS[1]
+        )
         token = HookToken(settings.token_file)
         certificates = serving_certificates
 
@@ -62,8 +66,8 @@ def options(
         "workers": 1,
         "threads": settings.threads,
         "worker_class": Worker,
-        "worker_connections": CONNECTIONS + settings.threads,
-        "keepalive": KEPT,
+        "worker_connections": MAX_CONNECTIONS + settings.threads,
+        "keepalive": KEEPALIVE_SECONDS,
         # Disable gunicorn's worker timeout. The heartbeat shares the process with the request threads,
         # and a slow sync must not be mistaken for a dead worker.
         "timeout": 0,
@@ -89,7 +93,7 @@ class _Server(BaseApplication):
 
     @override
     def load_config(self) -> None:
-        for name, value in options(self._settings, self._certificates).items():
+        for name, value in gunicorn_options(self._settings, self._certificates).items():
             self.cfg.set(name, value)
 
     @override

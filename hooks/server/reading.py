@@ -12,9 +12,9 @@ import ssl
 from errno import ECONNRESET
 from typing import Final
 
-LARGEST_READ: Final = 1024 * 1024
+MAX_READ_BYTES: Final = 1024 * 1024
 """The maximum number of bytes to read from one connection before the event loop serves the others."""
-PIECE: Final = 64 * 1024
+PARSER_READ_BYTES: Final = 64 * 1024
 """The number of bytes passed to gunicorn's parser at a time.
 
 The number is limited because the parser copies the bytes that it does not consume.
@@ -27,7 +27,7 @@ def receive(peer: socket.socket) -> bytes | None:
     Return None if no data has arrived yet, and empty bytes if the connection is closed or broken.
     """
     try:
-        return peer.recv(LARGEST_READ)
+        return peer.recv(MAX_READ_BYTES)
     except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
         return None
     except OSError:
@@ -63,8 +63,8 @@ class BufferedRequest:
         """
         if not self._data:
             raise ConnectionResetError(ECONNRESET, "the rest of the request isn't waited for")
-        piece = bytes(self._data[:PIECE])
-        self._data = self._data[PIECE:]
+        piece = bytes(self._data[:PARSER_READ_BYTES])
+        self._data = self._data[PARSER_READ_BYTES:]
         return piece
 
     def rest(self) -> bytes:

@@ -20,16 +20,16 @@ from gunicorn.http.errors import ParseException
 from gunicorn.workers.gthread import TConn, ThreadWorker
 from typing_extensions import override
 
-from hooks.app.routes import ARRIVAL, LATER
+from hooks.app.routes import ARRIVAL_TIME_KEY, BACKGROUND_RUNNER_KEY
 from hooks.server.background import BackgroundTasks
+from hooks.server.error_responses import build_error_response
 from hooks.server.reading import BufferedRequest
-from hooks.server.refusals import refusal
 
 WRITE_TIME: Final = 10.0
 """The seconds that one write of a response may wait for the client before the connection is dropped."""
 
 
-class AnsweringWorker(ThreadWorker):
+class BufferedThreadWorker(ThreadWorker):
     """A gunicorn threaded worker whose threads read requests from memory instead of from the socket."""
 
     background: BackgroundTasks
@@ -60,7 +60,7 @@ class AnsweringWorker(ThreadWorker):
         """Return the number of unread bytes in all requests that are queued or being handled by a thread."""
         return sum(request.unread for _, request in self._in_flight.values())
 
-    def following(self, conn: TConn) -> bytes:
+    def release_request(self, conn: TConn) -> bytes:
         """Release the buffer of a finished request, and return the bytes that the client sent after it."""
         parser, request = self._in_flight.pop(conn.sock)
         return parser.unreader.take_buffered() + request.rest()
@@ -73,8 +73,8 @@ class AnsweringWorker(ThreadWorker):
     ) -> Iterable[bytes]:
         """Call the WSGI application with the arrival time, background queue and URL scheme of a request."""
         peer = environ["gunicorn.socket"]
-        environ[ARRIVAL] = self._in_flight[peer][1].arrival
-        environ[LATER] = self.background
+        environ[ARRIVAL_TIME_KEY] = self._in_flight[peer][1].arrival
+        environ[BACKGROUND_RUNNER_KEY] = self.background
         # Derive the scheme from the socket. gunicorn has one scheme for all listeners, and would let a
         # local client override it with a header.
         environ["wsgi.url_scheme"] = "https" if isinstance(peer, ssl.SSLSocket) else "http"
@@ -112,7 +112,7 @@ class AnsweringWorker(ThreadWorker):
             self.log.error("failed to answer a request", exc_info=exc)
         try:
             client.settimeout(WRITE_TIME)
-            client.sendall(refusal(exc))
+            client.sendall(build_error_response(exc))
         except OSError:
             self.log.debug("the refusal did not reach its peer")
 

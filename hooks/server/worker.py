@@ -26,26 +26,31 @@ from typing_extensions import override
 
 from hooks.app.checks import HookToken
 from hooks.server.certificates import Certificates
+from hooks.server.error_responses import Busy, LargeBody, build_error_response
 from hooks.server.handshakes import Handshakes
-from hooks.server.incoming import Incoming, Progress
-from hooks.server.limits import SMALL_REQUEST, Waiting, excess, largest
+from hooks.server.incoming import IncomingRequest, Progress
+from hooks.server.limits import (
+    SMALL_REQUEST,
+    WaitingConnection,
+    select_excess_connections,
+    select_largest_buffers,
+)
 from hooks.server.lingering import LINGER, LingeringConnections
 from hooks.server.reading import BufferedRequest, receive
-from hooks.server.refusals import Busy, LargeBody, refusal
-from hooks.server.threads import AnsweringWorker
+from hooks.server.threads import BufferedThreadWorker
 
 READ_TIME: Final = 5.0
 """The seconds within which a request must arrive completely, counted from its first byte."""
 
 
-class WholeRequestWorker(AnsweringWorker):
+class WholeRequestWorker(BufferedThreadWorker):
     """A gunicorn worker that receives requests in its event loop and gives only complete ones to threads.
 
     Each server defines a subclass that sets these attributes:
 
     - ``body_limit``: the maximum size of a request body, in bytes.
-    - ``held``: the maximum number of bytes buffered for all incomplete request bodies together. The same
-      limit applies separately to the complete requests that wait for a thread.
+    - ``buffer_limit``: the maximum number of bytes buffered for all incomplete request bodies together. The
+      same limit applies separately to the complete requests that wait for a thread.
     - ``token``: the bearer token. Over plain HTTP, the worker waits for a body only if the request
       carries this token.
     - ``certificates``: the TLS certificates if the first listener uses TLS, otherwise None.
@@ -55,12 +60,12 @@ class WholeRequestWorker(AnsweringWorker):
     """
 
     body_limit: int
-    held: int
+    buffer_limit: int
     token: HookToken
     certificates: Certificates | None
 
     _handshakes: Handshakes | None
-    _reading: dict[TConn, Incoming]
+    _reading: dict[TConn, IncomingRequest]
     _lingering: LingeringConnections
 
     @override
@@ -100,7 +105,7 @@ class WholeRequestWorker(AnsweringWorker):
         gunicorn calls this method for a new connection, and for a keep-alive connection that has become
         readable.
         """
-        if self._handshakes is not None and self._handshakes.concern(conn):
+        if self._handshakes is not None and self._handshakes.needs_handshake(conn):
             self._handshakes.begin(conn)
         else:
             self._start_reading(conn)
@@ -114,7 +119,7 @@ class WholeRequestWorker(AnsweringWorker):
         conn.sock.settimeout(0)
         deadline = time.monotonic() + READ_TIME
         admits = _accept_any_token if isinstance(conn.sock, ssl.SSLSocket) else self._is_valid_token
-        incoming = self._reading[conn] = Incoming(deadline, self.body_limit, admits)
+        incoming = self._reading[conn] = IncomingRequest(deadline, self.body_limit, admits)
         self.poller.register(conn.sock, EVENT_READ, partial(self._on_readable, conn))
         if pipelined:
             self._on_data(conn, incoming, pipelined)
@@ -133,7 +138,7 @@ class WholeRequestWorker(AnsweringWorker):
             incoming.due = time.monotonic() + READ_TIME
         self._on_data(conn, incoming, data)
 
-    def _on_data(self, conn: TConn, incoming: Incoming, data: bytes) -> None:
+    def _on_data(self, conn: TConn, incoming: IncomingRequest, data: bytes) -> None:
         """Buffer received bytes, then reject the request, queue it for a thread or keep waiting."""
         progress = incoming.add(data)
         if progress is Progress.OVERLONG:
@@ -141,18 +146,18 @@ class WholeRequestWorker(AnsweringWorker):
         elif progress is Progress.TOO_LARGE:
             self._reject(conn, LargeBody())
         elif progress is Progress.READY:
-            if len(incoming.data) > SMALL_REQUEST and self.unread() > self.held:
+            if len(incoming.data) > SMALL_REQUEST and self.unread() > self.buffer_limit:
                 self._reject(conn, Busy())
             else:
                 del self._reading[conn]
                 self.poller.unregister(conn.sock)
                 self.answer(conn, BufferedRequest(incoming.data, incoming.due - READ_TIME))
-        elif incoming.asks_first:
-            incoming.asks_first = False
+        elif incoming.expects_continue:
+            incoming.expects_continue = False
             self._send(conn, b"HTTP/1.1 100 Continue\r\n\r\n")
 
     def _reject(self, conn: TConn, error: ParseException) -> None:
-        self._send(conn, refusal(error))
+        self._send(conn, build_error_response(error))
         self._linger(conn)
 
     def _send(self, conn: TConn, data: bytes) -> None:
@@ -177,7 +182,7 @@ class WholeRequestWorker(AnsweringWorker):
         gunicorn's own implementation blocks the event loop while it waits for the client to close its
         side. One such client would delay all other connections.
         """
-        pipelined = self.following(conn)
+        pipelined = self.release_request(conn)
         if not fs.cancelled() and fs.exception() is None and fs.result():
             if pipelined:
                 self._start_reading(conn, pipelined)
@@ -234,27 +239,30 @@ class WholeRequestWorker(AnsweringWorker):
         connection.
         """
         tls_address = None if self._handshakes is None else self._handshakes.server
-        for conn in excess(self._waiting_connections(), tls_address):
+        for conn in select_excess_connections(self._waiting_connections(), tls_address):
             self.log.debug("cut off the peer that was waited for longest, to make room")
             self._drop(conn)
-        for entry in largest(self._waiting_connections(), self.held):
+        for entry in select_largest_buffers(self._waiting_connections(), self.buffer_limit):
             self.log.info(
                 "cut off the largest unfinished request (%d bytes): all of them held more than %d",
-                entry.held,
-                self.held,
+                entry.buffered_bytes,
+                self.buffer_limit,
             )
             self._drop(entry.conn)
 
-    def _waiting_connections(self) -> list[Waiting]:
+    def _waiting_connections(self) -> list[WaitingConnection]:
         """Return the connections that are idle, are receiving a request, or are half-closed."""
         keepalive = self.cfg.keepalive
         return [
-            *(Waiting(conn, conn.timeout - keepalive) for conn in self.keepalived_conns),
+            *(WaitingConnection(conn, conn.timeout - keepalive) for conn in self.keepalived_conns),
             *(
-                Waiting(conn, incoming.due - READ_TIME, incoming.held)
+                WaitingConnection(conn, incoming.due - READ_TIME, incoming.buffered_bytes)
                 for conn, incoming in self._reading.items()
             ),
-            *(Waiting(conn, deadline - LINGER) for conn, deadline in self._lingering.due.items()),
+            *(
+                WaitingConnection(conn, deadline - LINGER)
+                for conn, deadline in self._lingering.due.items()
+            ),
         ]
 
     def _drop(self, conn: TConn) -> None:
@@ -279,7 +287,7 @@ class WholeRequestWorker(AnsweringWorker):
         super().set_accept_enabled(enabled)
         if enabled or self.alive:
             return
-        self.background.hurry()
+        self.background.stop_pausing()
         for listener in self.sockets:
             previous_count = -1
             while previous_count != self.nr_conns:
@@ -290,7 +298,7 @@ class WholeRequestWorker(AnsweringWorker):
             if not incoming.data:
                 incoming.due = min(incoming.due, time.monotonic() + LINGER)
         if self._handshakes is not None:
-            self._handshakes.hurry(LINGER)
+            self._handshakes.shorten_deadlines(LINGER)
 
 
 def _accept_any_token(_: bytes | None) -> bool:

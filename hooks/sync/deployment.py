@@ -18,21 +18,21 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 
 from hooks import names
-from hooks.cluster.drain import DrainApi, event_body, send
-from hooks.cluster.errors import Conflict, NotFound, OutOfTime
-from hooks.cluster.events import LONGEST_MEMORY, PAUSE, EventCache, EventRecorder
-from hooks.cluster.parsing import parse_live
-from hooks.drain.model import Deployment, Survivor, Terms
-from hooks.drain.progress import SOON, Ending, Step, confirm, next_step
+from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
+from hooks.cluster.errors import Conflict, DeadlineExceeded, NotFound
+from hooks.cluster.events import EVENT_CACHE_SIZE, EVENT_RETRY_SYNCS, EventCache, EventRecorder
+from hooks.cluster.parsing import parse_api_object
+from hooks.drain.model import Deployment, DrainContext, RemainingPod
+from hooks.drain.progress import SHORT_RESYNC, Ending, Step, confirm_step, next_step
 from hooks.drain.reasons import Stage
 from hooks.drain.writes import PatchDeployment
 from hooks.lru import LRUCache
 from hooks.protocol.apps import parse_deployment, parse_node, parse_pod
 from hooks.protocol.deployment_request import parse_deployment_sync
 from hooks.settings import Settings
-from hooks.sync.nodepool import seconds
+from hooks.sync.nodepool import to_seconds
+from hooks.telemetry.drain_metrics import RolloutMetrics
 from hooks.telemetry.drainlog import DrainLog
-from hooks.telemetry.drains import Rollouts
 
 
 @dataclass(slots=True)
@@ -46,15 +46,15 @@ class DeploymentSync:
     settings: Settings
     within: Callable[[float], DrainApi]
     clock: Callable[[], datetime] = field(default=lambda: datetime.now(UTC))
-    counts: Rollouts = field(default_factory=Rollouts)
+    counts: RolloutMetrics = field(default_factory=RolloutMetrics)
     log: DrainLog = field(default_factory=DrainLog)
-    events: EventCache = field(default_factory=lambda: EventCache(PAUSE))
-    begun: LRUCache[str, str] = field(default_factory=lambda: LRUCache(LONGEST_MEMORY))
+    events: EventCache = field(default_factory=lambda: EventCache(EVENT_RETRY_SYNCS))
+    begun: LRUCache[str, str] = field(default_factory=lambda: LRUCache(EVENT_CACHE_SIZE))
     """The rollout requests for which this process has started a rollout.
 
     This prevents a second rollout if the Deployment's ``rolled-for`` annotation is removed.
     """
-    ended: LRUCache[str, str] = field(default_factory=lambda: LRUCache(LONGEST_MEMORY))
+    ended: LRUCache[str, str] = field(default_factory=lambda: LRUCache(EVENT_CACHE_SIZE))
     """The rollout requests that this process has seen complete or time out, each with its Event's name.
 
     This prevents a second report when ``kubectl rollout undo`` restores an old ``restarted-at``
@@ -68,17 +68,17 @@ class DeploymentSync:
         """
         deployment = parse_deployment_sync(body)
         settings = self.settings
-        terms = Terms(self.clock(), settings.rollout_timeout, settings.enabled_annotation)
+        terms = DrainContext(self.clock(), settings.rollout_timeout, settings.enabled_annotation)
         step = next_step(
             deployment, terms, begun=self.begun.get(_request_key(deployment)) is not None
         )
-        self.log.found(_name(deployment), step.findings, request_id)
+        self.log.log_findings(_name(deployment), step.findings, request_id)
         if step.patch is not None or step.ending is not None:
             step = self._confirm_and_apply(deployment, terms, self.within(deadline), request_id)
         return render(step)
 
     def _confirm_and_apply(
-        self, deployment: Deployment, terms: Terms, api: DrainApi, request_id: str
+        self, deployment: Deployment, terms: DrainContext, api: DrainApi, request_id: str
     ) -> Step:
         """Read the Deployment from the API server, then start its rollout or report the result as needed.
 
@@ -86,10 +86,12 @@ class DeploymentSync:
         """
         namespace, name = deployment.namespace, deployment.name
         raw = api.get_deployment(namespace, name)
-        live = None if raw is None else parse_live(parse_deployment, f"Deployment {name}", raw)
+        live = (
+            None if raw is None else parse_api_object(parse_deployment, f"Deployment {name}", raw)
+        )
         if raw is None or live is None or live.uid != deployment.uid:
-            return confirm(None, terms)
-        step = confirm(live, terms, begun=self.begun.get(_request_key(live)) is not None)
+            return confirm_step(None, terms)
+        step = confirm_step(live, terms, begun=self.begun.get(_request_key(live)) is not None)
         if step.stage is Stage.COMPLETED:
             step = next_step(live, terms, begun=True, survivor=_read_remaining_pod(live, api))
         if step.ending is not None and self._is_first_ending(_request_key(live), step.ending):
@@ -97,10 +99,10 @@ class DeploymentSync:
         if step.patch is None:
             return step
         try:
-            send(api, step.patch, raw)
+            send_deployment_patch(api, step.patch, raw)
         except (Conflict, NotFound):
             # The Deployment was changed or deleted after it was read. Try again soon.
-            return replace(step, patch=None, announcements=(), look_again=SOON)
+            return replace(step, patch=None, announcements=(), resync_after=SHORT_RESYNC)
         self.begun.put(_request_key(live), _request_key(live))
         self._report_start(step, step.patch, api, request_id)
         return step
@@ -109,13 +111,13 @@ class DeploymentSync:
         self, step: Step, applied_patch: PatchDeployment, api: DrainApi, request_id: str
     ) -> None:
         since = dict(applied_patch.annotations)[names.DRAIN_ROLLED_FOR] or ""
-        self.log.rolled(
+        self.log.log_rollout_started(
             f"{applied_patch.namespace}/{applied_patch.name}", step.stage, since, request_id
         )
         recorder = EventRecorder(api, self.events)
         # Running out of time is harmless here: the patch has succeeded, and the webhook has already
         # reported the request.
-        with suppress(OutOfTime):
+        with suppress(DeadlineExceeded):
             for event in step.announcements:
                 recorder.create(event_body(event))
 
@@ -144,11 +146,11 @@ class DeploymentSync:
             recorder.create(event_body(event))
         has_own_event = any(event.name == ending.key for event in step.announcements)
         if ending.key in recorder.counted or (not has_own_event and self.events.count(ending.key)):
-            self.counts.ended(ending.outcome, ending.took)
-            self.log.ended(name, step.stage, ending.outcome, ending.took, request_id)
+            self.counts.count_outcome(ending.outcome, ending.took)
+            self.log.log_rollout_ended(name, step.stage, ending.outcome, ending.took, request_id)
 
 
-def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> Survivor | None:
+def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod | None:
     """Return the Deployment's ready Pod after a complete rollout, together with the Pod's Node.
 
     Pods of other workloads with the same labels are ignored. If all the Deployment's Pods are
@@ -157,7 +159,7 @@ def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> Survivor | Non
     """
     own_pods = []
     for raw in api.list_labelled_pods(deployment.namespace, deployment.pod_labels):
-        pod = parse_live(parse_pod, f"a Pod of Deployment {deployment.name}", raw)
+        pod = parse_api_object(parse_pod, f"a Pod of Deployment {deployment.name}", raw)
         # A ReplicaSet's name is its Deployment's name followed by the hash of the Pod template.
         owners = {owner.name.rpartition("-")[0] for owner in pod.owners}
         if pod.uid == deployment.last_pod_uid or deployment.name in owners:
@@ -165,11 +167,13 @@ def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> Survivor | Non
     for pod in own_pods:
         if pod.ready and not pod.terminating:
             node = api.get_node(pod.node_name)
-            return Survivor(pod, None if node is None else parse_live(parse_node, "its Node", node))
+            return RemainingPod(
+                pod, None if node is None else parse_api_object(parse_node, "its Node", node)
+            )
     # The Deployment's status may still count the old Pod after its eviction has been allowed.
     old_pods = [pod for pod in own_pods if pod.uid == deployment.last_pod_uid]
     return (
-        Survivor(old_pods[0], None)
+        RemainingPod(old_pods[0], None)
         if old_pods and all(pod.terminating for pod in own_pods)
         else None
     )
@@ -186,8 +190,8 @@ def render(step: Step) -> bytes:
                 names.DRAIN_WITHDRAWN_AT: step.withdrawn_at,
             }
         response["annotations"] = annotations
-    if step.look_again is not None:
-        response["resyncAfterSeconds"] = seconds(step.look_again)
+    if step.resync_after is not None:
+        response["resyncAfterSeconds"] = to_seconds(step.resync_after)
     return json.dumps(response, separators=(",", ":")).encode()
 
 

@@ -16,24 +16,24 @@ from datetime import UTC, datetime, timedelta
 from threading import Lock
 
 from hooks.cluster.apply import Applier
-from hooks.cluster.errors import OutOfTime, Unavailable
-from hooks.cluster.events import PAUSE, EventCache, EventRecorder
-from hooks.cluster.reader import LiveReader, VolumeCache
+from hooks.cluster.errors import DeadlineExceeded, Unavailable
+from hooks.cluster.events import EVENT_RETRY_SYNCS, EventCache, EventRecorder
+from hooks.cluster.reader import ApiReader, VolumeCache
 from hooks.cluster.verbs import Api
 from hooks.lru import LRUCache
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.context import placeholder_of, stop
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import Examined, Observation
+from hooks.rotation.model.objects import NodeCheckResult, Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reconcile import decide
-from hooks.rotation.reports.gauges import of_the_pass
+from hooks.rotation.reports.gauges import combine_lane_gauges
 from hooks.rotation.selection.select import MEMORY
-from hooks.rotation.state.annotations import merged
-from hooks.rotation.state.lanes import ends_the_pass, turns
+from hooks.rotation.state.annotations import merge_lane_changes
+from hooks.rotation.state.lanes import lanes_to_sync, must_end_sync
 from hooks.settings import Settings
 from hooks.sync.observe import observe
-from hooks.telemetry.log import LONGEST_MEMORY, Journal
+from hooks.telemetry.log import LOG_CACHE_SIZE, SyncLog
 from hooks.telemetry.metrics import Metrics
 
 
@@ -44,16 +44,16 @@ class ExaminedCache:
     """
 
     def __init__(self) -> None:
-        self._entries: dict[str, tuple[datetime, Examined]] = {}
+        self._entries: dict[str, tuple[datetime, NodeCheckResult]] = {}
         self._lock = Lock()
 
-    def known(self, now: datetime) -> Mapping[str, Examined]:
+    def known(self, now: datetime) -> Mapping[str, NodeCheckResult]:
         """Drop the expired entries and return the cached results for skipped NodeClaims, by UID."""
         with self._lock:
             self._entries = {uid: entry for uid, entry in self._entries.items() if entry[0] > now}
             return {uid: examined for uid, (_, examined) in self._entries.items()}
 
-    def remember(self, examined: Mapping[str, Examined], now: datetime) -> None:
+    def remember(self, examined: Mapping[str, NodeCheckResult], now: datetime) -> None:
         """Cache the results for skipped NodeClaims, keyed by NodeClaim UID, for one minute from ``now``."""
         with self._lock:
             self._entries |= {uid: (now + MEMORY, result) for uid, result in examined.items()}
@@ -70,13 +70,13 @@ class NodePoolSync:
     settings: Settings
     within: Callable[[float], Api]
     clock: Callable[[], datetime] = field(default=lambda: datetime.now(UTC))
-    journal: Journal = field(default_factory=Journal)
+    journal: SyncLog = field(default_factory=SyncLog)
     metrics: Metrics = field(default_factory=Metrics)
-    events: EventCache = field(default_factory=lambda: EventCache(PAUSE))
+    events: EventCache = field(default_factory=lambda: EventCache(EVENT_RETRY_SYNCS))
     examined: ExaminedCache = field(default_factory=ExaminedCache)
-    volumes: VolumeCache = field(default_factory=lambda: LRUCache(LONGEST_MEMORY))
-    none_missing: LRUCache[tuple[str, int], datetime] = field(
-        default_factory=lambda: LRUCache(LONGEST_MEMORY)
+    volumes: VolumeCache = field(default_factory=lambda: LRUCache(LOG_CACHE_SIZE))
+    placeholder_not_missing_at: LRUCache[tuple[str, int], datetime] = field(
+        default_factory=lambda: LRUCache(LOG_CACHE_SIZE)
     )
     """The last time that each lane's placeholder Pod either existed or was not requested.
 
@@ -100,37 +100,37 @@ class NodePoolSync:
             examined=self.examined.known(now),
         )
         api, decisions, all_lanes_synced = self.within(deadline), list[Decision](), True
-        lanes = turns(obs)
+        lanes = lanes_to_sync(obs)
         for lane in lanes:
             try:
                 decisions.append(self._sync_lane(lane, api, request_id))
-            except (OutOfTime, Unavailable):
+            except (DeadlineExceeded, Unavailable):
                 # All lanes share one deadline. The decisions of earlier lanes must still reach
                 # Metacontroller, so only fail the sync if there are none.
                 if not decisions:
                     raise
                 decisions.append(stop(lane, Reason.UNKNOWN_STATE))
                 all_lanes_synced = False
-            if not lane.last_turn and ends_the_pass(lane, decisions[-1]):
+            if not lane.last_turn and must_end_sync(lane, decisions[-1]):
                 skipped = (
                     stop(later_lane, Reason.UNKNOWN_STATE) for later_lane in lanes[len(decisions) :]
                 )
                 return render(*decisions, *skipped)
         if all_lanes_synced:
-            self.metrics.show(obs.pool.name, *of_the_pass(decisions))
+            self.metrics.set_pool_gauges(obs.pool.name, *combine_lane_gauges(decisions))
         return render(*decisions)
 
     def _sync_lane(self, lane_obs: Observation, api: Api, request_id: str) -> Decision:
         """Sync one of the NodePool's concurrent rotations, update the caches, and return the decision."""
         lane_key = (lane_obs.pool.uid, lane_obs.pool.lane)
-        obs = replace(lane_obs, none_missing_at=self.none_missing.get(lane_key))
-        decision = self.carry_out(obs, api, request_id)
+        obs = replace(lane_obs, none_missing_at=self.placeholder_not_missing_at.get(lane_key))
+        decision = self.decide_and_apply(obs, api, request_id)
         self.examined.remember(decision.examined, obs.now)
         if placeholder_of(obs) is not None or decision.placeholder is None:
-            self.none_missing.put(lane_key, obs.now)
+            self.placeholder_not_missing_at.put(lane_key, obs.now)
         return decision
 
-    def carry_out(self, obs: Observation, api: Api, request_id: str) -> Decision:
+    def decide_and_apply(self, obs: Observation, api: Api, request_id: str) -> Decision:
         """Decide the next step of one rotation, apply its writes, and emit its Events, log lines and metrics.
 
         Return the decision from which to build the hook response. If a safety check refused one of the
@@ -140,8 +140,8 @@ class NodePoolSync:
         undone, and are still reported.
         """
         pool = obs.pool.name
-        self.metrics.heard(pool)
-        reader = LiveReader(
+        self.metrics.mark_pool_seen(pool)
+        reader = ApiReader(
             api, self.settings.namespace, self.volumes, self.settings.enabled_annotation
         )
         decision = decide(obs, reader)
@@ -151,7 +151,7 @@ class NodePoolSync:
             refusal = Applier(api, reader, recorder).apply(decision.writes)
             if refusal is None:
                 applied = True
-                recorder.record_if_in_time(decision.announcements)
+                recorder.record_best_effort(decision.events)
         finally:
             self.journal.record(pool, decision, recorder.counted, request_id, landed=applied)
             self.metrics.count(pool, decision, recorder.counted)
@@ -160,7 +160,7 @@ class NodePoolSync:
         )
 
 
-def seconds(span: timedelta) -> float | int:
+def to_seconds(span: timedelta) -> float | int:
     """Return the duration in seconds, as an int if it is a whole number."""
     total = span.total_seconds()
     return int(total) if total.is_integer() else total
@@ -172,13 +172,15 @@ def render(*decisions: Decision) -> bytes:
     Equal decisions give identical bytes.
     """
     response: dict[str, object] = {}
-    annotations = merged(decision.annotations for decision in decisions)
+    annotations = merge_lane_changes(decision.annotations for decision in decisions)
     if annotations:
         response["annotations"] = dict(sorted(annotations.items()))
     response["attachments"] = [
         decision.placeholder for decision in decisions if decision.placeholder is not None
     ]
-    response["resyncAfterSeconds"] = seconds(min(decision.look_again for decision in decisions))
+    response["resyncAfterSeconds"] = to_seconds(
+        min(decision.resync_after for decision in decisions)
+    )
     return json.dumps(response, separators=(",", ":"), default=_json_default).encode()
 
 

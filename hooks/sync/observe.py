@@ -11,7 +11,7 @@ from datetime import datetime
 from operator import attrgetter
 
 from hooks.protocol.nodepool_request import SyncRequest
-from hooks.rotation.model.objects import Examined, Observation
+from hooks.rotation.model.objects import NodeCheckResult, Observation
 
 
 def observe(
@@ -21,7 +21,7 @@ def observe(
     suspended: bool,
     namespace: str,
     image: str,
-    examined: Mapping[str, Examined],
+    examined: Mapping[str, NodeCheckResult],
 ) -> Observation:
     """Return the input for a NodePool's rotation decisions: the request's objects, the time and the settings.
 

@@ -12,11 +12,11 @@ from __future__ import annotations
 import json
 from datetime import datetime
 
-from hooks.protocol.metadata import READY
+from hooks.protocol.common_fields import READY
 from hooks.protocol.policy_request import parse_policy_sync
-from hooks.rotation.model.durations import format_go, format_stamp
+from hooks.rotation.model.durations import format_go_duration, format_timestamp
 from hooks.rotation.reports.status import PolicyStatus, PoolStatus, status_of
-from hooks.sync.nodepool import seconds
+from hooks.sync.nodepool import to_seconds
 
 
 def sync(body: bytes, now: datetime, *, suspended: bool = False) -> bytes:
@@ -27,7 +27,12 @@ def sync(body: bytes, now: datetime, *, suspended: bool = False) -> bytes:
     request = parse_policy_sync(body)
     return render(
         status_of(
-            request.policy, request.policies, request.pools, request.shown, now, suspended=suspended
+            request.policy,
+            request.policies,
+            request.pools,
+            request.current_ready,
+            now,
+            suspended=suspended,
         )
     )
 
@@ -49,12 +54,12 @@ def render(status: PolicyStatus) -> bytes:
                     "status": status.ready.status,
                     "reason": status.ready.reason.value,
                     "message": status.ready.message,
-                    "lastTransitionTime": format_stamp(status.ready.since),
+                    "lastTransitionTime": format_timestamp(status.ready.since),
                 }
             ],
         ),
         "children": [],
-        "resyncAfterSeconds": seconds(status.look_again),
+        "resyncAfterSeconds": to_seconds(status.resync_after),
     }
     return json.dumps(response, separators=(",", ":"), ensure_ascii=False).encode()
 
@@ -65,7 +70,7 @@ def _pool_status(pool: PoolStatus) -> dict[str, object]:
         phase=pool.phase.value,
         nodeClaim=pool.node_claim,
         rotations=[{"nodeClaim": claim, "phase": phase} for claim, phase in pool.rotations] or None,
-        ageThreshold=None if pool.age_threshold is None else format_go(pool.age_threshold),
+        ageThreshold=None if pool.age_threshold is None else format_go_duration(pool.age_threshold),
         capacity=pool.capacity,
         lastRotationAt=_format_optional_time(pool.last_rotation_at),
         findings=list(pool.findings) or None,
@@ -73,7 +78,7 @@ def _pool_status(pool: PoolStatus) -> dict[str, object]:
 
 
 def _format_optional_time(at: datetime | None) -> str | None:
-    return None if at is None else format_stamp(at)
+    return None if at is None else format_timestamp(at)
 
 
 def _without_none(**fields: object) -> dict[str, object]:

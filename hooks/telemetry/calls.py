@@ -10,8 +10,8 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeVar
 
 from hooks.cluster import errors
-from hooks.cluster.answers import Json
 from hooks.cluster.resources import Resource
+from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
 from hooks.telemetry.metrics import Metrics
 
@@ -26,7 +26,7 @@ RESULTS: Final = (
     (errors.Conflict, "conflict"),
     (errors.NotServed, "notServed"),
     (errors.Refused, "refused"),
-    (errors.OutOfTime, "outOfTime"),
+    (errors.DeadlineExceeded, "outOfTime"),
     (errors.ClusterError, "unavailable"),
 )
 """The value of the ``result`` label for each exception class. The first matching entry is used."""
@@ -104,7 +104,7 @@ class CountedApi:
         )
 
     def _read(self, resource: str, call: Callable[[], Json | None]) -> Json | None:
-        return self._count("get", resource, call, there)
+        return self._count("get", resource, call, read_result_of)
 
     def _count(
         self,
@@ -113,15 +113,15 @@ class CountedApi:
         call: Callable[[], T],
         result: Callable[[T], str] = lambda _: OK,
     ) -> T:
-        return counting(self.metrics, verb, resource, call, result)
+        return call_and_count(self.metrics, verb, resource, call, result)
 
 
-def there(found: Json | None) -> str:
+def read_result_of(found: Json | None) -> str:
     """Return the ``result`` label for a read: ``notFound`` if it returned None, otherwise ``ok``."""
     return NOT_FOUND if found is None else OK
 
 
-def counting(
+def call_and_count(
     metrics: Metrics,
     verb: str,
     resource: str,
@@ -137,7 +137,7 @@ def counting(
         response = call()
     except errors.ClusterError as error:
         kind = next(label for kind, label in RESULTS if isinstance(error, kind))
-        metrics.called(verb, resource, kind)
+        metrics.count_api_call(verb, resource, kind)
         raise
-    metrics.called(verb, resource, result(response))
+    metrics.count_api_call(verb, resource, result(response))
     return response

@@ -18,7 +18,7 @@ from hooks.telemetry import definitions
 
 
 @dataclass(frozen=True, slots=True)
-class CertificateEnd(Collector):
+class CertificateExpiryMetric(Collector):
     """A Prometheus collector for the expiry time of the eviction webhook's TLS certificate.
 
     ``not_after`` returns the expiry as a Unix timestamp, or None if the expiry is unknown.
@@ -30,7 +30,7 @@ class CertificateEnd(Collector):
     def collect(self) -> Iterator[Family]:
         """Yield the certificate expiry gauge for a scrape. It has no sample if the expiry is unknown."""
         metric = definitions.CERTIFICATE_NOT_AFTER
-        family = GaugeMetricFamily(metric.name, metric.meaning)
+        family = GaugeMetricFamily(metric.name, metric.help_text)
         expires_at = self.not_after()
         if expires_at is not None:
             family.add_metric((), expires_at)

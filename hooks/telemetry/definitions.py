@@ -12,13 +12,13 @@ from typing import Final, NamedTuple
 class Metric(NamedTuple):
     """The definition of a Prometheus metric.
 
-    ``kind`` is ``gauge``, ``counter`` or ``histogram``, and ``meaning`` is the help text.
+    ``kind`` is ``gauge``, ``counter`` or ``histogram``, and ``help_text`` is the help text.
     """
 
     name: str
     kind: str
     labels: tuple[str, ...]
-    meaning: str
+    help_text: str
 
 
 def _gauge(name: str, meaning: str) -> Metric:
@@ -37,12 +37,14 @@ FREEZE_UNTIL: Final = _gauge(
 AGE_THRESHOLD: Final = _gauge("age_threshold_seconds", "A: the age at which nodes come due.")
 CHANCES: Final = _gauge("rotation_chances", "G: windows that each node is sure to get.")
 CAPACITY: Final = _gauge("throughput_capacity", "C: rotations that fit into one window.")
-T_ROT_ESTIMATE: Final = _gauge("t_rot_estimate_seconds", "What one rotation is expected to take.")
-T_ROT_BOUND: Final = _gauge("t_rot_bound_seconds", "What one rotation may take at most.")
+ROTATION_TIME_ESTIMATE: Final = _gauge(
+    "t_rot_estimate_seconds", "What one rotation is expected to take."
+)
+ROTATION_TIME_BOUND: Final = _gauge("t_rot_bound_seconds", "What one rotation may take at most.")
 WINDOW_PERIOD: Final = _gauge("window_period_seconds", "P: longest time from opening to opening.")
 SHORT_LEAD: Final = _gauge("short_lead_nodes", "NodeClaims whose own expireAfter is too short.")
 DRAIN_STUCK: Final = _gauge("drain_stuck", "1 while a drain takes longer than it ever should.")
-MOST_RETRIES: Final = _gauge("retry_count", "Most failed attempts of any NodeClaim there is.")
+RETRY_COUNT: Final = _gauge("retry_count", "Most failed attempts of any NodeClaim there is.")
 NEXT_WINDOW: Final = _gauge("next_window_timestamp", "When a window opens next (0: never).")
 DEADLINE_SLACK: Final = _gauge(
     "deadline_slack_seconds", "Time left until the nearest deadline (negative: it is over)."
@@ -120,17 +122,17 @@ POOL_GAUGES: Final = (
     AGE_THRESHOLD,
     CHANCES,
     CAPACITY,
-    T_ROT_ESTIMATE,
-    T_ROT_BOUND,
+    ROTATION_TIME_ESTIMATE,
+    ROTATION_TIME_BOUND,
     WINDOW_PERIOD,
     SHORT_LEAD,
     DRAIN_STUCK,
-    MOST_RETRIES,
+    RETRY_COUNT,
     NEXT_WINDOW,
     DEADLINE_SLACK,
 )
 """The gauges that are recomputed in every sync of a NodePool."""
-METRICS_OF_HOOKS: Final = (
+HOOK_SERVER_METRICS: Final = (
     *POOL_GAUGES,
     REASON,
     COMPLETED,
@@ -143,5 +145,5 @@ METRICS_OF_HOOKS: Final = (
     ROLLOUT_DURATION,
 )
 """All metrics that the hook server exports."""
-METRICS_OF_EVICTION: Final = (EVICTIONS, CERTIFICATE_NOT_AFTER)
+EVICTION_SERVER_METRICS: Final = (EVICTIONS, CERTIFICATE_NOT_AFTER)
 """The metrics that the eviction webhook exports in addition to its request and API call metrics."""

@@ -18,16 +18,16 @@ from hooks.drain.reasons import Answer, Outcome, Reason, Stage
 from hooks.drain.writes import Finding
 from hooks.lru import LRUCache
 
-LONGEST_MEMORY: Final = 10_000
+LOG_CACHE_SIZE: Final = 10_000
 """The maximum number of entries kept to suppress repeated lines. The least recently used is dropped."""
-EVENTS: Final[Mapping[Answer, str]] = MappingProxyType(
+EVICTION_LOG_EVENTS: Final[Mapping[Answer, str]] = MappingProxyType(
     {Answer.ALLOW: "eviction allowed", Answer.DENY: "eviction denied"}
 )
-ENDS: Final[Mapping[Outcome, str]] = MappingProxyType(
+OUTCOME_LOG_EVENTS: Final[Mapping[Outcome, str]] = MappingProxyType(
     {Outcome.COMPLETED: "rollout complete", Outcome.TIMEOUT: "rollout timed out"}
 )
 """The log event name for each outcome of a rollout. Other outcomes are logged as "tracking cleared"."""
-WARNINGS: Final = frozenset(
+WARNING_OUTCOMES: Final = frozenset(
     {Outcome.TIMEOUT, Outcome.IMPOSSIBLE, Outcome.UNREADABLE, Outcome.REVERTED, Outcome.MISPLACED}
 )
 
@@ -36,9 +36,9 @@ class DrainLog:
     """Writes the log lines of the graceful drain: eviction responses, rollouts and invalid annotations."""
 
     def __init__(self) -> None:
-        self._last: LRUCache[tuple[str, str], int] = LRUCache(LONGEST_MEMORY)
+        self._last: LRUCache[tuple[str, str], int] = LRUCache(LOG_CACHE_SIZE)
 
-    def answered(self, namespace: str, pod: str, verdict: Verdict, request_id: str) -> None:
+    def log_eviction(self, namespace: str, pod: str, verdict: Verdict, request_id: str) -> None:
         """Log the response to an eviction request, unless the previous response for the Pod was the same."""
         warnings = (*verdict.warnings, *(finding.message for finding in verdict.findings))
         if not self._has_changed(
@@ -49,7 +49,7 @@ class DrainLog:
         is_warning = warnings or verdict.reason is Reason.POD_NOT_READ
         write_line = log.warning if is_warning else log.info
         write_line(
-            EVENTS[verdict.answer],
+            EVICTION_LOG_EVENTS[verdict.answer],
             namespace=namespace,
             pod=pod,
             deployment=verdict.deployment,
@@ -59,7 +59,9 @@ class DrainLog:
             request_id=request_id,
         )
 
-    def rolled(self, deployment: str, stage: Stage, since: str, request_id: str) -> None:
+    def log_rollout_started(
+        self, deployment: str, stage: Stage, since: str, request_id: str
+    ) -> None:
         """Log that the graceful drain started a rollout of a Deployment.
 
         No check for duplicates is needed, because the patch that starts a rollout succeeds only
@@ -73,7 +75,7 @@ class DrainLog:
             request_id=request_id,
         )
 
-    def ended(
+    def log_rollout_ended(
         self,
         deployment: str,
         stage: Stage,
@@ -86,10 +88,10 @@ class DrainLog:
         The caller must ensure that this method is called only once for each rollout.
         """
         log = structlog.get_logger()
-        write_line = log.warning if outcome in WARNINGS else log.info
+        write_line = log.warning if outcome in WARNING_OUTCOMES else log.info
         duration_field = {} if took is None else {"took": took.total_seconds()}
         write_line(
-            ENDS.get(outcome, "tracking cleared"),
+            OUTCOME_LOG_EVENTS.get(outcome, "tracking cleared"),
             deployment=deployment,
             reason=stage.value,
             outcome=outcome.value,
@@ -97,7 +99,7 @@ class DrainLog:
             request_id=request_id,
         )
 
-    def found(self, deployment: str, findings: Iterable[Finding], request_id: str) -> None:
+    def log_findings(self, deployment: str, findings: Iterable[Finding], request_id: str) -> None:
         """Log a warning for each problem with a Deployment's annotations that has not been logged yet."""
         for finding in findings:
             if self._has_changed(deployment, finding.code, finding.message):

@@ -5,13 +5,13 @@ from __future__ import annotations
 from datetime import datetime
 from math import inf
 
-from hooks.rotation.model.decision import Figures
-from hooks.rotation.model.objects import Malformed, Stamp
+from hooks.rotation.model.decision import PoolGauges
+from hooks.rotation.model.objects import Malformed, ParsedTime
 from hooks.telemetry import definitions
 from hooks.telemetry.definitions import Metric
 
 
-def gauges(figures: Figures) -> dict[Metric, float]:
+def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
     """Return the value of each gauge in :data:`hooks.telemetry.definitions.POOL_GAUGES` for a NodePool."""
     return {
         definitions.CANDIDATES: figures.candidates,
@@ -22,18 +22,18 @@ def gauges(figures: Figures) -> dict[Metric, float]:
         definitions.AGE_THRESHOLD: figures.age_threshold.total_seconds(),
         definitions.CHANCES: figures.chances,
         definitions.CAPACITY: figures.capacity,
-        definitions.T_ROT_ESTIMATE: figures.t_rot_est.total_seconds(),
-        definitions.T_ROT_BOUND: figures.t_rot.total_seconds(),
+        definitions.ROTATION_TIME_ESTIMATE: figures.expected_rotation_time.total_seconds(),
+        definitions.ROTATION_TIME_BOUND: figures.max_rotation_time.total_seconds(),
         definitions.WINDOW_PERIOD: figures.period.total_seconds(),
         definitions.SHORT_LEAD: figures.short_lead,
         definitions.DRAIN_STUCK: figures.drain_stuck,
-        definitions.MOST_RETRIES: figures.retry_count,
+        definitions.RETRY_COUNT: figures.retry_count,
         definitions.NEXT_WINDOW: _unix_timestamp(figures.next_window),
         definitions.DEADLINE_SLACK: figures.slack.total_seconds(),
     }
 
 
-def _unix_timestamp(stamp: Stamp) -> float:
+def _unix_timestamp(stamp: ParsedTime) -> float:
     """Return a time as a Unix timestamp, 0 if it is not set, or infinity if it could not be parsed.
 
     Infinity is used because a freeze with an invalid end time pauses the NodePool indefinitely.

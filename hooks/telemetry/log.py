@@ -16,9 +16,9 @@ import structlog
 from structlog.typing import EventDict
 
 from hooks.lru import LRUCache
-from hooks.rotation.model.decision import Decision, Report, Step
+from hooks.rotation.model.decision import Decision, LogLine, Step
 
-LONGEST_MEMORY: Final = 10_000
+LOG_CACHE_SIZE: Final = 10_000
 """The maximum number of entries kept to suppress repeated lines. The least recently used is dropped."""
 
 
@@ -44,12 +44,12 @@ def _add_timestamp(_logger: object, _method: str, line: EventDict) -> EventDict:
     return line
 
 
-class Journal:
+class SyncLog:
     """Writes the log lines of a NodePool sync after its writes have been sent, and suppresses repeats."""
 
     def __init__(self) -> None:
         self._last_logged: LRUCache[tuple[str, str, str], tuple[str, ...]] = LRUCache(
-            LONGEST_MEMORY
+            LOG_CACHE_SIZE
         )
 
     def record(
@@ -84,9 +84,9 @@ class Journal:
             write_line = log.warning if report.warning else log.info
             write_line(report.event, **line | dict(report.fields))
 
-    def _has_changed(self, pool: str, decision: Decision, report: Report) -> bool:
+    def _has_changed(self, pool: str, decision: Decision, report: LogLine) -> bool:
         lane = "" if decision.step is Step.IDLE else str(decision.lane)
         key = (pool, report.event, report.about or lane)
         context = () if report.about else (decision.claim, decision.reason)
-        value = (*context, report.level or repr(report.fields))
+        value = (*context, report.change_key or repr(report.fields))
         return self._last_logged.put(key, value) != value

@@ -24,16 +24,15 @@ from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
 from typing_extensions import override
 
-from hooks.rotation.model.decision import Decision, Figures
+from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
+from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, FALLBACK, SUCCESS, SURGE_WAIT
 from hooks.telemetry import definitions
-from hooks.telemetry.distribution import Distribution
-from hooks.telemetry.families import Labels, counter_of, histogram_of
-from hooks.telemetry.gauges import gauges
+from hooks.telemetry.families import Distribution, Labels, counter_of, histogram_of
+from hooks.telemetry.gauges import gauge_values_of
 
-FORGOTTEN_AFTER: Final = 600.0
+POOL_METRICS_TTL: Final = 600.0
 """The number of seconds without a sync (ten resync periods) after which a NodePool's series are dropped."""
 PHASE_BOUNDS: Final = tuple(30.0 * 2**step for step in range(10))
 """The histogram buckets for the duration of a rotation phase, from 30 seconds to about 4 hours."""
@@ -51,7 +50,7 @@ class _PoolMetrics:
     """
 
     heard: float
-    figures: Figures = field(default_factory=Figures)
+    figures: PoolGauges = field(default_factory=PoolGauges)
     reason: Reason | None = None
     completed: Counter[str] = field(default_factory=Counter)
     fallbacks: int = 0
@@ -59,7 +58,7 @@ class _PoolMetrics:
         default_factory=lambda: {phase: Distribution(PHASE_BOUNDS) for phase in (SURGE_WAIT, DRAIN)}
     )
 
-    def add(self, event: Announce) -> None:
+    def add(self, event: EmitEvent) -> None:
         if event.outcome == FALLBACK:
             self.fallbacks += 1
         elif event.outcome:
@@ -91,7 +90,7 @@ class Metrics(Collector):
 
     # --- Recording metrics. ---
 
-    def heard(self, pool: str) -> None:
+    def mark_pool_seen(self, pool: str) -> None:
         """Record that a sync request arrived for a NodePool, so that its series are not dropped.
 
         This applies whether or not the sync succeeds.
@@ -99,7 +98,7 @@ class Metrics(Collector):
         with self._lock:
             self._touch_pool(pool)
 
-    def show(self, pool: str, figures: Figures, reason: Reason) -> None:
+    def set_pool_gauges(self, pool: str, figures: PoolGauges, reason: Reason) -> None:
         """Set a NodePool's gauges to the values from a finished sync."""
         with self._lock:
             pool_metrics = self._touch_pool(pool)
@@ -111,15 +110,15 @@ class Metrics(Collector):
         Only the Events whose names are in ``counted`` are used, so that no state change is counted
         twice.
         """
-        events = [write for write in decision.writes if isinstance(write, Announce)]
-        events += decision.announcements
+        events = [write for write in decision.writes if isinstance(write, EmitEvent)]
+        events += decision.events
         with self._lock:
             pool_metrics = self._touch_pool(pool)
             for event in events:
                 if event.name in counted:
                     pool_metrics.add(event)
 
-    def answered(self, hook: str, status: int, seconds: float, size: int | None) -> None:
+    def observe_hook_call(self, hook: str, status: int, seconds: float, size: int | None) -> None:
         """Record the duration and the request size of a hook call.
 
         ``size`` is in bytes, and is None if the request body was not read.
@@ -131,7 +130,7 @@ class Metrics(Collector):
             if size is not None:
                 _distribution_for(self._hook_bytes, (hook,), BYTE_BOUNDS).observe(size)
 
-    def called(self, verb: str, resource: str, result: str) -> None:
+    def count_api_call(self, verb: str, resource: str, result: str) -> None:
         """Count one finished call to the API server."""
         with self._lock:
             self._calls[verb, resource, result] += 1
@@ -147,7 +146,7 @@ class Metrics(Collector):
 
     def _drop_expired_pools(self, now: float) -> None:
         self._pools = {
-            name: pool for name, pool in self._pools.items() if now - pool.heard < FORGOTTEN_AFTER
+            name: pool for name, pool in self._pools.items() if now - pool.heard < POOL_METRICS_TTL
         }
 
     # --- Exporting metrics. ---
@@ -182,15 +181,17 @@ def _distribution_for(
 
 def _gauge_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
     values_by_pool = {
-        name: gauges(pool.figures) for name, pool in pools.items() if pool.reason is not None
+        name: gauge_values_of(pool.figures)
+        for name, pool in pools.items()
+        if pool.reason is not None
     }
     for metric in definitions.POOL_GAUGES:
-        family = GaugeMetricFamily(metric.name, metric.meaning, labels=metric.labels)
+        family = GaugeMetricFamily(metric.name, metric.help_text, labels=metric.labels)
         for name, values in values_by_pool.items():
             family.add_metric((name,), values[metric])
         yield family
     reason = definitions.REASON
-    family = GaugeMetricFamily(reason.name, reason.meaning, labels=reason.labels)
+    family = GaugeMetricFamily(reason.name, reason.help_text, labels=reason.labels)
     for name, pool in pools.items():
         if pool.reason is not None:
             family.add_metric((name, pool.reason.value), 1.0)

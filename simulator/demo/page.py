@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from forecast.model.life import Assumptions
-from forecast.page.document import document
-from forecast.report import report
-from forecast.snapshot import snapshot
+from forecast.model.simulated_node import Assumptions
+from forecast.page.document import render_html
+from forecast.report import build_report
+from forecast.snapshot import parse_snapshot
 from hooks.cli.documents import Document
 from simulator.demo import schedule
 from simulator.demo.run import AT_THE_LATEST
@@ -25,10 +25,10 @@ def page(history: Sequence[Change]) -> str:
     """The document, from the objects as they were when the software was installed."""
     then = (schedule.INSTALLED - schedule.BEGIN).total_seconds()
     last = {(c.kind, c.name): c for c in history if c.at <= then and c.kind in _KINDS}
-    read = snapshot(
+    read = parse_snapshot(
         Document("the demo", dict(c.object)) for c in last.values() if c.type != "DELETED"
     )
     # The demo's servers are no Pods, so nothing else tells that the graceful drain is there.
     read = replace(read, fleet=replace(read.fleet, graceful_drain=True))
-    made = report(read, schedule.INSTALLED, Assumptions(AT_THE_LATEST - schedule.INSTALLED))
-    return document(replace(made, notes=[_NOTE, *made.notes]))
+    made = build_report(read, schedule.INSTALLED, Assumptions(AT_THE_LATEST - schedule.INSTALLED))
+    return render_html(replace(made, notes=[_NOTE, *made.notes]))

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
-from hooks.rotation.model.durations import format_stamp
+from hooks.rotation.model.durations import format_timestamp
 from simulator.demo.schedule import Window
 from simulator.verdict.calls import SYNC_ERROR
 from simulator.verdict.checks import Verdict
@@ -42,12 +42,12 @@ class RotationReport:
             "nodeClaim": self.claim,
             "node": self.node,
             "successor": self.successor or None,
-            "start": format_stamp(self.start),
-            "end": None if self.end is None else format_stamp(self.end),
+            "start": format_timestamp(self.start),
+            "end": None if self.end is None else format_timestamp(self.end),
             "surgeSeconds": _seconds(self.surge),
             "drainSeconds": _seconds(self.drain),
             "totalSeconds": _seconds(self.total),
-            "window": None if self.window is None else format_stamp(self.window.start),
+            "window": None if self.window is None else format_timestamp(self.window.start),
         }
 
 

@@ -16,7 +16,7 @@ from rich.panel import Panel
 from rich.table import Table
 from rich.text import Text
 
-from hooks.rotation.model.durations import format_people
+from hooks.rotation.model.durations import format_human_duration
 from simulator.demo.columns import WIDEST, fit
 from simulator.demo.report import Report, RotationReport
 
@@ -79,7 +79,7 @@ def _hours(rotation: RotationReport) -> str:
 
 
 def _span(span: timedelta | None) -> str:
-    return "-" if span is None else format_people(span)
+    return "-" if span is None else format_human_duration(span)
 
 
 def _verdict(end: Report, *, framed: bool) -> RenderableType:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from hooks import names
-from hooks.rotation.model.durations import format_people
+from hooks.rotation.model.durations import format_human_duration
 from simulator.demo.rows import Row
 from simulator.verdict.calls import SYNC_ERROR
 from simulator.verdict.deadlines import deadline_of
@@ -97,7 +97,7 @@ def _of_claim(moment: Moment, known: Known) -> Iterator[str]:
         after = (
             ""
             if took is None
-            else f", {format_people(took // _SECOND * _SECOND)} after its turn came"
+            else f", {format_human_duration(took // _SECOND * _SECOND)} after its turn came"
         )
         yield f"{name} is gone{after}."
     elif is_leaving(claim) and not is_leaving(moment.before):

@@ -21,7 +21,7 @@ from rich.table import Table
 from rich.text import Text
 from typing_extensions import override
 
-from hooks.rotation.model.durations import format_people
+from hooks.rotation.model.durations import format_human_duration
 from simulator.demo.columns import WIDEST, fit
 from simulator.demo.progress import Message, Progress
 from simulator.demo.rows import UNDER_WAY, Row, State
@@ -156,7 +156,7 @@ def _service(name: str, ready: int) -> Text:
 
 def _window(progress: Progress) -> Text:
     if progress.open_window is not None:
-        left = format_people((progress.open_window.end - progress.now) // _MINUTE * _MINUTE)
+        left = format_human_duration((progress.open_window.end - progress.now) // _MINUTE * _MINUTE)
         ends = progress.open_window.closes
         return Text(f"window OPEN until {ends} ({left} left)", style="bold green")
     if progress.next_window is not None:

@@ -15,8 +15,8 @@ from structlog.testing import capture_logs
 
 from hooks import names
 from hooks.admission import eviction as module
-from hooks.drain.consequences import SOFTWARE
-from hooks.drain.model import Case
+from hooks.drain.consequences import MESSAGE_PREFIX
+from hooks.drain.model import EvictionCase
 from tests.admission.webhook import Asked, application
 from tests.cluster.standin import LONG, Reply, Seen, StandIn
 from tests.support.live import Json
@@ -169,7 +169,7 @@ def test_two_evictions_at_the_same_moment_ask_for_one_rollout(served: Served) ->
 
 
 def test_a_defect_allows_and_is_logged(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
-    def broken(_: Case) -> None:
+    def broken(_: EvictionCase) -> None:
         raise KeyError("secret detail")
 
     monkeypatch.setattr(module, "decide_eviction", broken)
@@ -181,6 +181,8 @@ def test_a_defect_allows_and_is_logged(served: Served, monkeypatch: pytest.Monke
     assert response == {
         "uid": review()["request"]["uid"],
         "allowed": True,
-        "warnings": [f"{SOFTWARE}: a defect; its log says more of {request_id}; not protected"],
+        "warnings": [
+            f"{MESSAGE_PREFIX}: a defect; its log says more of {request_id}; not protected"
+        ],
     }
     assert (told["reason"], told["request_id"]) == ("InternalError", request_id)

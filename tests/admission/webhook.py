@@ -11,11 +11,11 @@ from pathlib import Path
 from flask import Flask
 
 from hooks import names
-from hooks.app.routes import ARRIVAL
+from hooks.app.routes import ARRIVAL_TIME_KEY
 from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.settings import Only, read_settings
-from hooks.wiring import build_eviction
+from hooks.wiring import build_eviction_app
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.support.live import Json
 
@@ -34,7 +34,7 @@ class Asked:
 
     def post(self, raw: bytes, left: float = 3.0) -> tuple[int, Json]:
         """Send a body over TLS that arrived long enough ago to leave that many seconds."""
-        environ = {"wsgi.url_scheme": "https", ARRIVAL: time.monotonic() - 3 + left}
+        environ = {"wsgi.url_scheme": "https", ARRIVAL_TIME_KEY: time.monotonic() - 3 + left}
         answer = self.app.test_client().post(
             names.ADMISSION_EVICTION, data=raw, environ_overrides=environ, buffered=True
         )
@@ -43,6 +43,6 @@ class Asked:
 
 def application(folder: Path, url: str, clock: Callable[[], float] = time.monotonic) -> Flask:
     connection = connect(find_access(kubeconfig(folder, url, {})), clock=clock)
-    app = build_eviction(SETTINGS, connection, lambda: NOW)
+    app = build_eviction_app(SETTINGS, connection, lambda: NOW)
     assert isinstance(app, Flask)
     return app

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from hooks.app.routes import ARRIVAL, LATER
+from hooks.app.routes import ARRIVAL_TIME_KEY, BACKGROUND_RUNNER_KEY
 from hooks.protocol.errors import ShapeError
 from tests.app.world import HEADERS, LIMIT, NOW, REVIEW, TLS, World, error
 
@@ -28,7 +28,7 @@ def test_a_review_is_answered_whatever_it_is_said_to_be(world: World, kind: str 
 
 
 def test_a_review_that_waited_too_long_is_answered_all_the_same(world: World) -> None:
-    late = {**TLS, ARRIVAL: NOW - 60}
+    late = {**TLS, ARRIVAL_TIME_KEY: NOW - 60}
     assert world.post(path=REVIEW, environ=late) == (200, {"attachments": []})
     assert world.hook.calls == [(b"{}", NOW - 57)]
 
@@ -53,13 +53,15 @@ def test_what_can_wait_is_done_once_the_answer_has_been_sent(world: World) -> No
 def test_what_can_wait_is_handed_to_the_server_if_that_takes_it(world: World) -> None:
     handed: list[Callable[[], None]] = []
     world.hook.jobs = [lambda: None, lambda: None]
-    with world.client.post(REVIEW, data=b"{}", environ_overrides={**TLS, LATER: handed.append}):
+    with world.client.post(
+        REVIEW, data=b"{}", environ_overrides={**TLS, BACKGROUND_RUNNER_KEY: handed.append}
+    ):
         assert handed == []
     assert handed == world.hook.jobs
 
 
 def test_reviews_are_measured_like_hooks(world: World) -> None:
-    world.post(b'{"a":1}', path=REVIEW, environ={**TLS, ARRIVAL: NOW - 0.5})
+    world.post(b'{"a":1}', path=REVIEW, environ={**TLS, ARRIVAL_TIME_KEY: NOW - 0.5})
     shown = world.client.get("/metrics").text.splitlines()
     labels = '{hook="/admission/eviction",status="200"}'
     assert f"noderotation_hook_duration_seconds_sum{labels} 0.5" in shown

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hooks.app.routes import ARRIVAL
+from hooks.app.routes import ARRIVAL_TIME_KEY
 from hooks.cluster.errors import Unavailable
 from tests.app.world import LIMIT, NOW, World, error
 
@@ -16,14 +16,14 @@ def test_a_hook_gets_the_body_and_the_time_that_is_left(world: World, path: str)
 
 
 def test_the_time_counts_from_the_arrival(world: World) -> None:
-    assert world.post(environ={ARRIVAL: NOW - 7.5}) == (200, {"attachments": []})
+    assert world.post(environ={ARRIVAL_TIME_KEY: NOW - 7.5}) == (200, {"attachments": []})
     assert world.hook.calls == [(b"{}", NOW + 0.5)]
 
 
 def test_a_request_that_waited_too_long_is_not_worked_on(world: World) -> None:
     message = "the request had waited too long when its turn came"
     expected = (503, error("ClusterUnavailable", "", message))
-    assert world.post(environ={ARRIVAL: NOW - 8}) == expected
+    assert world.post(environ={ARRIVAL_TIME_KEY: NOW - 8}) == expected
     assert world.hook.calls == []
 
 
@@ -53,7 +53,7 @@ def test_health_needs_no_token(world: World, path: str) -> None:
 
 
 def test_metrics_need_no_token_and_are_text(world: World) -> None:
-    world.metrics.called("get", "nodes", "ok")
+    world.metrics.count_api_call("get", "nodes", "ok")
     answer = world.client.get("/metrics")
     assert (answer.status_code, answer.mimetype) == (200, "text/plain")
     assert answer.headers["Content-Type"] == "text/plain; version=0.0.4; charset=utf-8"
@@ -63,7 +63,7 @@ def test_metrics_need_no_token_and_are_text(world: World) -> None:
 
 
 def test_a_hook_is_measured_from_its_arrival_to_its_answer(world: World) -> None:
-    world.post(b'{"a":1}', environ={ARRIVAL: NOW - 0.5})
+    world.post(b'{"a":1}', environ={ARRIVAL_TIME_KEY: NOW - 0.5})
     world.hook.error = Unavailable("down")
     world.post(b"[]")
     world.post(headers={})

@@ -10,14 +10,14 @@ from typing import Any
 
 import pytest
 
-from hooks.cli.documents import Document, UnreadableError, documents, files_of, subfolders
+from hooks.cli.documents import Document, InputError, files_of, read_documents, subfolders
 
 POOL = "kind: NodePool\nmetadata: {name: api}\n"
 
 
 def read(*paths: Path | str, recursive: bool = False) -> list[Document]:
     files = files_of(tuple(str(path) for path in paths), recursive=recursive)
-    return [one for path, listed in files for one in documents(path, listed=listed)]
+    return [one for path, listed in files for one in read_documents(path, listed=listed)]
 
 
 def values(*paths: Path | str) -> list[dict[str, Any]]:
@@ -117,7 +117,7 @@ def test_dialect(tmp_path: Path, text: str, expected: list[dict[str, Any]]) -> N
 )
 def test_unreadable_text(tmp_path: Path, text: str, problem: str) -> None:
     path = written(tmp_path, "file.yaml", text)
-    with pytest.raises(UnreadableError) as refused:
+    with pytest.raises(InputError) as refused:
         values(path)
     assert refused.value.exit_code == 2
     assert refused.value.message.startswith(f"{path}: ")
@@ -128,9 +128,9 @@ def test_unreadable_text(tmp_path: Path, text: str, problem: str) -> None:
 def test_files_that_are_no_text(tmp_path: Path) -> None:
     path = tmp_path / "image.yaml"
     path.write_bytes(b"\xff\xfe\x00")
-    with pytest.raises(UnreadableError, match=r"image\.yaml: isn't text in UTF-8"):
+    with pytest.raises(InputError, match=r"image\.yaml: isn't text in UTF-8"):
         values(path)
-    with pytest.raises(UnreadableError, match=r"absent\.yaml: No such file or directory"):
+    with pytest.raises(InputError, match=r"absent\.yaml: No such file or directory"):
         values(tmp_path / "absent.yaml")
 
 
@@ -162,14 +162,14 @@ def test_what_powershell_writes(tmp_path: Path) -> None:
 
 
 def test_folders_that_cannot_be_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    with pytest.raises(UnreadableError, match=r"no \.yaml, \.yml or \.json file"):
+    with pytest.raises(InputError, match=r"no \.yaml, \.yml or \.json file"):
         values(tmp_path)
 
     def refuse(_: Path) -> None:
         raise PermissionError(13, "Permission denied")
 
     monkeypatch.setattr(Path, "iterdir", refuse)
-    with pytest.raises(UnreadableError, match="Permission denied"):
+    with pytest.raises(InputError, match="Permission denied"):
         values(tmp_path)
 
 

@@ -13,10 +13,10 @@ import pytest
 from typing_extensions import override
 
 from hooks.cli import inputs
-from hooks.cli.documents import UnreadableError
-from hooks.cli.inputs import moment, read_inputs
+from hooks.cli.documents import InputError
+from hooks.cli.inputs import parse_at_flag, read_inputs
 from hooks.cluster.errors import MalformedObject
-from hooks.rotation.model.objects import BrokenPolicy
+from hooks.rotation.model.objects import InvalidPolicy
 
 POLICY = """
 apiVersion: noderotation.io/v1alpha1
@@ -126,7 +126,7 @@ def test_what_the_api_server_will_add_is_said(
 )
 def test_what_is_refused(tmp_path: Path, texts: tuple[str, ...], problem: str) -> None:
     path = file(tmp_path, *texts)
-    with pytest.raises(UnreadableError) as refused:
+    with pytest.raises(InputError) as refused:
         read_inputs((path,), None, None)
     assert refused.value.message.startswith(f"{path}: {problem.format(path=path)}")
 
@@ -134,7 +134,7 @@ def test_what_is_refused(tmp_path: Path, texts: tuple[str, ...], problem: str) -
 def test_a_broken_policy_is_no_unreadable_file(tmp_path: Path) -> None:
     path = file(tmp_path, named(POLICY, "api").replace("timezone", "timezones"))
     (policy,) = read_inputs((path,), None, None).policies
-    assert isinstance(policy, BrokenPolicy)
+    assert isinstance(policy, InvalidPolicy)
 
 
 def test_the_folders_in_a_folder(tmp_path: Path) -> None:
@@ -162,7 +162,7 @@ def test_a_kind_is_written_in_one_way(tmp_path: Path, kind: str) -> None:
 
 def test_without_a_policy_what_was_found_is_said(tmp_path: Path) -> None:
     path = file(tmp_path, named(POLICY, "api").replace("RotationPolicy", "rotationpolicy"))
-    with pytest.raises(UnreadableError) as refused:
+    with pytest.raises(InputError) as refused:
         read_inputs((path,), None, None)
     assert refused.value.message == (
         f"{path}: no RotationPolicy there; 1 rotationpolicy ignored: write kind: RotationPolicy"
@@ -193,7 +193,7 @@ def connected(monkeypatch: pytest.MonkeyPatch, cluster: Cluster) -> None:
         assert (kubeconfig, context) == ("config", "there")
         yield cluster
 
-    monkeypatch.setattr(inputs, "reached", reached)
+    monkeypatch.setattr(inputs, "open_cluster", reached)
 
 
 def test_the_cluster_is_read_without_files(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -213,9 +213,9 @@ def test_an_object_of_the_cluster_that_cannot_be_read(monkeypatch: pytest.Monkey
 
 
 def test_the_moment() -> None:
-    assert moment("2026-11-29T22:00:00+09:00") == datetime(2026, 11, 29, 13, tzinfo=UTC)
+    assert parse_at_flag("2026-11-29T22:00:00+09:00") == datetime(2026, 11, 29, 13, tzinfo=UTC)
     before = datetime.now(UTC)
-    assert before <= moment(None) <= datetime.now(UTC)
+    assert before <= parse_at_flag(None) <= datetime.now(UTC)
 
 
 @pytest.mark.parametrize(
@@ -223,4 +223,4 @@ def test_the_moment() -> None:
 )
 def test_moments_that_are_refused(at: str) -> None:
     with pytest.raises(click.BadParameter, match="isn't an RFC 3339 time"):
-        moment(at)
+        parse_at_flag(at)

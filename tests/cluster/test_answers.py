@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from hooks.cluster.answers import NO_SUCH_KIND, error_of, json_object
 from hooks.cluster.errors import (
     AlreadyExists,
     ClusterError,
@@ -17,6 +16,7 @@ from hooks.cluster.errors import (
     Refused,
     Unavailable,
 )
+from hooks.cluster.responses import UNKNOWN_KIND_MESSAGE, error_of, json_object
 
 
 def body(reason: str, details: dict[str, Any], message: str = "words\n of the server") -> bytes:
@@ -31,7 +31,7 @@ def body(reason: str, details: dict[str, Any], message: str = "words\n of the se
         (404, body("NotFound", {}), NotFound),
         (404, b'{"reason": "NotFound"}', NotFound),
         # kube-apiserver for a kind of a served group that doesn't exist, and for no such group.
-        (404, body("NotFound", {}, NO_SUCH_KIND), NotServed),
+        (404, body("NotFound", {}, UNKNOWN_KIND_MESSAGE), NotServed),
         (404, b"404 page not found\n", NotServed),
         (404, b"<html>some proxy's page</html>", NotServed),
         (409, body("Conflict", {"name": "c1"}), Conflict),

@@ -11,19 +11,26 @@ from typing_extensions import override
 
 from hooks import names
 from hooks.cluster.apply import Applier
-from hooks.cluster.errors import ClusterError, Conflict, NotFound, OutOfTime, Refused, Unavailable
+from hooks.cluster.errors import (
+    ClusterError,
+    Conflict,
+    DeadlineExceeded,
+    NotFound,
+    Refused,
+    Unavailable,
+)
 from hooks.cluster.events import EventCache, EventRecorder, event_body
-from hooks.cluster.reader import LiveReader
+from hooks.cluster.reader import ApiReader
 from hooks.rotation.model.objects import ClaimState, Mode, Policy, Selector
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
-    Announce,
     ClaimGuard,
-    DeleteCandidate,
+    DeleteRotatedClaim,
+    DeleteUnusedClaim,
+    EmitEvent,
     PatchClaim,
-    Protect,
-    Reap,
-    Unprotect,
+    ProtectNode,
+    UnprotectNode,
     Write,
 )
 from tests.support.live import CLAIM, NODE, Json, Live
@@ -36,16 +43,18 @@ POLICY = Policy("api", Selector(), (), ready_timeout=timedelta(minutes=1))
 GUARD = ClaimGuard("api", anchored=True, state=ClaimState.PENDING,
                    started_at=datetime.fromisoformat(STARTED), deleting=False)  # fmt: skip
 TAKE = PatchClaim("old", uid_of("old"), ((names.STATE, "draining"),), GUARD)
-DELETE = DeleteCandidate("api", "old", uid_of("old"), Mode.SURGE, POLICY, suspended=False, now=NOW)
+DELETE = DeleteRotatedClaim(
+    "api", "old", uid_of("old"), Mode.SURGE, POLICY, suspended=False, now=NOW
+)
 WITHDRAWN = without_pods(running())
-REAP = Reap("api", "old", uid_of("old"), POLICY, (), NOW)
-ANNOUNCE = Announce("event-1", "RotationFailed", "failure", warning=True, kind="NodeClaim",
+REAP = DeleteUnusedClaim("api", "old", uid_of("old"), POLICY, (), NOW)
+ANNOUNCE = EmitEvent("event-1", "RotationFailed", "failure", warning=True, kind="NodeClaim",
                     regarding="old", regarding_uid=uid_of("old"), note="why", at=NOW)  # fmt: skip
 
 
 def _applied(live: Live, *writes: Write) -> tuple[Reason | None, list[str], set[str]]:
     recorder = EventRecorder(live, EventCache())
-    stopped = Applier(live, LiveReader(live, names.NAMESPACE), recorder).apply(writes)
+    stopped = Applier(live, ApiReader(live, names.NAMESPACE), recorder).apply(writes)
     return stopped, [short(write) for write in live.writes], recorder.counted
 
 
@@ -55,7 +64,7 @@ def _live(world: World) -> Live:
 
 def test_writes_go_out_in_order() -> None:
     stopped, written, counted = _applied(
-        _live(running()), Unprotect("node-old", "old"), TAKE, ANNOUNCE, Protect("node-young", "old",
+        _live(running()), UnprotectNode("node-old", "old"), TAKE, ANNOUNCE, ProtectNode("node-young", "old",
                                                                              cordon=True)
     )  # fmt: skip
     assert stopped is None
@@ -68,13 +77,13 @@ def test_writes_go_out_in_order() -> None:
 def test_the_first_refusal_ends_the_pass() -> None:
     live = _live(running())
     live.objects["nodeclaims"]["old"]["metadata"]["annotations"][names.STATE] = "failed"
-    stopped, written, counted = _applied(live, Unprotect("node-new", "old"), TAKE, ANNOUNCE)
+    stopped, written, counted = _applied(live, UnprotectNode("node-new", "old"), TAKE, ANNOUNCE)
     assert (stopped, counted) == (Reason.STATE_CHANGED, set())
     assert [line.split(":")[0] for line in written] == ["node node-new"]
 
 
 @pytest.mark.parametrize(("conflicts", "stopped"), [(1, None), (3, None), (4, Reason.CONFLICT)])
-@pytest.mark.parametrize("write", [TAKE, Unprotect("node-old", "old")])
+@pytest.mark.parametrize("write", [TAKE, UnprotectNode("node-old", "old")])
 def test_a_conflicting_patch_is_computed_again_three_times_at_most(
     write: Write, conflicts: int, stopped: Reason | None
 ) -> None:
@@ -129,7 +138,7 @@ def test_a_patch_rests_on_the_version_that_was_read() -> None:
     live = Watched(running().live())
     live.rests_on.clear()
     version = live.objects[NODE]["node-old"]["metadata"]["resourceVersion"]
-    _applied(live, Unprotect("node-old", "old"))
+    _applied(live, UnprotectNode("node-old", "old"))
     assert live.rests_on == [{"op": "test", "path": "/metadata/resourceVersion", "value": version}]
 
 
@@ -141,13 +150,13 @@ def test_marks_of_another_rotation_stay(marked_for: str | None) -> None:
         del notes[names.SURGE_FOR]
     else:
         notes[names.SURGE_FOR] = marked_for
-    stopped, written, _ = _applied(_live(world), Unprotect("node-old", "old"))
+    stopped, written, _ = _applied(_live(world), UnprotectNode("node-old", "old"))
     assert (stopped, len(written)) == (None, marked_for is None)
 
 
 def test_a_node_that_is_gone_needs_nothing() -> None:
     live = _live(running())
-    writes = (Protect("nowhere", "old", cordon=True), Unprotect("nowhere", "old"))
+    writes = (ProtectNode("nowhere", "old", cordon=True), UnprotectNode("nowhere", "old"))
     assert _applied(live, *writes) == (None, [], set())
 
 
@@ -177,7 +186,7 @@ def test_a_reap_never_ends_the_pass(error: ClusterError) -> None:
     )  # fmt: skip
 
 
-@pytest.mark.parametrize("write", [TAKE, Unprotect("node-old", "old"), REAP])
+@pytest.mark.parametrize("write", [TAKE, UnprotectNode("node-old", "old"), REAP])
 def test_trouble_is_raised(write: Write) -> None:
     live = _live(WITHDRAWN)
     live.fault = _raising("delete" if write is REAP else "patch", Unavailable("503"))
@@ -211,8 +220,8 @@ def test_a_failing_event_api_counts_and_fails_nothing(error: ClusterError) -> No
 
 def test_an_event_out_of_time_ends_the_pass() -> None:
     live = _live(running())
-    live.fault = _raising("create events", OutOfTime("late"))
-    with pytest.raises(OutOfTime):
+    live.fault = _raising("create events", DeadlineExceeded("late"))
+    with pytest.raises(DeadlineExceeded):
         _applied(live, ANNOUNCE)
 
 
@@ -238,7 +247,7 @@ def test_the_body_of_an_event() -> None:
 
 
 def test_an_event_without_a_uid_and_with_a_long_note() -> None:
-    long = Announce("e", "r", "success", warning=False, kind="NodePool", regarding="api",
+    long = EmitEvent("e", "r", "success", warning=False, kind="NodePool", regarding="api",
                     regarding_uid="", note="x" * 2000, at=NOW)  # fmt: skip
     body = event_body(long)
     assert body["type"] == "Normal"

@@ -11,12 +11,12 @@ from datetime import UTC, datetime
 import pytest
 
 from hooks import names
-from hooks.cluster.answers import Json
 from hooks.cluster.connection import Connection
-from hooks.cluster.drain import DrainApi, DrainVerbs, event_body, send
-from hooks.cluster.errors import Conflict, NotFound, OutOfTime, Refused
+from hooks.cluster.drain import DrainApi, DrainApiClient, event_body, send_deployment_patch
+from hooks.cluster.errors import Conflict, DeadlineExceeded, NotFound, Refused
+from hooks.cluster.responses import Json
 from hooks.drain.model import Deployment
-from hooks.drain.writes import announcement, patch
+from hooks.drain.writes import build_event, build_patch
 from tests.cluster.standin import StandIn, status_of
 
 PODS = "/api/v1/namespaces/shop/pods"
@@ -27,15 +27,15 @@ EVENT = {"apiVersion": "events.k8s.io/v1", "kind": "Event", "metadata": {"name":
 
 
 @pytest.fixture
-def verbs(server: StandIn, connection: Connection) -> DrainVerbs:
+def verbs(server: StandIn, connection: Connection) -> DrainApiClient:
     server.collections |= {
         PODS: "Pod", SETS: "ReplicaSet", DEPLOYMENTS: "Deployment", EVENTS: "Event",
     }  # fmt: skip
-    return DrainVerbs(connection)
+    return DrainApiClient(connection)
 
 
 def test_these_verbs_and_no_others() -> None:
-    public = {name for name, _ in inspect.getmembers(DrainVerbs) if not name.startswith("_")}
+    public = {name for name, _ in inspect.getmembers(DrainApiClient) if not name.startswith("_")}
     assert public == {
         "briefly",
         "connection",
@@ -51,7 +51,7 @@ def test_these_verbs_and_no_others() -> None:
     }
 
 
-def test_they_are_the_port_that_hooks_use(verbs: DrainVerbs) -> None:
+def test_they_are_the_port_that_hooks_use(verbs: DrainApiClient) -> None:
     api: DrainApi = verbs
     assert api.within(math.inf) == verbs
     at = replace(verbs, connection=replace(verbs.connection, clock=lambda: 100.0))
@@ -59,7 +59,7 @@ def test_they_are_the_port_that_hooks_use(verbs: DrainVerbs) -> None:
     assert at.within(101.0).briefly(2.0).connection.deadline == 101.0
 
 
-def test_one_object_each(server: StandIn, verbs: DrainVerbs) -> None:
+def test_one_object_each(server: StandIn, verbs: DrainApiClient) -> None:
     server.put(PODS, {"metadata": {"name": "web-1-a"}})
     server.put(SETS, {"metadata": {"name": "web-1"}})
     server.put(DEPLOYMENTS, {"metadata": {"name": "web"}})
@@ -80,7 +80,7 @@ def test_one_object_each(server: StandIn, verbs: DrainVerbs) -> None:
     ("namespace", "name"),
     [("shop", "gone"), ("shop", ""), ("shop", ".."), ("shop", "a/b"), ("", "web"), ("a/b", "web")],
 )
-def test_what_does_not_exist_is_none(verbs: DrainVerbs, namespace: str, name: str) -> None:
+def test_what_does_not_exist_is_none(verbs: DrainApiClient, namespace: str, name: str) -> None:
     assert verbs.get_pod(namespace, name) is None
     assert verbs.get_replicaset(namespace, name) is None
     assert verbs.get_deployment(namespace, name) is None
@@ -88,7 +88,7 @@ def test_what_does_not_exist_is_none(verbs: DrainVerbs, namespace: str, name: st
         verbs.patch_deployment(namespace, name, [])
 
 
-def test_a_patch_that_is_lost_costs_one_call(server: StandIn, verbs: DrainVerbs) -> None:
+def test_a_patch_that_is_lost_costs_one_call(server: StandIn, verbs: DrainApiClient) -> None:
     server.put(DEPLOYMENTS, {"metadata": {"name": "web", "resourceVersion": "5"}})
     ops: list[Json] = [
         {"op": "test", "path": "/metadata/resourceVersion", "value": "5"},
@@ -103,7 +103,7 @@ def test_a_patch_that_is_lost_costs_one_call(server: StandIn, verbs: DrainVerbs)
     ]
 
 
-def test_a_patch_that_is_refused_is_no_conflict(server: StandIn, verbs: DrainVerbs) -> None:
+def test_a_patch_that_is_refused_is_no_conflict(server: StandIn, verbs: DrainApiClient) -> None:
     server.put(DEPLOYMENTS, {"metadata": {"name": "web"}})
     server.rules.append(lambda _: status_of(403, "Forbidden"))
     with pytest.raises(Refused):
@@ -111,13 +111,13 @@ def test_a_patch_that_is_refused_is_no_conflict(server: StandIn, verbs: DrainVer
 
 
 def test_an_event_lives_beside_its_deployment_and_is_created_once(
-    server: StandIn, verbs: DrainVerbs
+    server: StandIn, verbs: DrainApiClient
 ) -> None:
     assert [verbs.create_event("shop", EVENT), verbs.create_event("shop", EVENT)] == [True, False]
     assert server.writes() == [("POST", EVENTS), ("POST", EVENTS)]
 
 
-def test_all_of_them_keep_the_deadline(server: StandIn, verbs: DrainVerbs) -> None:
+def test_all_of_them_keep_the_deadline(server: StandIn, verbs: DrainApiClient) -> None:
     late = verbs.within(-math.inf)
     calls: list[Callable[[], object]] = [
         lambda: late.get_pod("shop", "a"),
@@ -127,7 +127,7 @@ def test_all_of_them_keep_the_deadline(server: StandIn, verbs: DrainVerbs) -> No
         lambda: late.create_event("shop", EVENT),
     ]
     for call in calls:
-        with pytest.raises(OutOfTime):
+        with pytest.raises(DeadlineExceeded):
             call()
     assert server.seen == []
 
@@ -136,10 +136,12 @@ NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 WEB = Deployment("shop", "web", "uid-web", resource_version="5")
 
 
-def test_a_patch_is_computed_on_what_was_observed(server: StandIn, verbs: DrainVerbs) -> None:
+def test_a_patch_is_computed_on_what_was_observed(server: StandIn, verbs: DrainApiClient) -> None:
     observed = {"metadata": {"name": "web", "resourceVersion": "5", "annotations": {"a": "b"}}}
     server.put(DEPLOYMENTS, observed)
-    send(verbs, patch(WEB, ("d/since", "t1"), ("a", None), ("gone", None)), observed)
+    send_deployment_patch(
+        verbs, build_patch(WEB, ("d/since", "t1"), ("a", None), ("gone", None)), observed
+    )
     (seen,) = server.seen
     assert seen.body == [
         {"op": "test", "path": "/metadata/resourceVersion", "value": "5"},
@@ -147,18 +149,18 @@ def test_a_patch_is_computed_on_what_was_observed(server: StandIn, verbs: DrainV
         {"op": "remove", "path": "/metadata/annotations/a"},
     ]
     with pytest.raises(Conflict):
-        send(verbs, patch(WEB, ("d/since", "t2")), observed)
+        send_deployment_patch(verbs, build_patch(WEB, ("d/since", "t2")), observed)
 
 
-def test_a_patch_that_changes_nothing_is_not_sent(server: StandIn, verbs: DrainVerbs) -> None:
+def test_a_patch_that_changes_nothing_is_not_sent(server: StandIn, verbs: DrainApiClient) -> None:
     observed = {"metadata": {"name": "web", "resourceVersion": "5", "annotations": {"a": "b"}}}
-    send(verbs, patch(WEB, ("a", "b"), ("gone", None)), observed)
+    send_deployment_patch(verbs, build_patch(WEB, ("a", "b"), ("gone", None)), observed)
     assert server.seen == []
 
 
 @pytest.mark.parametrize("reason", names.DRAIN_EVENTS)
 def test_an_event_tells_of_its_deployment(reason: str) -> None:
-    told = announcement(WEB, reason, "key", "é" * 600, NOW)
+    told = build_event(WEB, reason, "key", "é" * 600, NOW)
     assert event_body(told) == {
         "apiVersion": "events.k8s.io/v1",
         "kind": "Event",

@@ -9,16 +9,16 @@ import pytest
 from typing_extensions import override
 
 from hooks.cluster import events as module
-from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable
+from hooks.cluster.errors import ClusterError, DeadlineExceeded, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder, event_body
-from hooks.rotation.model.writes import Announce
+from hooks.rotation.model.writes import EmitEvent
 from tests.support.live import Live
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 
 
-def event(name: str) -> Announce:
-    return Announce(name, "ShortLead", "", warning=True, kind="NodeClaim", regarding="old",
+def event(name: str) -> EmitEvent:
+    return EmitEvent(name, "ShortLead", "", warning=True, kind="NodeClaim", regarding="old",
                     regarding_uid="uid", note="why", at=NOW)  # fmt: skip
 
 
@@ -47,8 +47,8 @@ def test_what_was_announced_costs_no_further_call() -> None:
     live, cache = Live({}), EventCache()
     calls = asked(live)
     first, again = EventRecorder(live, cache), EventRecorder(live, cache)
-    first.record_if_in_time([event("a"), event("b")])
-    again.record_if_in_time([event("a"), event("b")])
+    first.record_best_effort([event("a"), event("b")])
+    again.record_best_effort([event("a"), event("b")])
     again.record(event("a"))
     assert (calls, first.counted, again.counted) == (["a", "b"], {"a", "b"}, set())
 
@@ -56,11 +56,11 @@ def test_what_was_announced_costs_no_further_call() -> None:
 def test_a_replica_asks_once_and_counts_nothing() -> None:
     live = Live({})
     calls = asked(live)
-    EventRecorder(live, EventCache()).record_if_in_time([event("a")])
+    EventRecorder(live, EventCache()).record_best_effort([event("a")])
     memory = EventCache()
     other = EventRecorder(live, memory)
-    other.record_if_in_time([event("a")])
-    EventRecorder(live, memory).record_if_in_time([event("a")])
+    other.record_best_effort([event("a")])
+    EventRecorder(live, memory).record_best_effort([event("a")])
     assert (calls, other.counted) == (["a", "a"], set())
 
 
@@ -71,7 +71,7 @@ def test_what_is_refused_is_asked_once_and_counts_once() -> None:
     counted = []
     for _ in range(4):
         recorder = EventRecorder(live, cache)
-        recorder.record_if_in_time([event("a"), event("b")])
+        recorder.record_best_effort([event("a"), event("b")])
         counted.append(recorder.counted)
     assert (calls, counted) == (["a", "b"], [{"a"}, {"b"}, set(), set()])
 
@@ -86,7 +86,7 @@ def test_while_events_are_not_available_a_pass_asks_once_and_none_is_lost(pause:
         if number == 2:
             live.fault = lambda _verb, name: calls.append(name)
         recorder = EventRecorder(live, cache)
-        recorder.record_if_in_time([event("a"), event("b")])
+        recorder.record_best_effort([event("a"), event("b")])
         counted.append(recorder.counted)
     # A transition counts when its Event fails, and not once more when it comes.
     if pause:
@@ -99,21 +99,21 @@ def test_while_events_are_not_available_a_pass_asks_once_and_none_is_lost(pause:
 
 def test_what_there_was_no_time_for_is_due_again() -> None:
     live, cache = Live({}), EventCache()
-    live.fault = raising(OutOfTime("over"), lambda name: name == "b")
+    live.fault = raising(DeadlineExceeded("over"), lambda name: name == "b")
     early = EventRecorder(live, cache)
-    early.record_if_in_time([event("a"), event("b"), event("c")])
+    early.record_best_effort([event("a"), event("b"), event("c")])
     live.fault = lambda _verb, _name: None
     late = EventRecorder(live, cache)
-    late.record_if_in_time([event("a"), event("b"), event("c")])
+    late.record_best_effort([event("a"), event("b"), event("c")])
     assert (early.counted, late.counted) == ({"a"}, {"b", "c"})
 
 
 def test_a_write_of_its_own_is_told_when_the_time_is_over() -> None:
     live, cache = Live({}), EventCache()
-    live.fault = raising(OutOfTime("over"))
-    with pytest.raises(OutOfTime):
+    live.fault = raising(DeadlineExceeded("over"))
+    with pytest.raises(DeadlineExceeded):
         EventRecorder(live, cache).record(event("a"))
-    assert cache.knows("a") is False
+    assert cache.is_done("a") is False
 
 
 def test_an_event_that_was_made_elsewhere_counts_by_the_same_rule() -> None:
@@ -125,8 +125,8 @@ def test_an_event_that_was_made_elsewhere_counts_by_the_same_rule() -> None:
     other = EventRecorder(live, EventCache())
     other.create(body)
     assert (first.counted, again.counted, other.counted) == ({"a"}, set(), set())
-    live.fault = raising(OutOfTime("over"))
-    with pytest.raises(OutOfTime):
+    live.fault = raising(DeadlineExceeded("over"))
+    with pytest.raises(DeadlineExceeded):
         first.create(event_body(event("b")))
 
 
@@ -136,7 +136,7 @@ def test_a_crowd_is_spread_over_passes() -> None:
     counts = []
     for _ in range(4):
         recorder = EventRecorder(live, cache)
-        recorder.record_if_in_time(crowd)
+        recorder.record_best_effort(crowd)
         counts.append(len(recorder.counted))
     assert (counts, len(live.events)) == ([20, 20, 5, 0], 45)
 
@@ -151,8 +151,8 @@ def test_all_that_follows_a_pass_takes_a_second_at_most() -> None:
             return self
 
     live, cache = Hasty({}), EventCache()
-    EventRecorder(live, cache).record_if_in_time([event("a"), event("b")])
-    EventRecorder(live, cache).record_if_in_time([event("a")])
+    EventRecorder(live, cache).record_best_effort([event("a"), event("b")])
+    EventRecorder(live, cache).record_best_effort([event("a")])
     assert spans == [1.0]
 
 
@@ -185,12 +185,12 @@ def test_an_event_that_landed_although_its_answer_was_lost_counts_once() -> None
 
 
 def test_the_memory_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "LONGEST_MEMORY", 2)
+    monkeypatch.setattr(module, "EVENT_CACHE_SIZE", 2)
     cache = EventCache()
     news = [cache.count(name) for name in ("a", "b", "a")]
     for name in ("a", "b", "a"):
         cache.remember(name)
-    assert (news, cache.knows("a")) == ([True, True, False], True)
+    assert (news, cache.is_done("a")) == ([True, True, False], True)
     cache.remember("c")
     # b was asked for longest ago.
-    assert [cache.knows(name) for name in "abc"] == [True, False, True]
+    assert [cache.is_done(name) for name in "abc"] == [True, False, True]

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import Conflict, NotConfigured, NotFound, NotServed
-from hooks.cluster.operator import OperatorCluster
 from tests.cluster.interference import annotations_of, moving
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.cluster.standin import StandIn
@@ -18,12 +18,12 @@ POLICIES = "/apis/noderotation.io/v1alpha1/rotationpolicies"
 
 
 @pytest.fixture
-def cluster(server: StandIn, tmp_path: Path) -> Iterator[OperatorCluster]:
-    with OperatorCluster(kubeconfig(tmp_path, server.url, {"token": "mine"})) as found:
+def cluster(server: StandIn, tmp_path: Path) -> Iterator[AdminClient]:
+    with AdminClient(kubeconfig(tmp_path, server.url, {"token": "mine"})) as found:
         yield found
 
 
-def test_lists(server: StandIn, cluster: OperatorCluster) -> None:
+def test_lists(server: StandIn, cluster: AdminClient) -> None:
     server.put(POLICIES, {"metadata": {"name": "p"}})
     server.put(POOLS, pool("api"))
     server.put(CLAIMS, claim("api-1"))
@@ -48,7 +48,7 @@ def test_lists(server: StandIn, cluster: OperatorCluster) -> None:
     assert {seen.headers["Authorization"] for seen in server.seen} == {"Bearer mine"}
 
 
-def test_a_kind_that_is_not_installed_is_named(server: StandIn, cluster: OperatorCluster) -> None:
+def test_a_kind_that_is_not_installed_is_named(server: StandIn, cluster: AdminClient) -> None:
     del server.collections[POLICIES]
     with pytest.raises(NotServed) as raised:
         cluster.list_policies()
@@ -57,7 +57,7 @@ def test_a_kind_that_is_not_installed_is_named(server: StandIn, cluster: Operato
     )
 
 
-def test_one_object(server: StandIn, cluster: OperatorCluster) -> None:
+def test_one_object(server: StandIn, cluster: AdminClient) -> None:
     server.put(POOLS, pool("api"))
     server.put(CLAIMS, claim("api-1"))
     found = cluster.get_nodeclaim("api-1")
@@ -70,7 +70,7 @@ def test_one_object(server: StandIn, cluster: OperatorCluster) -> None:
 
 
 def test_a_change_is_computed_again_when_somebody_was_faster(
-    server: StandIn, cluster: OperatorCluster
+    server: StandIn, cluster: AdminClient
 ) -> None:
     server.put(POOLS, pool("api", ours(due_before="t", freeze="f")))
     seen: list[str] = []
@@ -85,14 +85,14 @@ def test_a_change_is_computed_again_when_somebody_was_faster(
     assert annotations_of(server, f"{POOLS}/api") == ours(freeze="f", abort="api-1")
 
 
-def test_in_the_end_a_conflict_is_an_error(server: StandIn, cluster: OperatorCluster) -> None:
+def test_in_the_end_a_conflict_is_an_error(server: StandIn, cluster: AdminClient) -> None:
     server.put(CLAIMS, claim("api-1"))
     server.rules.append(moving(server, f"{CLAIMS}/api-1", times=4))
     with pytest.raises(Conflict):
         cluster.annotate_nodeclaim("api-1", lambda _: {"noderotation.io/due": "true"})
 
 
-def test_nothing_to_change_writes_nothing(server: StandIn, cluster: OperatorCluster) -> None:
+def test_nothing_to_change_writes_nothing(server: StandIn, cluster: AdminClient) -> None:
     server.put(CLAIMS, claim("api-1"))
     cluster.annotate_nodeclaim("api-1", lambda _: {"noderotation.io/due": None})
     assert server.writes() == []
@@ -100,4 +100,4 @@ def test_nothing_to_change_writes_nothing(server: StandIn, cluster: OperatorClus
 
 def test_without_a_kubeconfig_there_is_one_clear_line() -> None:
     with pytest.raises(NotConfigured, match="there is no kubeconfig at /nowhere"):
-        OperatorCluster("/nowhere")
+        AdminClient("/nowhere")

@@ -7,7 +7,7 @@ from typing import Any
 import jsonpatch
 import pytest
 
-from hooks.cluster.patches import amend, failed_test, pointer
+from hooks.cluster.patches import build_patch, failed_test, pointer
 
 Json = dict[str, Any]
 Keys = dict[str, str | None]
@@ -82,7 +82,7 @@ def thing(**parts: Json | None) -> Json:
     ],
 )
 def test_annotations(observed: Json, annotations: Keys, expected: list[Json]) -> None:
-    assert amend(observed, annotations=annotations) == ([TEST, *expected] if expected else [])
+    assert build_patch(observed, annotations=annotations) == ([TEST, *expected] if expected else [])
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_annotations(observed: Json, annotations: Keys, expected: list[Json]) ->
     ],
 )
 def test_the_cordon(spec: Json | None, *, cordoned: bool | None, expected: list[Json]) -> None:
-    assert amend(thing(spec=spec), unschedulable=cordoned) == (
+    assert build_patch(thing(spec=spec), unschedulable=cordoned) == (
         [TEST, *expected] if expected else []
     )
 
@@ -113,7 +113,9 @@ def test_all_of_a_node_in_one_patch_gives_what_was_wanted() -> None:
     observed = thing(
         annotations={"a/b": "1", "keep": "me"}, labels={"l/m": "x"}, spec={"unschedulable": True}
     )
-    ops = amend(observed, annotations={"a/b": None}, labels={"l/m": None}, unschedulable=False)
+    ops = build_patch(
+        observed, annotations={"a/b": None}, labels={"l/m": None}, unschedulable=False
+    )
     assert jsonpatch.apply_patch(observed, ops) == {
         "metadata": {
             "name": "n",
@@ -127,7 +129,7 @@ def test_all_of_a_node_in_one_patch_gives_what_was_wanted() -> None:
 
 def test_the_observed_object_is_left_as_it_was() -> None:
     observed = thing(annotations={"a/b": "1"})
-    amend(observed, annotations={"a/b": None, "c/d": "1"})
+    build_patch(observed, annotations={"a/b": None, "c/d": "1"})
     assert observed == thing(annotations={"a/b": "1"})
 
 
@@ -173,18 +175,18 @@ ESCAPED = "kubectl.kubernetes.io~1restartedAt"
 )  # fmt: skip
 def test_a_restart_is_of_the_pod_template(template: Json, path: str, value: object) -> None:
     observed = thing(spec={"template": template})
-    ops = amend(observed, restarted_at="t2")
+    ops = build_patch(observed, restarted_at="t2")
     assert ops == [TEST, {"op": "add", "path": f"/spec/template/metadata{path}", "value": value}]
     changed = jsonpatch.apply_patch(observed, ops)
     assert changed["spec"]["template"]["metadata"]["annotations"][RESTART] == "t2"
-    assert amend(changed, restarted_at="t2") == []
+    assert build_patch(changed, restarted_at="t2") == []
 
 
 def test_a_restart_and_its_marker_are_one_patch() -> None:
     observed = thing(
         annotations={"a": "b"}, spec={"template": {"metadata": {"labels": {"x": "y"}}}}
     )
-    assert amend(observed, annotations={"d/rolled-for": "t1"}, restarted_at="t2") == [
+    assert build_patch(observed, annotations={"d/rolled-for": "t1"}, restarted_at="t2") == [
         TEST,
         {"op": "add", "path": "/metadata/annotations/d~1rolled-for", "value": "t1"},
         {"op": "add", "path": "/spec/template/metadata/annotations", "value": {RESTART: "t2"}},

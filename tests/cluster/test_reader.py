@@ -9,10 +9,10 @@ import pytest
 
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import MalformedObject, Unavailable
-from hooks.cluster.reader import TOO_MANY, LiveReader
-from hooks.cluster.verbs import Verbs
+from hooks.cluster.reader import LIST_LIMIT, ApiReader
+from hooks.cluster.verbs import ApiClient
 from hooks.rotation.model.objects import Budget, ClaimState
-from hooks.rotation.model.reader import Reader, Unanswered
+from hooks.rotation.model.reader import Reader, ReadError
 from tests.cluster.standin import LONG, Reply, StandIn, status_of
 
 POOLS = "/apis/karpenter.sh/v1/nodepools"
@@ -25,7 +25,7 @@ OURS = "/api/v1/namespaces/node-rotation-system/pods"
 
 @pytest.fixture
 def reader(connection: Connection) -> Reader:
-    return LiveReader(Verbs(connection), "node-rotation-system")
+    return ApiReader(ApiClient(connection), "node-rotation-system")
 
 
 def thing(name: str, **metadata: object) -> dict[str, Any]:
@@ -66,7 +66,7 @@ def test_budgets_are_read(server: StandIn, reader: Reader) -> None:
 def test_a_right_that_is_missing_is_no_answer(server: StandIn, reader: Reader) -> None:
     # So the line of a stuck drain says that much, under a ClusterRole from before that right.
     server.rules.append(lambda _: status_of(403, "Forbidden"))
-    with pytest.raises(Unanswered):
+    with pytest.raises(ReadError):
         reader.budgets()
 
 
@@ -76,7 +76,7 @@ def test_what_is_only_told_takes_a_moment_at_most(server: StandIn, reader: Reade
     brief = reader.briefly()
     with pytest.raises(Unavailable):
         brief.budgets()
-    with pytest.raises(Unanswered):
+    with pytest.raises(ReadError):
         brief.pods_on("n1")
     assert time.monotonic() - begun > 1.5
     assert not server.was_waited_for
@@ -125,9 +125,9 @@ def test_a_cluster_that_is_away_is_an_error(server: StandIn, reader: Reader) -> 
 
 
 def test_a_cluster_of_too_many_nodes_isnt_read_whole(server: StandIn, reader: Reader) -> None:
-    for number in range(1, TOO_MANY):
+    for number in range(1, LIST_LIMIT):
         server.put(NODES, thing(f"n{number}"))
-    assert len(reader.all_nodes()) == TOO_MANY - 1
+    assert len(reader.all_nodes()) == LIST_LIMIT - 1
     server.put(NODES, thing("last"))
-    with pytest.raises(Unanswered, match="500 nodes or more"):
+    with pytest.raises(ReadError, match="500 nodes or more"):
         reader.all_nodes()

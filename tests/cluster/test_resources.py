@@ -5,17 +5,17 @@ from __future__ import annotations
 import pytest
 
 from hooks.cluster.errors import NotFound
-from hooks.cluster.resources import NODECLAIMS, PODS, events, field_value
+from hooks.cluster.resources import NODECLAIMS, PODS, escape_field_value, event_resource_of
 
 
 def test_paths() -> None:
-    assert NODECLAIMS.every() == "/apis/karpenter.sh/v1/nodeclaims"
-    assert NODECLAIMS.one("api-x7k2p") == "/apis/karpenter.sh/v1/nodeclaims/api-x7k2p"
-    assert PODS.every() == "/api/v1/pods"
-    assert PODS.every("ns") == "/api/v1/namespaces/ns/pods"
-    assert PODS.one("p", "ns") == "/api/v1/namespaces/ns/pods/p"
-    assert events("v1").every("default") == "/api/v1/namespaces/default/events"
-    assert events("events.k8s.io/v1").every("default") == (
+    assert NODECLAIMS.collection_path() == "/apis/karpenter.sh/v1/nodeclaims"
+    assert NODECLAIMS.object_path("api-x7k2p") == "/apis/karpenter.sh/v1/nodeclaims/api-x7k2p"
+    assert PODS.collection_path() == "/api/v1/pods"
+    assert PODS.collection_path("ns") == "/api/v1/namespaces/ns/pods"
+    assert PODS.object_path("p", "ns") == "/api/v1/namespaces/ns/pods/p"
+    assert event_resource_of("v1").collection_path("default") == "/api/v1/namespaces/default/events"
+    assert event_resource_of("events.k8s.io/v1").collection_path("default") == (
         "/apis/events.k8s.io/v1/namespaces/default/events"
     )
 
@@ -23,9 +23,9 @@ def test_paths() -> None:
 @pytest.mark.parametrize("name", ["", ".", "..", "a/b", "/", "../nodes/n", "a%2Fb"])
 def test_a_name_that_no_object_can_have_is_not_found(name: str) -> None:
     with pytest.raises(NotFound):
-        NODECLAIMS.one(name)
+        NODECLAIMS.object_path(name)
     with pytest.raises(NotFound):
-        PODS.one("p", name)
+        PODS.object_path("p", name)
 
 
 @pytest.mark.parametrize(
@@ -33,9 +33,9 @@ def test_a_name_that_no_object_can_have_is_not_found(name: str) -> None:
     [("a b", "a%20b"), ("a?x=1", "a%3Fx%3D1"), ("a#b", "a%23b"), ("é", "%C3%A9")],
 )
 def test_whatever_else_stands_in_a_name_is_quoted(name: str, segment: str) -> None:
-    assert NODECLAIMS.one(name) == f"/apis/karpenter.sh/v1/nodeclaims/{segment}"
+    assert NODECLAIMS.object_path(name) == f"/apis/karpenter.sh/v1/nodeclaims/{segment}"
 
 
 def test_a_field_selector_cannot_be_extended() -> None:
-    assert field_value("ip-10-0-0-1.ec2.internal") == "ip-10-0-0-1.ec2.internal"
-    assert field_value(r"a,metadata.name=b\c") == r"a\,metadata.name\=b\\c"
+    assert escape_field_value("ip-10-0-0-1.ec2.internal") == "ip-10-0-0-1.ec2.internal"
+    assert escape_field_value(r"a,metadata.name=b\c") == r"a\,metadata.name\=b\\c"

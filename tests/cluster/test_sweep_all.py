@@ -6,7 +6,7 @@ import pytest
 
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import Refused, Unavailable
-from hooks.cluster.sweep import StillActive, sweep_all
+from hooks.cluster.sweep import ControllerStillInstalled, sweep_all
 from tests.cluster.interference import annotations_of, forbidding, moving
 from tests.cluster.standin import Reply, Seen, StandIn
 from tests.cluster.things import (
@@ -151,7 +151,9 @@ def test_each_anchor_goes_in_one_update_before_anything_else(
 
 def test_it_refuses_while_the_controller_exists(installed: StandIn, connection: Connection) -> None:
     installed.put(CONTROLLERS, {"metadata": {"name": "node-rotation"}})
-    with pytest.raises(StillActive, match="kubectl delete decoratorcontroller node-rotation"):
+    with pytest.raises(
+        ControllerStillInstalled, match="kubectl delete decoratorcontroller node-rotation"
+    ):
         sweep_all(connection, NAMESPACE)
     assert installed.writes() == []
 

@@ -9,7 +9,7 @@ import pytest
 
 from hooks.cluster.bulk import Change, Failure
 from hooks.cluster.connection import Connection
-from hooks.cluster.sweep import Swept, sweep_all, sweep_stale
+from hooks.cluster.sweep import SweepResult, sweep_all, sweep_stale
 from tests.cluster.interference import forbidding, moving
 from tests.cluster.standin import NOT_SERVED, Reply, Seen, StandIn
 from tests.cluster.things import (
@@ -60,7 +60,7 @@ def test_only_what_the_drain_itself_wrote_goes_and_no_template_changes(
     drained: StandIn, connection: Connection
 ) -> None:
     before = copy.deepcopy(drained.objects)
-    assert sweep_all(connection, NAMESPACE) == Swept((FROM_LIVE, FROM_DONE))
+    assert sweep_all(connection, NAMESPACE) == SweepResult((FROM_LIVE, FROM_DONE))
     assert drained.writes() == [("PATCH", LIVE), ("PATCH", DONE)]
     for path, left in ((LIVE, {"own": "1", **drain(rollout_timeout="25m")}), (DONE, {})):
         before[path]["metadata"]["annotations"] = left
@@ -82,7 +82,7 @@ def test_every_patch_tests_the_version(drained: StandIn, connection: Connection)
 
 def test_a_long_list_comes_page_by_page(drained: StandIn, connection: Connection) -> None:
     drained.page = 2
-    assert sweep_all(connection, NAMESPACE) == Swept((FROM_LIVE, FROM_DONE))
+    assert sweep_all(connection, NAMESPACE) == SweepResult((FROM_LIVE, FROM_DONE))
     pages = [seen.query for seen in drained.seen if seen.path == DEPLOYMENTS]
     assert pages == [{"limit": "500"}, {"limit": "500", "continue": "2"}]
 
@@ -90,14 +90,14 @@ def test_a_long_list_comes_page_by_page(drained: StandIn, connection: Connection
 def test_a_dry_run_tells_the_same_and_writes_nothing(
     drained: StandIn, connection: Connection
 ) -> None:
-    assert sweep_all(connection, NAMESPACE, dry_run=True) == Swept((FROM_LIVE, FROM_DONE))
+    assert sweep_all(connection, NAMESPACE, dry_run=True) == SweepResult((FROM_LIVE, FROM_DONE))
     assert drained.writes() == []
 
 
 def test_a_second_sweep_has_nothing_to_do(drained: StandIn, connection: Connection) -> None:
     sweep_all(connection, NAMESPACE)
     drained.seen.clear()
-    assert sweep_all(connection, NAMESPACE) == Swept()
+    assert sweep_all(connection, NAMESPACE) == SweepResult()
     assert drained.writes() == []
 
 
@@ -105,7 +105,7 @@ def test_a_status_that_moves_meanwhile_is_patched_around(
     drained: StandIn, connection: Connection
 ) -> None:
     drained.rules.append(moving(drained, LIVE, times=3))
-    assert sweep_all(connection, NAMESPACE) == Swept((FROM_LIVE, FROM_DONE))
+    assert sweep_all(connection, NAMESPACE) == SweepResult((FROM_LIVE, FROM_DONE))
 
 
 def test_after_four_conflicts_it_is_left_and_said(drained: StandIn, connection: Connection) -> None:
@@ -121,7 +121,7 @@ def test_one_that_may_not_be_patched_stops_nothing(
     drained: StandIn, connection: Connection
 ) -> None:
     drained.rules.append(forbidding("PATCH", LIVE))
-    assert sweep_all(connection, NAMESPACE) == Swept(
+    assert sweep_all(connection, NAMESPACE) == SweepResult(
         (FROM_DONE,), (Failure("Deployment", "web", NO, "shop"),)
     )
 
@@ -132,7 +132,7 @@ def test_one_that_is_gone_by_then_is_no_failure(drained: StandIn, connection: Co
             drained.objects.pop(LIVE, None)
 
     drained.rules.append(vanish)
-    assert sweep_all(connection, NAMESPACE) == Swept((FROM_DONE,))
+    assert sweep_all(connection, NAMESPACE) == SweepResult((FROM_DONE,))
 
 
 def test_without_the_right_to_list_them_the_rest_is_swept(
@@ -175,7 +175,7 @@ def test_the_copies_on_replicasets_go_after_what_they_are_copied_from(
     before = copy.deepcopy(drained.objects[f"{REPLICASETS}/web-1"])
     keys = (DRAIN + "last-pod-uid", DRAIN + "restarted-at")
     from_copy = Change("ReplicaSet", "web-1", "shop", keys)
-    assert sweep_all(connection, NAMESPACE) == Swept((FROM_LIVE, FROM_DONE, from_copy))
+    assert sweep_all(connection, NAMESPACE) == SweepResult((FROM_LIVE, FROM_DONE, from_copy))
     assert drained.writes() == [
         ("PATCH", LIVE),
         ("PATCH", DONE),
@@ -191,6 +191,6 @@ def test_the_sweep_at_the_start_asks_for_no_deployment(
     drained: StandIn, connection: Connection
 ) -> None:
     before = copy.deepcopy(drained.objects)
-    assert sweep_stale(connection, NAMESPACE, NOW) == Swept()
+    assert sweep_stale(connection, NAMESPACE, NOW) == SweepResult()
     assert [seen.path for seen in drained.seen if seen.path.startswith("/apis/apps/")] == []
     assert drained.objects == before

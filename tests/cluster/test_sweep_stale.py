@@ -9,7 +9,7 @@ import pytest
 
 from hooks.cluster.bulk import Change, Failure
 from hooks.cluster.connection import Connection
-from hooks.cluster.sweep import Swept, sweep_stale
+from hooks.cluster.sweep import SweepResult, sweep_stale
 from tests.cluster.interference import annotations_of, forbidding, moving
 from tests.cluster.standin import Reply, Rule, Seen, StandIn, status_of
 from tests.cluster.things import (
@@ -87,7 +87,7 @@ def test_at_the_start_only_what_no_anchor_refers_to_goes(
         or path.endswith(("surge-api-1", "surge-old-3", "hooks-5d9"))
     }
     swept = sweep_stale(connection, NAMESPACE, NOW)
-    assert swept == Swept(
+    assert swept == SweepResult(
         (
             Change("Pod", "noderotation-surge-old-1", NAMESPACE),
             Change("Pod", "noderotation-surge-old-2", NAMESPACE),
@@ -132,7 +132,7 @@ def test_a_placeholder_of_the_original_controller_makes_way_for_ours(
     sweep_stale(connection, NAMESPACE, NOW)
     assert path in cluster.objects
     del meta["ownerReferences"]
-    assert sweep_stale(connection, NAMESPACE, NOW) == Swept(
+    assert sweep_stale(connection, NAMESPACE, NOW) == SweepResult(
         (Change("Pod", "noderotation-surge-api-1", NAMESPACE),)
     )
 
@@ -152,7 +152,7 @@ def test_nodes_that_the_original_controller_marked_get_our_label(
 def test_a_second_sweep_has_nothing_to_do(cluster: StandIn, connection: Connection) -> None:
     sweep_stale(connection, NAMESPACE, NOW)
     cluster.seen.clear()
-    assert sweep_stale(connection, NAMESPACE, NOW) == Swept()
+    assert sweep_stale(connection, NAMESPACE, NOW) == SweepResult()
     assert cluster.writes() == []
 
 
@@ -246,4 +246,4 @@ def test_what_is_gone_by_then_is_no_failure(cluster: StandIn, connection: Connec
             cluster.objects.pop(seen.path, None)
 
     cluster.rules.append(vanish)
-    assert sweep_stale(connection, NAMESPACE, NOW) == Swept()
+    assert sweep_stale(connection, NAMESPACE, NOW) == SweepResult()

@@ -9,11 +9,18 @@ from dataclasses import replace
 
 import pytest
 
-from hooks.cluster.answers import NO_SUCH_KIND, Json
 from hooks.cluster.connection import Connection
-from hooks.cluster.errors import ClusterError, Conflict, NotFound, NotServed, OutOfTime, Refused
+from hooks.cluster.errors import (
+    ClusterError,
+    Conflict,
+    DeadlineExceeded,
+    NotFound,
+    NotServed,
+    Refused,
+)
 from hooks.cluster.resources import PODDISRUPTIONBUDGETS
-from hooks.cluster.verbs import Api, Verbs
+from hooks.cluster.responses import UNKNOWN_KIND_MESSAGE, Json
+from hooks.cluster.verbs import Api, ApiClient
 from tests.cluster.standin import NOT_SERVED, StandIn, status_of
 
 POOLS = "/apis/karpenter.sh/v1/nodepools"
@@ -27,12 +34,12 @@ EVENT = {"apiVersion": "events.k8s.io/v1", "kind": "Event", "metadata": {"name":
 
 
 @pytest.fixture
-def verbs(connection: Connection) -> Verbs:
-    return Verbs(connection)
+def verbs(connection: Connection) -> ApiClient:
+    return ApiClient(connection)
 
 
 def test_these_verbs_and_no_others() -> None:
-    public = {name for name, _ in inspect.getmembers(Verbs) if not name.startswith("_")}
+    public = {name for name, _ in inspect.getmembers(ApiClient) if not name.startswith("_")}
     assert public == {
         "briefly",
         "connection",
@@ -51,12 +58,12 @@ def test_these_verbs_and_no_others() -> None:
     }
 
 
-def test_they_are_the_port_that_passes_use(verbs: Verbs) -> None:
+def test_they_are_the_port_that_passes_use(verbs: ApiClient) -> None:
     api: Api = verbs
-    assert api.within(math.inf) == Verbs(verbs.connection)
+    assert api.within(math.inf) == ApiClient(verbs.connection)
 
 
-def test_one_object_each(server: StandIn, verbs: Verbs) -> None:
+def test_one_object_each(server: StandIn, verbs: ApiClient) -> None:
     server.put(POOLS, {"metadata": {"name": "api"}})
     server.put(CLAIMS, {"metadata": {"name": "api-1"}})
     server.put(NODES, {"metadata": {"name": "ip-10-0-0-1.internal"}})
@@ -82,30 +89,30 @@ def test_one_object_each(server: StandIn, verbs: Verbs) -> None:
 
 
 @pytest.mark.parametrize("name", ["gone", "", "..", "a/b"])
-def test_what_does_not_exist_is_none(verbs: Verbs, name: str) -> None:
+def test_what_does_not_exist_is_none(verbs: ApiClient, name: str) -> None:
     assert verbs.get_nodepool(name) is None
     assert verbs.get_nodeclaim(name) is None
     assert verbs.get_node(name) is None
     assert verbs.get_pod("node-rotation-system", name) is None
 
 
-def test_a_kind_that_is_not_served_is_not_gone(server: StandIn, verbs: Verbs) -> None:
+def test_a_kind_that_is_not_served_is_not_gone(server: StandIn, verbs: ApiClient) -> None:
     # While Karpenter's CRDs are away, no claim may pass for replaced.
     server.rules.append(lambda _: NOT_SERVED)
     with pytest.raises(NotServed):
         verbs.get_nodeclaim("api-1")
-    server.rules[:] = [lambda _: status_of(404, "NotFound", message=NO_SUCH_KIND)]
+    server.rules[:] = [lambda _: status_of(404, "NotFound", message=UNKNOWN_KIND_MESSAGE)]
     with pytest.raises(NotServed):
         verbs.get_nodeclaim("api-1")
 
 
-def test_a_forbidden_read_is_not_gone(server: StandIn, verbs: Verbs) -> None:
+def test_a_forbidden_read_is_not_gone(server: StandIn, verbs: ApiClient) -> None:
     server.rules.append(lambda _: status_of(403, "Forbidden", name="api-1"))
     with pytest.raises(Refused):
         verbs.get_nodeclaim("api-1")
 
 
-def test_the_pods_of_one_node_come_from_every_namespace(server: StandIn, verbs: Verbs) -> None:
+def test_the_pods_of_one_node_come_from_every_namespace(server: StandIn, verbs: ApiClient) -> None:
     for name, node in (("a", "n,x=1"), ("b", "n,x=1"), ("elsewhere", "n")):
         server.put(PODS, {"metadata": {"name": name}, "spec": {"nodeName": node}})
     assert [pod["metadata"]["name"] for pod in verbs.list_pods_on("n,x=1")] == ["a", "b"]
@@ -116,7 +123,7 @@ def test_the_pods_of_one_node_come_from_every_namespace(server: StandIn, verbs: 
     )
 
 
-def test_the_budgets_come_from_every_namespace(server: StandIn, verbs: Verbs) -> None:
+def test_the_budgets_come_from_every_namespace(server: StandIn, verbs: ApiClient) -> None:
     server.page = 1
     server.put(BUDGETS, {"metadata": {"name": "a"}}, {"metadata": {"name": "b"}})
     assert [each["metadata"]["name"] for each in verbs.list_all(PODDISRUPTIONBUDGETS)] == ["a", "b"]
@@ -126,20 +133,20 @@ def test_the_budgets_come_from_every_namespace(server: StandIn, verbs: Verbs) ->
     ]
 
 
-def test_briefly_is_a_nearer_deadline_never_a_later_one(verbs: Verbs) -> None:
+def test_briefly_is_a_nearer_deadline_never_a_later_one(verbs: ApiClient) -> None:
     at = replace(verbs, connection=replace(verbs.connection, clock=lambda: 100.0))
     assert at.briefly(2.0).connection.deadline == 102.0
     assert at.within(101.0).briefly(2.0).connection.deadline == 101.0
 
 
-def test_no_node_has_no_pods(server: StandIn, verbs: Verbs) -> None:
+def test_no_node_has_no_pods(server: StandIn, verbs: ApiClient) -> None:
     # An empty field value would select all Pods that wait for a node.
     server.put(PODS, {"metadata": {"name": "pending"}})
     assert verbs.list_pods_on("") == []
     assert server.seen == []
 
 
-def test_patches(server: StandIn, verbs: Verbs) -> None:
+def test_patches(server: StandIn, verbs: ApiClient) -> None:
     server.put(CLAIMS, {"metadata": {"name": "api-1", "resourceVersion": "5"}})
     server.put(NODES, {"metadata": {"name": "n1", "resourceVersion": "5"}})
     ops: list[Json] = [
@@ -164,7 +171,7 @@ def test_patches(server: StandIn, verbs: Verbs) -> None:
             verbs.patch_nodeclaim(gone, ops)
 
 
-def test_a_delete_is_of_one_claim_as_it_was_read(server: StandIn, verbs: Verbs) -> None:
+def test_a_delete_is_of_one_claim_as_it_was_read(server: StandIn, verbs: ApiClient) -> None:
     server.put(CLAIMS, {"metadata": {"name": "api-1", "uid": "u1", "resourceVersion": "5"}})
     with pytest.raises(Conflict):
         verbs.delete_nodeclaim("api-1", uid="u1", resource_version="4")
@@ -177,14 +184,14 @@ def test_a_delete_is_of_one_claim_as_it_was_read(server: StandIn, verbs: Verbs) 
 
 
 @pytest.mark.parametrize("name", ["", ".", "..", "a/b"])
-def test_a_delete_without_a_name_never_leaves(server: StandIn, verbs: Verbs, name: str) -> None:
+def test_a_delete_without_a_name_never_leaves(server: StandIn, verbs: ApiClient, name: str) -> None:
     # DELETE on the collection, with a trailing slash or without, would delete every claim.
     with pytest.raises(NotFound):
         verbs.delete_nodeclaim(name, uid="u", resource_version="1")
     assert server.seen == []
 
 
-def test_an_event_is_created_once(server: StandIn, verbs: Verbs) -> None:
+def test_an_event_is_created_once(server: StandIn, verbs: ApiClient) -> None:
     assert [verbs.create_event("default", EVENT), verbs.create_event("default", EVENT)] == [
         True,
         False,
@@ -196,7 +203,7 @@ def test_an_event_is_created_once(server: StandIn, verbs: Verbs) -> None:
         verbs.create_event("default", EVENT)
 
 
-def test_all_of_them_keep_the_deadline(server: StandIn, verbs: Verbs) -> None:
+def test_all_of_them_keep_the_deadline(server: StandIn, verbs: ApiClient) -> None:
     late = verbs.within(-math.inf)
     calls: list[Callable[[], object]] = [
         lambda: late.get_nodepool("a"),
@@ -210,10 +217,10 @@ def test_all_of_them_keep_the_deadline(server: StandIn, verbs: Verbs) -> None:
         lambda: late.create_event("default", EVENT),
     ]
     for call in calls:
-        with pytest.raises(OutOfTime):
+        with pytest.raises(DeadlineExceeded):
             call()
     assert server.seen == []
 
 
 def test_every_error_is_of_one_family() -> None:
-    assert all(issubclass(error, ClusterError) for error in (Conflict, NotFound, OutOfTime))
+    assert all(issubclass(error, ClusterError) for error in (Conflict, NotFound, DeadlineExceeded))

@@ -13,9 +13,19 @@ from itertools import count
 from typing import Any, Final
 
 from hooks import names
-from hooks.drain.model import Case, Deployment, Kind, Owner, Pod, Read, ReplicaSet, Review, Strategy
+from hooks.drain.model import (
+    Deployment,
+    EvictionCase,
+    Kind,
+    Owner,
+    Pod,
+    Read,
+    ReplicaSet,
+    Review,
+    Strategy,
+)
 from hooks.drain.writes import PatchDeployment
-from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.durations import parse_timestamp
 from tests.drain.things import NOW
 
 ROLLING: Final = Strategy(max_surge=1, max_unavailable=0)
@@ -99,7 +109,7 @@ class Cluster:
         """Write its spec, which gives it another generation."""
         self.template = template or self.template
         changes["template"] = as_template(self.template)
-        changes["last_restart"] = parse_stamp(self.template[1])
+        changes["last_restart"] = parse_timestamp(self.template[1])
         if self.deployment != replace(self.deployment, **changes):
             self.change(**changes, generation=self.deployment.generation + 1)
 
@@ -111,7 +121,7 @@ class Cluster:
         changes: dict[str, Any] = {}
         for key, value in patch.annotations:
             is_time = key != names.DRAIN_LAST_POD_UID
-            changes[FIELDS[key]] = parse_stamp(value) if is_time else value
+            changes[FIELDS[key]] = parse_timestamp(value) if is_time else value
         if patch.restarted_at is None:
             self.change(**changes)
         else:
@@ -124,7 +134,7 @@ class Cluster:
         self.change(restarted_at=None)
         return True
 
-    def read(self, case: Case, wanted: Read) -> Case:
+    def read(self, case: EvictionCase, wanted: Read) -> EvictionCase:
         """Make a live read."""
         match wanted.kind:
             case Kind.POD:

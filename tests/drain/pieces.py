@@ -9,23 +9,23 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import Final
 
-from hooks.admission.memory import Memory
+from hooks.admission.memory import DenialMemory
 from hooks.drain.consequences import Verdict
-from hooks.drain.model import Case, Deployment, Kind, Read, Terms, Unread
-from hooks.drain.progress import Step, confirm, next_step
+from hooks.drain.model import Deployment, DrainContext, EvictionCase, Kind, Read, Unread
+from hooks.drain.progress import Step, confirm_step, next_step
 from hooks.drain.reasons import Answer, Reason
-from hooks.drain.verdict import decide_eviction, failed
+from hooks.drain.verdict import allow_after_failure, decide_eviction
 from hooks.drain.writes import PatchDeployment
-from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.durations import parse_timestamp
 from tests.drain.cluster import Cluster, Conflict, Container, review_of
 from tests.drain.things import TIMEOUT
 
 OPT_IN: Final = "drain"
 
 
-def terms(cluster: Cluster) -> Terms:
+def terms(cluster: Cluster) -> DrainContext:
     """Now, and the settings: opting in is by annotation."""
-    return Terms(cluster.now, TIMEOUT, OPT_IN)
+    return DrainContext(cluster.now, TIMEOUT, OPT_IN)
 
 
 @dataclass
@@ -33,17 +33,17 @@ class Asked:
     """An eviction whose verdict is made and whose patch, if any, hasn't been sent yet."""
 
     cluster: Cluster
-    memory: Memory
+    memory: DenialMemory
     pod: Container
-    case: Case
+    case: EvictionCase
     verdict: Verdict
     landed: PatchDeployment | None = None
 
     @classmethod
-    def about(cls, cluster: Cluster, pod: Container, memory: Memory | None = None) -> Asked:
+    def about(cls, cluster: Cluster, pod: Container, memory: DenialMemory | None = None) -> Asked:
         """Read and decide_eviction, as the process with this memory, or as one that has just started."""
-        memory = memory or Memory(TIMEOUT)
-        case, verdict = _judged(cluster, memory, Case(review_of(pod), terms(cluster)))
+        memory = memory or DenialMemory(TIMEOUT)
+        case, verdict = _judged(cluster, memory, EvictionCase(review_of(pod), terms(cluster)))
         return cls(cluster, memory, pod, case, verdict)
 
     @property
@@ -59,7 +59,7 @@ class Asked:
         if self.verdict.patch is None or self.landed is not None:
             self.memory.note(self.case, self.verdict)
         else:
-            self.verdict = failed(Reason.TRACKING_NOT_WRITTEN, "lost twice")
+            self.verdict = allow_after_failure(Reason.TRACKING_NOT_WRITTEN, "lost twice")
         return self.verdict
 
     def _write(self) -> None:
@@ -77,7 +77,9 @@ class Asked:
                 return
 
 
-def _judged(cluster: Cluster, memory: Memory, case: Case) -> tuple[Case, Verdict]:
+def _judged(
+    cluster: Cluster, memory: DenialMemory, case: EvictionCase
+) -> tuple[EvictionCase, Verdict]:
     while isinstance(found := decide_eviction(case), Read):
         case = cluster.read(case, found)
         if found.kind is Kind.POD:
@@ -100,7 +102,7 @@ class Syncing:
         self.step = next_step(seen, now, begun=seen.restarted_at in self.begun)
         if self.step.patch is not None or self.step.ending is not None:
             live = self.cluster.deployment
-            self.step = confirm(live, now, begun=live.restarted_at in self.begun)
+            self.step = confirm_step(live, now, begun=live.restarted_at in self.begun)
 
     def send(self) -> PatchDeployment | None:
         """Send the patch; what landed."""
@@ -110,7 +112,7 @@ class Syncing:
             self.cluster.patch(self.step.patch)
         except Conflict:
             return None
-        self.begun.add(parse_stamp(self.step.patch.restarted_at))
+        self.begun.add(parse_timestamp(self.step.patch.restarted_at))
         return self.step.patch
 
     def answer(self) -> bool:

@@ -19,9 +19,9 @@ import pytest
 
 from hooks.drain import verdict as module
 from hooks.drain.consequences import Verdict
-from hooks.drain.model import Case, Malformed, Node, Owner, Remembered, Strategy
+from hooks.drain.model import DenialHistory, EvictionCase, Malformed, Node, Owner, Strategy
 from hooks.drain.reasons import Answer, Reason
-from hooks.drain.tracking import AHEAD
+from hooks.drain.tracking import MAX_CLOCK_SKEW
 from hooks.drain.verdict import TABLE, Row
 from tests.drain.things import (
     CASE,
@@ -44,8 +44,8 @@ Marks = frozenset[str]
 
 REVIEWS: Final[dict[str, Any]] = {
     "eviction": REVIEW,
-    "with the Pod's uid": replace(REVIEW, uid_wanted="pod-a"),
-    "with another uid": replace(REVIEW, uid_wanted="pod-z"),
+    "with the Pod's uid": replace(REVIEW, precondition_uid="pod-a"),
+    "with another uid": replace(REVIEW, precondition_uid="pod-z"),
     "dry run": replace(REVIEW, dry_run=True),
     "something else": replace(REVIEW, is_eviction=False),
     "dry run of something else": replace(REVIEW, dry_run=True, is_eviction=False),
@@ -73,7 +73,7 @@ NOT_THERE: Final[dict[Marks, Any]] = {frozenset({"gone"}): None, frozenset({"sil
 TRACKINGS: Final[dict[str, Any]] = {
     "none": None,
     "unreadable": Malformed("x"),
-    "ahead": NOW + AHEAD + MICRO,
+    "ahead": NOW + MAX_CLOCK_SKEW + MICRO,
     "live": NOW - TIMEOUT + MICRO,
     "over": NOW - TIMEOUT,
 }
@@ -93,10 +93,10 @@ READY: Final[dict[str, Any]] = {
 }
 JUST, LONG = NOW - TIMEOUT + MICRO, NOW - TIMEOUT
 MEMORIES: Final[dict[str, Any]] = {
-    "nothing": Remembered(),
-    "asked": Remembered(JUST, recorded=True),
-    "denied for long": Remembered(LONG),
-    "asked, denied for long": Remembered(LONG, recorded=True),
+    "nothing": DenialHistory(),
+    "asked": DenialHistory(JUST, recorded=True),
+    "denied for long": DenialHistory(LONG),
+    "asked, denied for long": DenialHistory(LONG, recorded=True),
 }
 TEMPLATES: Final[dict[str, Any]] = {"new": {"spec": "new"}, "same": {}}
 LAST: Final[dict[str, Any]] = {"this Pod": "pod-a", "another": "pod-0", "none": None}
@@ -143,7 +143,7 @@ class Told:
         return self.is_older or (self.template == "new" and not self.observed)
 
     @property
-    def case(self) -> Case:
+    def case(self) -> EvictionCase:
         present = replace(
             DEPLOYMENT,
             annotations={"drain": "true"},
@@ -274,14 +274,14 @@ DENIED: Final = {
 }
 
 
-def is_denied(case: Case, reason: str) -> bool:
+def is_denied(case: EvictionCase, reason: str) -> bool:
     """Whether that reason denies; a Pod that can't be read for long is let through for the same."""
     return reason in DENIED and not (
         reason == "PodNotRead" and case.remembered.denied_since == LONG
     )
 
 
-def judged(case: Case) -> Verdict:
+def judged(case: EvictionCase) -> Verdict:
     """The verdict, by live reads; what is remembered comes with the Pod."""
     return walked(case)[1]
 

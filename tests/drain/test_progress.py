@@ -7,12 +7,12 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from hooks.drain.consequences import triggered
+from hooks.drain.consequences import triggered_event
 from hooks.drain.model import Deployment, Malformed, Strategy
-from hooks.drain.progress import RESYNC, SOON, TABLE, Ending, Step, confirm, next_step
+from hooks.drain.progress import RESYNC, SHORT_RESYNC, TABLE, Ending, Step, confirm_step, next_step
 from hooks.drain.reasons import Outcome, Stage
-from hooks.drain.tracking import findings
-from hooks.drain.writes import Announcement, PatchDeployment, announcement
+from hooks.drain.tracking import validate_annotations
+from hooks.drain.writes import DeploymentEvent, PatchDeployment, build_event
 from tests.drain.things import NOW, SECOND, STAMP, TERMS, TIMEOUT, TRACKED
 
 ROLLED = replace(TRACKED, rolled_for=NOW)
@@ -39,7 +39,7 @@ def cleared(
 
 
 def ended(
-    stage: Stage, outcome: Outcome, event: Announcement, took: timedelta | None = None
+    stage: Stage, outcome: Outcome, event: DeploymentEvent, took: timedelta | None = None
 ) -> Step:
     ending = Ending(outcome, event.name, took)
     return Step(stage, clear=True, ending=ending, announcements=(event,))
@@ -56,8 +56,8 @@ def rolls(deployment: Deployment = TRACKED, look_again: timedelta = RESYNC) -> S
             (("graceful-drain.stonal.com/rolled-for", STAMP),),
             restarted_at=STAMP,
         ),
-        look_again=look_again,
-        announcements=(triggered(deployment, STAMP, BEGINS, NOW),),
+        resync_after=look_again,
+        announcements=(triggered_event(deployment, STAMP, BEGINS, NOW),),
     )
 
 
@@ -81,14 +81,14 @@ def test_the_patch_repeated_later_is_the_same_patch() -> None:
 
 
 def test_the_webhook_and_the_sync_tell_one_beginning() -> None:
-    told = triggered(TRACKED, STAMP, "another note", LATER)
+    told = triggered_event(TRACKED, STAMP, "another note", LATER)
     assert at(TRACKED).announcements[0].name == told.name
 
 
 def test_a_rollout_under_way_is_waited_for_and_never_patched_again() -> None:
-    assert at(ROLLING, LATER) == Step(Stage.ROLLING, look_again=RESYNC)
+    assert at(ROLLING, LATER) == Step(Stage.ROLLING, resync_after=RESYNC)
     reverted = replace(ROLLED, observed_generation=1)
-    assert at(reverted, LATER) == Step(Stage.ROLLING, look_again=RESYNC)
+    assert at(reverted, LATER) == Step(Stage.ROLLING, resync_after=RESYNC)
 
 
 @pytest.mark.parametrize(
@@ -101,7 +101,7 @@ def test_a_rollout_under_way_is_waited_for_and_never_patched_again() -> None:
     ids=["not-observed", "nothing-updated", "two-pods"],
 )
 def test_nothing_is_rolled_on_top_of_a_rollout_of_somebody_else(unsettled: Deployment) -> None:
-    assert at(unsettled) == Step(Stage.NOT_SETTLED, look_again=SOON)
+    assert at(unsettled) == Step(Stage.NOT_SETTLED, resync_after=SHORT_RESYNC)
 
 
 @pytest.mark.parametrize(
@@ -113,15 +113,15 @@ def test_nothing_is_rolled_on_top_of_a_rollout_of_somebody_else(unsettled: Deplo
     ],
 )
 def test_the_timeout_is_an_edge_of_its_own(left: timedelta, look_again: timedelta) -> None:
-    assert at(ROLLING, AT_THE_END - left) == Step(Stage.ROLLING, look_again=look_again)
-    assert at(TRACKED, AT_THE_END - left).look_again == look_again
+    assert at(ROLLING, AT_THE_END - left) == Step(Stage.ROLLING, resync_after=look_again)
+    assert at(TRACKED, AT_THE_END - left).resync_after == look_again
     unsettled = replace(TRACKED, total=2)
-    assert at(unsettled, AT_THE_END - left).look_again == min(SOON, look_again)
+    assert at(unsettled, AT_THE_END - left).resync_after == min(SHORT_RESYNC, look_again)
 
 
 def test_a_complete_rollout_is_cleared_and_told_with_what_it_took() -> None:
     note = f"the rollout that was requested at {STAMP} is complete after 1m10s"
-    event = announcement(ROLLED, "GracefulDrainCompleted", STAMP, note, LATER)
+    event = build_event(ROLLED, "GracefulDrainCompleted", STAMP, note, LATER)
     expected = ended(Stage.COMPLETED, Outcome.COMPLETED, event, timedelta(seconds=70))
     assert at(ROLLED, LATER) == expected
 
@@ -146,7 +146,7 @@ def test_the_timeout_clears_and_warns(deployment: Deployment) -> None:
         f"the rollout that was requested at {STAMP} wasn't complete within 10m0s:"
         " evictions aren't denied any longer"
     )
-    event = announcement(deployment, "GracefulDrainTimeout", STAMP, note, AT_THE_END)
+    event = build_event(deployment, "GracefulDrainTimeout", STAMP, note, AT_THE_END)
     expected = ended(Stage.TIMED_OUT, Outcome.TIMEOUT, event, TIMEOUT)
     assert at(deployment, AT_THE_END) == expected
 
@@ -158,7 +158,7 @@ def test_a_rollout_that_cannot_bring_a_successor_first_is_given_up(deployment: D
         "Deployment shop/web can't get a ready successor first;"
         " spec.strategy.rollingUpdate.maxSurge stands against it: set it to 1 or more"
     )
-    event = announcement(stuck, "GracefulDrainImpossible", STAMP, note, LATER)
+    event = build_event(stuck, "GracefulDrainImpossible", STAMP, note, LATER)
     # The webhook may have told the same Event, so that one doesn't count.
     expected = replace(
         cleared(Stage.NO_SUCCESSOR_FIRST, Outcome.IMPOSSIBLE),
@@ -185,10 +185,10 @@ def test_tracking_that_is_no_good_is_removed_and_told() -> None:
     unreadable = replace(TRACKED, restarted_at=Malformed("soon"))
     # That end is known again by a hash of what stood there, which may be long.
     expected = cleared(Stage.TRACKING_UNREADABLE, Outcome.UNREADABLE, "4a754148b88a68e1")
-    assert at(unreadable) == replace(expected, findings=findings(unreadable, TERMS))
+    assert at(unreadable) == replace(expected, findings=validate_annotations(unreadable, TERMS))
     ahead = replace(TRACKED, restarted_at=NOW + timedelta(days=1))
     expected = cleared(Stage.TRACKING_UNREADABLE, Outcome.UNREADABLE, "2026-11-30T20:00:49Z")
-    assert at(ahead) == replace(expected, findings=findings(ahead, TERMS))
+    assert at(ahead) == replace(expected, findings=validate_annotations(ahead, TERMS))
 
 
 def test_two_values_that_are_no_use_are_two_ends() -> None:
@@ -200,43 +200,45 @@ def test_two_values_that_are_no_use_are_two_ends() -> None:
 
 def test_an_invalid_timeout_is_told_and_the_default_counts() -> None:
     odd = replace(ROLLING, rollout_timeout=timedelta(0))
-    assert at(odd, LATER) == Step(Stage.ROLLING, look_again=RESYNC, findings=findings(odd, TERMS))
+    assert at(odd, LATER) == Step(
+        Stage.ROLLING, resync_after=RESYNC, findings=validate_annotations(odd, TERMS)
+    )
     assert at(odd, AT_THE_END).stage is Stage.TIMED_OUT
 
 
 def test_a_timeout_of_its_own_counts() -> None:
     short = replace(ROLLING, rollout_timeout=timedelta(minutes=1))
     assert at(short, NOW + timedelta(minutes=1)).stage is Stage.TIMED_OUT
-    assert at(short, NOW + timedelta(seconds=59)) == Step(Stage.ROLLING, look_again=SECOND)
+    assert at(short, NOW + timedelta(seconds=59)) == Step(Stage.ROLLING, resync_after=SECOND)
 
 
 def test_the_live_deployment_has_the_last_word_on_a_patch() -> None:
-    assert confirm(TRACKED, TERMS) == rolls()
-    assert confirm(ROLLING, TERMS) == Step(Stage.ROLLING, look_again=SOON)
-    assert confirm(None, TERMS) == Step(Stage.NOT_TRACKED, look_again=SOON)
+    assert confirm_step(TRACKED, TERMS) == rolls()
+    assert confirm_step(ROLLING, TERMS) == Step(Stage.ROLLING, resync_after=SHORT_RESYNC)
+    assert confirm_step(None, TERMS) == Step(Stage.NOT_TRACKED, resync_after=SHORT_RESYNC)
     untracked = replace(TRACKED, restarted_at=None)
-    assert confirm(untracked, TERMS) == Step(Stage.NOT_TRACKED, look_again=SOON)
+    assert confirm_step(untracked, TERMS) == Step(Stage.NOT_TRACKED, resync_after=SHORT_RESYNC)
 
 
 def test_the_live_deployment_has_the_last_word_on_an_end() -> None:
     for live in (ROLLED, replace(TRACKED, replicas=2), replace(TRACKED, deleting=True)):
         assert next_step(live, TERMS).clear
-        assert confirm(live, TERMS) == next_step(live, TERMS)
+        assert confirm_step(live, TERMS) == next_step(live, TERMS)
     odd = replace(ROLLING, rollout_timeout=timedelta(0))
-    assert confirm(odd, TERMS).findings == findings(odd, TERMS)
+    assert confirm_step(odd, TERMS).findings == validate_annotations(odd, TERMS)
 
 
 def test_what_was_begun_is_not_begun_again_whatever_became_of_the_marker() -> None:
     assert next_step(TRACKED, TERMS).stage is Stage.ROLLS
     assert next_step(TRACKED, TERMS, begun=True).stage is Stage.COMPLETED
     moving = replace(TRACKED, total=2)
-    assert next_step(moving, TERMS, begun=True) == Step(Stage.ROLLING, look_again=RESYNC)
-    assert confirm(moving, TERMS, begun=True) == Step(Stage.ROLLING, look_again=SOON)
+    assert next_step(moving, TERMS, begun=True) == Step(Stage.ROLLING, resync_after=RESYNC)
+    assert confirm_step(moving, TERMS, begun=True) == Step(Stage.ROLLING, resync_after=SHORT_RESYNC)
 
 
 def test_nothing_is_rolled_while_nothing_is_ready() -> None:
     gone = replace(TRACKED, ready=0, unavailable=1)
-    assert at(gone) == Step(Stage.NOT_SETTLED, look_again=SOON)
+    assert at(gone) == Step(Stage.NOT_SETTLED, resync_after=SHORT_RESYNC)
     assert at(gone, AT_THE_END).stage is Stage.TIMED_OUT
 
 

@@ -11,17 +11,17 @@ from typing import Final
 import pytest
 
 from hooks.drain import progress as module
-from hooks.drain.model import Deployment, Malformed, Terms
-from hooks.drain.progress import TABLE, confirm, next_step
+from hooks.drain.model import Deployment, DrainContext, Malformed
+from hooks.drain.progress import TABLE, confirm_step, next_step
 from hooks.drain.reasons import Stage
-from hooks.drain.tracking import AHEAD
+from hooks.drain.tracking import MAX_CLOCK_SKEW
 from tests.drain.things import DEPLOYMENT, NOW, TERMS, TIMEOUT
 
 MICRO: Final = timedelta(microseconds=1)
 VALUES: Final = {
     "none": None,
     "unusable": Malformed("x"),
-    "ahead": NOW + AHEAD + MICRO,
+    "ahead": NOW + MAX_CLOCK_SKEW + MICRO,
     "live": NOW - TIMEOUT + MICRO,
     "over": NOW - TIMEOUT,
 }
@@ -107,9 +107,9 @@ def test_a_step_patches_or_clears_or_waits() -> None:
         step = next_step(deployment, OPT_IN)
         assert step.clear == (expected in clears) == (step.ending is not None)
         assert (step.patch is not None) == (expected == "RolloutStarted")
-        assert (step.look_again is None) == (step.clear or expected == "NotTracked")
-        assert step.look_again is None or step.look_again > timedelta(0)
-        confirmed = confirm(deployment, OPT_IN)
+        assert (step.resync_after is None) == (step.clear or expected == "NotTracked")
+        assert step.resync_after is None or step.resync_after > timedelta(0)
+        confirmed = confirm_step(deployment, OPT_IN)
         assert confirmed == step or not (step.patch or step.clear or confirmed.clear)
 
 
@@ -144,4 +144,4 @@ def test_what_this_process_began_is_as_good_as_the_marker() -> None:
 @pytest.mark.parametrize("now", [NOW - timedelta(days=1), NOW, NOW + timedelta(days=1)])
 def test_no_moment_is_too_odd(now: datetime) -> None:
     for deployment, _ in CASES:
-        assert next_step(deployment, Terms(now, TIMEOUT)).stage in Stage
+        assert next_step(deployment, DrainContext(now, TIMEOUT)).stage in Stage

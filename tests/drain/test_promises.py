@@ -20,12 +20,12 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 from typing_extensions import override
 
 from hooks import names
-from hooks.admission.memory import Memory
+from hooks.admission.memory import DenialMemory
 from hooks.drain.consequences import Verdict
 from hooks.drain.model import Deployment, Malformed
 from hooks.drain.reasons import Reason
 from hooks.drain.rollout import is_settled
-from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.durations import parse_timestamp
 from tests.drain.cluster import Cluster, Container, as_template
 from tests.drain.pieces import Asked, Syncing, is_denied
 from tests.drain.things import TIMEOUT
@@ -107,7 +107,7 @@ class Drains(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
-        self.memories = [Memory(MEMORY) for _ in range(2)]
+        self.memories = [DenialMemory(MEMORY) for _ in range(2)]
         self.begun_here: set[object] = set()
         self.requests: dict[tuple[int, str], datetime] = {}
         self.held: dict[tuple[int, str], datetime] = {}
@@ -163,7 +163,7 @@ class Drains(RuleBasedStateMachine):
         if asked.landed is None:
             return
         marks, uid = dict(asked.landed.annotations), asked.pod.uid
-        since = parse_stamp(marks[names.DRAIN_RESTARTED_AT])
+        since = parse_timestamp(marks[names.DRAIN_RESTARTED_AT])
         assert isinstance(since, datetime)
         assert self.loses or uid not in self.begun, "tracking began twice for a Pod"
         process = (self.memories.index(asked.memory), uid)

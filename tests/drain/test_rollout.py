@@ -9,46 +9,56 @@ from typing import Any
 import pytest
 
 from hooks.drain.consequences import ADVICE
-from hooks.drain.model import Share, Strategy
+from hooks.drain.model import IntOrPercent, Strategy
 from hooks.drain.rollout import (
     Bounds,
     Obstacle,
-    bounds,
+    find_obstacle,
     is_complete,
     is_settled,
-    obstacle,
+    resolve_bounds,
 )
 from simulator.cluster.controllers.intorstring import fenceposts
 from tests.drain.things import DEPLOYMENT
 
 SHARES: tuple[int | str, ...] = (0, 1, 2, "0%", "1%", "25%", "50%", "99%", "100%", "101%", "200%")
-UNREADABLE: tuple[Share, ...] = (-1, "", "%", "1", "x%", "-5%", "1.5%", " 1%", "9" * 5000 + "%")
+UNREADABLE: tuple[IntOrPercent, ...] = (
+    -1,
+    "",
+    "%",
+    "1",
+    "x%",
+    "-5%",
+    "1.5%",
+    " 1%",
+    "9" * 5000 + "%",
+)
 
 
-def strategy(surge: Share, unavailable: Share) -> Strategy:
+def strategy(surge: IntOrPercent, unavailable: IntOrPercent) -> Strategy:
     return Strategy("RollingUpdate", surge, unavailable)
 
 
 @pytest.mark.parametrize("replicas", [1, 2, 3, 10])
 def test_the_bounds_are_those_of_the_deployment_controller(replicas: int) -> None:
     for surge, unavailable in product(SHARES, SHARES):
-        found = bounds(strategy(surge, unavailable), replicas)
+        found = resolve_bounds(strategy(surge, unavailable), replicas)
         assert found == Bounds(*fenceposts(surge, unavailable, replicas)), (surge, unavailable)
 
 
 def test_by_default_both_are_a_quarter() -> None:
-    assert bounds(strategy(None, None), 1) == Bounds(1, 0)
-    assert bounds(strategy(None, None), 10) == Bounds(3, 2)
+    assert resolve_bounds(strategy(None, None), 1) == Bounds(1, 0)
+    assert resolve_bounds(strategy(None, None), 10) == Bounds(3, 2)
 
 
 def test_both_zero_means_that_one_may_be_missing() -> None:
-    assert bounds(strategy(0, "99%"), 1) == Bounds(0, 1)
+    assert resolve_bounds(strategy(0, "99%"), 1) == Bounds(0, 1)
 
 
 @pytest.mark.parametrize("share", UNREADABLE, ids=lambda share: str(share)[:6])
-def test_what_cannot_be_read_has_no_bounds(share: Share) -> None:
-    assert bounds(strategy(share, 0), 1) is None
-    assert bounds(strategy(1, share), 1) is None
+def test_what_cannot_be_read_has_no_bounds(share: IntOrPercent) -> None:
+    assert resolve_bounds(strategy(share, 0), 1) is None
+    assert resolve_bounds(strategy(1, share), 1) is None
 
 
 @pytest.mark.parametrize(
@@ -75,7 +85,7 @@ def test_what_cannot_be_read_has_no_bounds(share: Share) -> None:
 def test_what_keeps_a_successor_from_coming_first(
     changes: dict[str, Any], expected: Obstacle | None
 ) -> None:
-    assert obstacle(replace(DEPLOYMENT, **changes)) == expected
+    assert find_obstacle(replace(DEPLOYMENT, **changes)) == expected
 
 
 def test_there_is_advice_for_each_field() -> None:

@@ -9,17 +9,17 @@ from hypothesis import strategies as st
 
 from hooks.drain.model import Malformed, Span, Stamp
 from hooks.drain.tracking import (
-    LONGEST_TIMEOUT,
+    MAX_ROLLOUT_TIMEOUT,
     State,
     Tracking,
-    findings,
     format_span,
     format_stamp,
     timeout_of,
-    tracking,
+    tracking_of,
+    validate_annotations,
 )
 from hooks.drain.writes import Code, Finding
-from hooks.rotation.model.durations import format_go, parse_stamp
+from hooks.rotation.model.durations import format_go_duration, parse_timestamp
 from hooks.settings import SettingsError, read_settings
 from tests.drain.things import DEPLOYMENT, NOW, SECOND, TERMS, TIMEOUT
 
@@ -43,7 +43,7 @@ MICRO = timedelta(microseconds=1)
     ],
 )
 def test_a_tracking_value_has_a_state(since: Stamp, state: State) -> None:
-    found = tracking(replace(DEPLOYMENT, restarted_at=since), TERMS)
+    found = tracking_of(replace(DEPLOYMENT, restarted_at=since), TERMS)
     is_usable = state in {State.LIVE, State.TIMED_OUT}
     assert isinstance(since, datetime) or not is_usable
     expected = (
@@ -75,14 +75,14 @@ def test_a_timeout_of_its_own_is_positive_and_as_long_as_the_setting_may_be(
 
 def test_its_own_timeout_decides_when_tracking_is_over() -> None:
     mine = replace(DEPLOYMENT, restarted_at=NOW - MINUTE, rollout_timeout=MINUTE)
-    assert tracking(mine, TERMS) == Tracking(State.TIMED_OUT, NOW - MINUTE, NOW)
+    assert tracking_of(mine, TERMS) == Tracking(State.TIMED_OUT, NOW - MINUTE, NOW)
     longer = replace(mine, rollout_timeout=MINUTE + SECOND)
-    assert tracking(longer, TERMS) == Tracking(State.LIVE, NOW - MINUTE, NOW + SECOND)
+    assert tracking_of(longer, TERMS) == Tracking(State.LIVE, NOW - MINUTE, NOW + SECOND)
 
 
 @pytest.mark.parametrize(("own", "text"), [(timedelta(0), "'0s'"), (Malformed("ten"), "'ten'")])
 def test_an_invalid_timeout_is_told(own: Span, text: str) -> None:
-    assert findings(replace(DEPLOYMENT, rollout_timeout=own), TERMS) == (
+    assert validate_annotations(replace(DEPLOYMENT, rollout_timeout=own), TERMS) == (
         Finding(
             Code.TIMEOUT_INVALID,
             f"annotation graceful-drain.stonal.com/rollout-timeout ({text}) is no positive"
@@ -92,7 +92,9 @@ def test_an_invalid_timeout_is_told(own: Span, text: str) -> None:
 
 
 def test_a_timeout_that_is_too_long_is_cut_and_told() -> None:
-    assert findings(replace(DEPLOYMENT, rollout_timeout=timedelta(hours=25)), TERMS) == (
+    assert validate_annotations(
+        replace(DEPLOYMENT, rollout_timeout=timedelta(hours=25)), TERMS
+    ) == (
         Finding(
             Code.TIMEOUT_INVALID,
             "annotation graceful-drain.stonal.com/rollout-timeout ('25h0m0s') is longer than 24h:"
@@ -105,30 +107,30 @@ def test_the_longest_is_that_of_the_setting() -> None:
     def given(text: str) -> dict[str, str]:
         return {"NODEROTATION_TOKEN_FILE": "token", "NODEROTATION_ROLLOUT_TIMEOUT": text}
 
-    assert read_settings(given("24h")).rollout_timeout == LONGEST_TIMEOUT
+    assert read_settings(given("24h")).rollout_timeout == MAX_ROLLOUT_TIMEOUT
     with pytest.raises(SettingsError, match="at most 24h"):
         read_settings(given("24h1s"))
 
 
 def test_of_what_stands_there_no_more_is_quoted_than_helps() -> None:
     long = Malformed("x" * 250_000)
-    both = findings(replace(DEPLOYMENT, rollout_timeout=long, restarted_at=long), TERMS)
+    both = validate_annotations(replace(DEPLOYMENT, rollout_timeout=long, restarted_at=long), TERMS)
     assert len(both) == 2
     for finding in both:
         assert f"('{'x' * 64}...')" in finding.message
-    (whole,) = findings(replace(DEPLOYMENT, restarted_at=Malformed("x" * 64)), TERMS)
+    (whole,) = validate_annotations(replace(DEPLOYMENT, restarted_at=Malformed("x" * 64)), TERMS)
     assert f"('{'x' * 64}')" in whole.message
 
 
 def test_a_tracking_value_that_is_no_good_is_told() -> None:
-    assert findings(replace(DEPLOYMENT, restarted_at=Malformed("now")), TERMS) == (
+    assert validate_annotations(replace(DEPLOYMENT, restarted_at=Malformed("now")), TERMS) == (
         Finding(
             Code.TRACKING_UNREADABLE,
             "annotation graceful-drain.stonal.com/restarted-at ('now') is no time: it is removed",
         ),
     )
     ahead = replace(DEPLOYMENT, restarted_at=NOW + timedelta(hours=1))
-    assert findings(ahead, TERMS) == (
+    assert validate_annotations(ahead, TERMS) == (
         Finding(
             Code.TRACKING_AHEAD,
             "annotation graceful-drain.stonal.com/restarted-at (2026-11-29T21:00:49Z) lies too far"
@@ -141,7 +143,7 @@ def test_a_tracking_value_that_is_no_good_is_told() -> None:
 @pytest.mark.parametrize("since", [None, NOW, NOW - timedelta(days=1)])
 def test_nothing_is_told_of_what_is_right(own: Span, since: Stamp) -> None:
     mine = replace(DEPLOYMENT, rollout_timeout=own, restarted_at=since)
-    assert findings(mine, TERMS) == ()
+    assert validate_annotations(mine, TERMS) == ()
 
 
 @pytest.mark.parametrize(
@@ -157,9 +159,9 @@ def test_nothing_is_told_of_what_is_right(own: Span, since: Stamp) -> None:
 )
 def test_a_duration_reads_as_go_writes_it(span: timedelta, text: str) -> None:
     assert format_span(span) == text
-    assert format_go(span) == text
+    assert format_go_duration(span) == text
 
 
 @given(st.datetimes(timezones=st.just(UTC)))
 def test_a_written_instant_is_read_as_the_same(moment: datetime) -> None:
-    assert parse_stamp(format_stamp(moment)) == moment
+    assert parse_timestamp(format_stamp(moment)) == moment

@@ -9,11 +9,20 @@ import pytest
 
 from hooks.drain.consequences import Verdict
 from hooks.drain.facts import Facts
-from hooks.drain.model import Case, Kind, Malformed, Node, Owner, Read, Remembered, Strategy
+from hooks.drain.model import (
+    DenialHistory,
+    EvictionCase,
+    Kind,
+    Malformed,
+    Node,
+    Owner,
+    Read,
+    Strategy,
+)
 from hooks.drain.reasons import Answer, Reason
-from hooks.drain.tracking import findings
-from hooks.drain.verdict import TABLE, decide_eviction, failed
-from hooks.drain.writes import Announcement, PatchDeployment
+from hooks.drain.tracking import validate_annotations
+from hooks.drain.verdict import TABLE, allow_after_failure, decide_eviction
+from hooks.drain.writes import DeploymentEvent, PatchDeployment
 from tests.drain.things import (
     CASE,
     DEPLOYMENT,
@@ -45,13 +54,13 @@ WHO = "noderotation graceful-drain: "
 
 
 def allowed(
-    reason: Reason, *warnings: str, about: str = "", events: tuple[Announcement, ...] = ()
+    reason: Reason, *warnings: str, about: str = "", events: tuple[DeploymentEvent, ...] = ()
 ) -> Verdict:
     return Verdict(Answer.ALLOW, reason, warnings=warnings, deployment=about, announcements=events)
 
 
-def event(reason: str, note: str, name: str) -> Announcement:
-    return Announcement(
+def event(reason: str, note: str, name: str) -> DeploymentEvent:
+    return DeploymentEvent(
         name=f"graceful-drain-{name}",
         reason=reason,
         note=note,
@@ -66,7 +75,7 @@ ARGO = Owner("argoproj.io/v1alpha1", "Rollout", "web", "rollout-1", controller=T
 STATEFUL = Owner("apps/v1", "StatefulSet", "web", "set-1", controller=True)
 OVER = replace(TRACKED, restarted_at=NOW - TIMEOUT)
 
-BEFORE_THE_DEPLOYMENT: list[tuple[str, Case, int, Verdict]] = [
+BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
     (
         "of something else",
         review(is_eviction=False),
@@ -90,7 +99,7 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, Case, int, Verdict]] = [
     ),
     (
         "the Pod can't be read for long",
-        replace(CASE, pod=SILENCE, remembered=Remembered(NOW - TIMEOUT)),
+        replace(CASE, pod=SILENCE, remembered=DenialHistory(NOW - TIMEOUT)),
         1,
         allowed(Reason.POD_NOT_READ, f"{WHO}no answer within 1 s, for too long; not protected"),
     ),
@@ -157,7 +166,7 @@ ADOPTS = Verdict(
     deployment=WEB,
     counts=True,
 )
-OF_THE_DEPLOYMENT: list[tuple[str, Case, Verdict]] = [
+OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
     (
         "a namesake of the Deployment",
         deployment(uid="deployment-2"),
@@ -227,7 +236,7 @@ OF_THE_DEPLOYMENT: list[tuple[str, Case, Verdict]] = [
     ),
     (
         "asked for, and its annotations were taken away",
-        replace(CASE, remembered=Remembered(NOW, recorded=True)),
+        replace(CASE, remembered=DenialHistory(NOW, recorded=True)),
         allowed(
             Reason.ALREADY_ROLLED,
             f"{WHO}a rollout of Deployment shop/web was requested for this Pod before, and is"
@@ -237,7 +246,7 @@ OF_THE_DEPLOYMENT: list[tuple[str, Case, Verdict]] = [
     ),
     (
         "denied for as long as may be, by whatever tracking",
-        replace(tracked(), remembered=Remembered(NOW - TIMEOUT)),
+        replace(tracked(), remembered=DenialHistory(NOW - TIMEOUT)),
         allowed(
             Reason.ROLLOUT_TIMED_OUT,
             f"{WHO}Pod shop/web-1-a has waited for a rollout of Deployment shop/web since"
@@ -305,7 +314,9 @@ UNUSABLE = tracked(restarted_at=Malformed("soon"))
     [one[1:] for one in BEFORE_THE_DEPLOYMENT],
     ids=[one[0].replace(" ", "-") for one in BEFORE_THE_DEPLOYMENT],
 )
-def test_a_row_before_the_deployment_is_read(case: Case, reads: int, expected: Verdict) -> None:
+def test_a_row_before_the_deployment_is_read(
+    case: EvictionCase, reads: int, expected: Verdict
+) -> None:
     made, verdict = walked(case)
     assert made == [READ_POD, READ_SET, READ_DEPLOYMENT][:reads]
     assert verdict == expected
@@ -316,7 +327,7 @@ def test_a_row_before_the_deployment_is_read(case: Case, reads: int, expected: V
     [one[1:] for one in OF_THE_DEPLOYMENT],
     ids=[one[0].replace(" ", "-") for one in OF_THE_DEPLOYMENT],
 )
-def test_a_row_about_the_deployment(case: Case, expected: Verdict) -> None:
+def test_a_row_about_the_deployment(case: EvictionCase, expected: Verdict) -> None:
     made, verdict = walked(case)
     assert made == [READ_POD, READ_SET, READ_DEPLOYMENT]
     assert verdict == expected
@@ -325,7 +336,7 @@ def test_a_row_about_the_deployment(case: Case, expected: Verdict) -> None:
 def test_tracking_that_cannot_be_read_protects_nothing_and_is_told() -> None:
     expected = allowed(Reason.TRACKING_UNREADABLE, about=WEB)
     mine = replace(DEPLOYMENT, restarted_at=Malformed("soon"))
-    assert decided(UNUSABLE) == replace(expected, findings=findings(mine, TERMS))
+    assert decided(UNUSABLE) == replace(expected, findings=validate_annotations(mine, TERMS))
 
 
 def test_each_reason_of_the_table_has_a_case_here() -> None:
@@ -346,7 +357,9 @@ def test_each_reason_of_the_table_has_a_case_here() -> None:
 )
 def test_a_fault_of_ours_is_allowed_and_said(reason: Reason) -> None:
     warning = f"{WHO}the tracking annotation wasn't written; not protected"
-    assert failed(reason, "the tracking annotation wasn't written") == allowed(reason, warning)
+    assert allow_after_failure(reason, "the tracking annotation wasn't written") == allowed(
+        reason, warning
+    )
 
 
 def test_every_reason_is_of_the_table_or_a_fault_of_ours() -> None:
@@ -365,7 +378,7 @@ def test_only_these_rows_deny() -> None:
 
 
 def test_a_row_that_asks_too_early_is_a_fault_of_the_table() -> None:
-    facts = Facts(Case(REVIEW, TERMS))
+    facts = Facts(EvictionCase(REVIEW, TERMS))
     with pytest.raises(LookupError, match="no row before it has made sure of"):
         _ = facts.pod
     with pytest.raises(LookupError, match="no row before it has made sure of"):
@@ -426,7 +439,7 @@ def test_what_is_for_another_pod_does_not_use_up_a_pods_own_time() -> None:
 
 
 def test_a_pod_that_nothing_replaces_and_that_we_never_asked_for_begins_anew() -> None:
-    remembered = Remembered(NOW - TIMEOUT)
+    remembered = DenialHistory(NOW - TIMEOUT)
     assert decided(replace(CASE, remembered=remembered)).reason is Reason.ROLLOUT_REQUESTED
     older = replace(deployment(**OLDER), remembered=remembered)
     assert decided(older).reason is Reason.ROLLOUT_TIMED_OUT
@@ -434,7 +447,7 @@ def test_a_pod_that_nothing_replaces_and_that_we_never_asked_for_begins_anew() -
 
 
 def test_a_rollout_of_ours_whose_tracking_was_taken_away_is_adopted() -> None:
-    remembered = Remembered(NOW, recorded=True)
+    remembered = DenialHistory(NOW, recorded=True)
     older = replace(deployment(**OLDER), remembered=remembered)
     assert decided(older).reason is Reason.ROLLOUT_ADOPTED
     assert decided(replace(UNNUMBERED, remembered=remembered)).reason is Reason.ROLLOUT_ADOPTED
@@ -447,7 +460,7 @@ def test_a_rollout_that_was_undone_replaces_nothing_though_it_is_numbered_still(
     """Its controller hasn't observed that yet, or the ReplicaSet was read before it was renumbered."""
     undone = deployment(generation=generation, revision=2)
     assert decided(undone).reason is Reason.ROLLOUT_REQUESTED
-    ours = replace(undone, remembered=Remembered(NOW, recorded=True))
+    ours = replace(undone, remembered=DenialHistory(NOW, recorded=True))
     assert decided(ours).reason is Reason.ALREADY_ROLLED
 
 
@@ -474,7 +487,7 @@ def test_of_two_that_are_ready_neither_goes_while_an_undone_rollout_is_not_obser
 
 
 def test_a_timeout_of_its_own_counts_for_what_is_remembered() -> None:
-    remembered = Remembered(NOW - timedelta(minutes=1))
+    remembered = DenialHistory(NOW - timedelta(minutes=1))
     case = replace(tracked(rollout_timeout=timedelta(minutes=1)), remembered=remembered)
     assert decided(case).reason is Reason.ROLLOUT_TIMED_OUT
     longer = replace(tracked(rollout_timeout=timedelta(seconds=61)), remembered=remembered)
@@ -482,7 +495,7 @@ def test_a_timeout_of_its_own_counts_for_what_is_remembered() -> None:
 
 
 def test_a_verdict_needs_no_more_than_its_reads() -> None:
-    known = Case(REVIEW, TERMS)
+    known = EvictionCase(REVIEW, TERMS)
     assert decide_eviction(known) == READ_POD
     known = replace(known, pod=POD)
     assert decide_eviction(known) == READ_SET

@@ -8,8 +8,9 @@ from typing import Any, Final
 
 from hooks.drain.consequences import Verdict
 from hooks.drain.model import (
-    Case,
     Deployment,
+    DrainContext,
+    EvictionCase,
     Kind,
     Owner,
     Pod,
@@ -18,7 +19,6 @@ from hooks.drain.model import (
     ReplicaSet,
     Review,
     Strategy,
-    Terms,
 )
 from hooks.drain.verdict import decide_eviction
 
@@ -27,7 +27,7 @@ STAMP: Final = "2026-11-29T20:00:49Z"
 TIMEOUT: Final = timedelta(minutes=10)
 SECOND: Final = timedelta(seconds=1)
 
-TERMS: Final = Terms(NOW, TIMEOUT)
+TERMS: Final = DrainContext(NOW, TIMEOUT)
 REVIEW: Final = Review("shop", "web-1-a")
 POD: Final = Pod(
     "shop",
@@ -58,45 +58,45 @@ DEPLOYMENT: Final = Deployment(
 )
 OLDER: Final = {"revision": 2, "template": {"spec": "new"}}
 """What a Deployment has by which the Pod is known to be replaced."""
-CASE: Final = Case(REVIEW, TERMS, POD, REPLICA_SET, DEPLOYMENT)
+CASE: Final = EvictionCase(REVIEW, TERMS, POD, REPLICA_SET, DEPLOYMENT)
 TRACKED: Final = replace(DEPLOYMENT, restarted_at=NOW, last_pod_uid="pod-a")
 
 
-def review(**changes: Any) -> Case:
+def review(**changes: Any) -> EvictionCase:
     """The case with another review."""
     return replace(CASE, review=replace(REVIEW, **changes))
 
 
-def pod(**changes: Any) -> Case:
+def pod(**changes: Any) -> EvictionCase:
     """The case with another Pod."""
     return replace(CASE, pod=replace(POD, **changes))
 
 
-def replica_set(**changes: Any) -> Case:
+def replica_set(**changes: Any) -> EvictionCase:
     """The case with another ReplicaSet."""
     return replace(CASE, replica_set=replace(REPLICA_SET, **changes))
 
 
-def deployment(**changes: Any) -> Case:
+def deployment(**changes: Any) -> EvictionCase:
     """The case with another Deployment."""
     return replace(CASE, deployment=replace(DEPLOYMENT, **changes))
 
 
-def tracked(**changes: Any) -> Case:
+def tracked(**changes: Any) -> EvictionCase:
     """The case with a Deployment whose rollout was asked for just now."""
     return replace(CASE, deployment=replace(TRACKED, **changes))
 
 
-def decided(case: Case) -> Verdict:
+def decided(case: EvictionCase) -> Verdict:
     """The verdict, reading nothing that the case doesn't hold."""
     verdict = decide_eviction(case)
     assert isinstance(verdict, Verdict), verdict
     return verdict
 
 
-def walked(case: Case) -> tuple[list[Read], Verdict]:
+def walked(case: EvictionCase) -> tuple[list[Read], Verdict]:
     """Judge with live reads that find what the case holds; the reads that were made, in order."""
-    known, reads = Case(case.review, case.terms, remembered=case.remembered), []
+    known, reads = EvictionCase(case.review, case.terms, remembered=case.remembered), []
     while isinstance(found := decide_eviction(known), Read):
         reads.append(found)
         match found.kind:

@@ -21,7 +21,7 @@ import requests
 import yaml
 
 from hooks import names
-from hooks.drain.consequences import SOFTWARE
+from hooks.drain.consequences import MESSAGE_PREFIX
 from tests.e2e.admission_server import DENIAL, Noted, noting
 from tests.e2e.api import Object
 from tests.e2e.control_plane import ControlPlane
@@ -308,7 +308,7 @@ class TestWithTheWebhookItself:
             done = shell.run(trial)
             assert done.stderr.count("\n") == 1, done.stderr
             assert "(TooManyRequests)" in done.stderr
-            denial = f'admission webhook "{names.WEBHOOK}" denied the request: {SOFTWARE}: '
+            denial = f'admission webhook "{names.WEBHOOK}" denied the request: {MESSAGE_PREFIX}: '
             assert denial in done.stderr
             wait_until("the Event is there", lambda: told_of(plane, TRIAL) != [], LONGEST)
             assert told_of(plane, TRIAL) == [names.DRAIN_TRIGGERED]

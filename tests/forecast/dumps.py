@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 from click.testing import CliRunner, Result
 
 from hooks.cli.main import group
-from hooks.rotation.model.durations import format_stamp, parse_duration
+from hooks.rotation.model.durations import format_timestamp, parse_duration
 
 Object: TypeAlias = dict[str, Any]
 NOW = datetime(2026, 11, 2, tzinfo=UTC)
@@ -22,7 +22,7 @@ DAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
 
 def at(after: str) -> str:
     """The time that long after NOW."""
-    return format_stamp(NOW + parse_duration(after))
+    return format_timestamp(NOW + parse_duration(after))
 
 
 def ours(**annotations: str) -> Object:
@@ -72,7 +72,7 @@ def node(
     """A List of a NodeClaim with so much time left, and its Node; both have the ``marks``."""
     meta = {
         "name": name,
-        "creationTimestamp": format_stamp(NOW + parse_duration(left) - parse_duration(life)),
+        "creationTimestamp": format_timestamp(NOW + parse_duration(left) - parse_duration(life)),
         "deletionTimestamp": deleted and at(deleted),
         "labels": {"karpenter.sh/nodepool": of},
         "annotations": marks or {},

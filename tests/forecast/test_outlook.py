@@ -10,11 +10,11 @@ from typing import Any
 import pytest
 
 from forecast.model.fleet import Fleet
-from forecast.model.outlook import Outlook, outlook
+from forecast.model.request_estimate import RequestEstimate, estimate_request
 from hooks.rotation.model.objects import (
-    BrokenPolicy,
     Claim,
     Exclusion,
+    InvalidPolicy,
     Malformed,
     Node,
     Observation,
@@ -37,14 +37,14 @@ CLAIMS = tuple(
 SEEN = Observation(NOW, POOL, (POLICY,), CLAIMS)
 
 
-def _outlook(seen: Observation, asked: str, *pods: Pod) -> Outlook:
+def _outlook(seen: Observation, asked: str, *pods: Pod) -> RequestEstimate:
     claims = {c.name: replace(c, due_requested=c.name in asked) for c in seen.claims}
     nodes = {name: Node(name, ready=True) for name in claims} | {n.name: n for n in seen.nodes}
     on_node = {pod.node_name: (pod,) for pod in pods}
     fleet = Fleet(
         seen.policies, {"api": seen.pool}, claims, nodes, on_node, suspended=seen.suspended
     )
-    return outlook(fleet, seen.pool, set(asked), seen.now)
+    return estimate_request(fleet, seen.pool, set(asked), seen.now)
 
 
 def _pool(**changes: Any) -> Observation:
@@ -84,7 +84,7 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
     [
         (replace(SEEN, policies=()), "no policy selects"),
         (replace(SEEN, policies=(POLICY, replace(POLICY, name="other"))), "nightly and other"),
-        (replace(SEEN, policies=(BrokenPolicy("bad", (), Selector()),)), "bad is invalid"),
+        (replace(SEEN, policies=(InvalidPolicy("bad", (), Selector()),)), "bad is invalid"),
         (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND"),
         (replace(SEEN, nodes=(Node("a", do_not_disrupt="true"),)), "on the Node: a"),
         (replace(_policy(fallback=True), pool=replace(POOL, static=True)), "before its deadline"),
@@ -112,7 +112,7 @@ def test_no_end_is_promised_while_something_is_in_the_way(seen: Observation, say
 
 
 def test_nothing_was_asked_for() -> None:
-    assert _outlook(SEEN, "") == Outlook()
+    assert _outlook(SEEN, "") == RequestEstimate()
 
 
 def test_nodes_that_share_a_workload_go_one_after_the_other_as_in_a_plan() -> None:

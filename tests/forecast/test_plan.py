@@ -44,7 +44,7 @@ def test_the_example_is_planned_as_recorded(flags: str, file: Path) -> None:
 
 def test_the_docs_tell_every_reason() -> None:
     text = (ROOT / "docs" / "plan.md").read_text()
-    assert [code for code in causes.WORDS if f"`{code}`" not in text] == []
+    assert [code for code in causes.EXPLANATIONS if f"`{code}`" not in text] == []
 
 
 @pytest.mark.parametrize("output", ["text", "json", "html", "svg"])
@@ -107,8 +107,8 @@ UNUSABLE: dict[str, Callable[[], str]] = {
     "Node : metadata": lambda: dump(*WORLD, {"apiVersion": "v1", "kind": "Node", "metadata": 7}),
     "Pod : ": lambda: dump(*WORLD, pod("web", "a") | {"metadata": None}),
     "look less far ahead": lambda: dump(policy(), pool(life="1s"), node("a", "1s", life="1s")),
-    "dump it with kubectl get -o json": lambda: "a: b\n" * (documents.MOST_YAML // 4),
-    "Expecting value": lambda: '{"items": [' + " " * documents.MOST_YAML,
+    "dump it with kubectl get -o json": lambda: "a: b\n" * (documents.MAX_YAML_BYTES // 4),
+    "Expecting value": lambda: '{"items": [' + " " * documents.MAX_YAML_BYTES,
 }
 
 
@@ -120,7 +120,7 @@ def test_files_that_give_no_plan(said: str) -> None:
 
 
 def test_a_file_over_the_limit_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(documents, "MOST_JSON", 2**20)
+    monkeypatch.setattr(documents, "MAX_JSON_BYTES", 2**20)
     assert "is larger than 1 MiB" in plan("-", text=dump(*WORLD) + " " * 2**20).stderr
 
 

@@ -11,7 +11,7 @@ from random import Random
 
 import pytest
 
-from forecast.model.life import Assumptions
+from forecast.model.simulated_node import Assumptions
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.foreseen import foresee, grow, happened, planned
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape

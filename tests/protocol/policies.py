@@ -17,7 +17,7 @@ import yaml
 from jsonschema import FormatChecker
 
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.policy.findings import policy_findings
 
 Json = dict[str, Any]
@@ -88,4 +88,4 @@ FORMATS = FormatChecker(formats=())
 
 @FORMATS.checks("date-time")
 def _is_a_time(text: object) -> bool:
-    return not isinstance(text, str) or isinstance(parse_stamp(text), datetime)
+    return not isinstance(text, str) or isinstance(parse_timestamp(text), datetime)

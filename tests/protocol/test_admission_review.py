@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks.drain.model import Review
-from hooks.protocol.admission_review import V1, Question, parse_review
+from hooks.protocol.admission_review import V1, AdmissionRequest, parse_review
 from hooks.protocol.errors import ShapeError
 from tests.protocol.recorded import body
 from tests.protocol.recorded_drain import review_lines, reviews, rollout_lines
@@ -24,8 +24,8 @@ READ = {
     "drain": SINGLE,
     "raw-dry-run-query": Review("default", POD, dry_run=True),
     "raw-v1beta1": SINGLE,
-    "karpenter": Review("default", POD, uid_wanted=UID),
-    "karpenter-allow": Review("default", POD, uid_wanted=UID),
+    "karpenter": Review("default", POD, precondition_uid=UID),
+    "karpenter-allow": Review("default", POD, precondition_uid=UID),
 }
 JSON = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats() | st.text(max_size=8),
@@ -48,14 +48,14 @@ def test_a_recorded_review_is_read(number: int) -> None:
     one = reviews()[number]
     if one["request"]["request"]["name"] != POD:
         expected = Review("default", "web-5f844f584-wjbl9",
-                          uid_wanted="0df9d642-723f-492b-985c-474c74eaf121")  # fmt: skip
+                          precondition_uid="0df9d642-723f-492b-985c-474c74eaf121")  # fmt: skip
     else:
         expected = READ[one["step"]]
     uid = one["request"]["request"]["uid"]
-    assert parse_review(body(one["request"])) == Question(uid, V1, expected)
+    assert parse_review(body(one["request"])) == AdmissionRequest(uid, V1, expected)
 
 
-def asked(text: str) -> Question:
+def asked(text: str) -> AdmissionRequest:
     return parse_review(text.encode())
 
 

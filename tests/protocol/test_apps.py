@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks.drain.model import Deployment, Malformed, Owner, Pod, ReplicaSet, Revision, Strategy
-from hooks.protocol.apps import parse_deployment, parse_pod, parse_replica_set, read_revision
+from hooks.protocol.apps import parse_deployment, parse_pod, parse_replica_set, parse_revision
 from hooks.protocol.deployment_request import parse_deployment_sync
 from hooks.protocol.errors import ShapeError
 from tests.protocol.recorded import body
@@ -177,4 +177,4 @@ def test_a_template_is_the_deployments_but_for_the_label_of_its_hash() -> None:
     ],
 )
 def test_a_revision_is_digits(text: str | None, expected: Revision) -> None:
-    assert read_revision(text) == expected
+    assert parse_revision(text) == expected

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from hooks import names
-from hooks.protocol.core import parse_budget, parse_node, parse_pod
+from hooks.protocol.core import parse_node, parse_pdb, parse_pod
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.objects import (
     Budget,
@@ -385,7 +385,7 @@ def test_a_whole_budget() -> None:
             "observedGeneration": 3,
         },
     }
-    assert parse_budget(value) == Budget(
+    assert parse_pdb(value) == Budget(
         name="web",
         namespace="shop",
         selector=Selector(
@@ -415,12 +415,12 @@ def test_a_whole_budget() -> None:
     ],
 )
 def test_a_budget_that_says_hardly_anything(value: Json) -> None:
-    assert parse_budget(value) == Budget(name="b")
+    assert parse_pdb(value) == Budget(name="b")
 
 
 @pytest.mark.parametrize("selector", [{}, {"matchLabels": None, "matchExpressions": []}])
 def test_an_empty_selector_is_not_an_absent_one(selector: Json) -> None:
-    budget = parse_budget({"metadata": {"name": "b"}, "spec": {"selector": selector}})
+    budget = parse_pdb({"metadata": {"name": "b"}, "spec": {"selector": selector}})
     assert budget.selector == Selector()
 
 
@@ -438,5 +438,5 @@ def test_an_empty_selector_is_not_an_absent_one(selector: Json) -> None:
 )
 def test_what_is_no_budget_names_the_field(value: object, field: str) -> None:
     with pytest.raises(ShapeError) as caught:
-        parse_budget(value)
+        parse_pdb(value)
     assert caught.value.field == field

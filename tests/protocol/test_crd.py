@@ -14,7 +14,7 @@ from jsonschema import Draft202012Validator
 from hooks import names
 from hooks.protocol.policy import parse_policy
 from hooks.protocol.policy_shapes import PolicySpec
-from hooks.protocol.validation import path
+from hooks.protocol.validation import format_field_path
 from tests.protocol.policies import (
     FORMATS,
     Case,
@@ -158,7 +158,8 @@ def refusals(policy: Json) -> list[str]:
             else [None]
         )
         found += [
-            path([*error.absolute_path, *([] if name is None else [name])]) for name in missing
+            format_field_path([*error.absolute_path, *([] if name is None else [name])])
+            for name in missing
         ]
     return found
 

@@ -11,12 +11,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hooks.protocol.core import parse_budget, parse_node, parse_pod
+from hooks.protocol.core import parse_node, parse_pdb, parse_pod
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_request import SyncRequest, parse_customize, parse_sync
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.objects import BrokenPolicy, Budget, Claim, Node, Pod, Policy, Pool
+from hooks.rotation.model.objects import Budget, Claim, InvalidPolicy, Node, Pod, Policy, Pool
 from tests.protocol.recorded import Json, body, syncs
 
 REQUESTS = [syncs()[at]["request"] for at in (0, 5, 12, -10, -1)]
@@ -146,7 +146,7 @@ def test_an_object_that_was_read_live_may_be_anything(value: object) -> None:
         (parse_nodeclaim, Claim),
         (parse_node, Node),
         (parse_pod, Pod),
-        (parse_budget, Budget),
+        (parse_pdb, Budget),
     )
     for read, kind in readings:
         with suppress(ShapeError):
@@ -155,4 +155,4 @@ def test_an_object_that_was_read_live_may_be_anything(value: object) -> None:
 
 @given(st.dictionaries(st.sampled_from(["metadata", "spec", "kind", "x"]), NESTED, max_size=4))
 def test_a_policy_of_a_file_may_be_anything(value: Json) -> None:
-    assert isinstance(parse_policy(value), (Policy, BrokenPolicy))
+    assert isinstance(parse_policy(value), (Policy, InvalidPolicy))

@@ -242,7 +242,7 @@ def test_a_whole_pool() -> None:
         last_rotation_at=AT,
         last_failure_at=AT,
         due_before=AT,
-        leftovers=frozenset(names.CLEARED_AT_THE_END),
+        leftovers=frozenset(names.ACTIVE_ROTATION_KEYS),
         expire_after=timedelta(days=14),
         termination_grace_period=timedelta(hours=1),
         requirements=(
@@ -364,7 +364,7 @@ def test_an_annotation_of_a_pool(key: str, text: str, field: str, value: object)
     assert getattr(parse_nodepool(pool({key: text})), field) == value
 
 
-@pytest.mark.parametrize("key", names.CLEARED_AT_THE_END)
+@pytest.mark.parametrize("key", names.ACTIVE_ROTATION_KEYS)
 def test_a_rotation_scoped_key_is_left_over_even_when_it_is_empty(key: str) -> None:
     assert parse_nodepool(pool({key: ""})).leftovers == {key}
 

@@ -14,10 +14,10 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.nodepool_request import parse_customize, parse_sync
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal
 from hooks.rotation.model.objects import (
-    BrokenPolicy,
     Claim,
     ClaimState,
     Container,
+    InvalidPolicy,
     Malformed,
     Mode,
     Policy,
@@ -428,9 +428,11 @@ def test_a_policy_that_cannot_be_read_is_a_value_and_the_other_goes_on() -> None
     policies["odd"] = {"metadata": {"name": "odd"}, "spec": [1]}
     read = {policy.name: policy for policy in parse_sync(body(request)).policies}
     assert isinstance(read["all"], Policy)
-    assert read["broken"] == BrokenPolicy("broken", (wrong("spec.maintenanceWindows"),), Selector())
-    assert read["empty"] == BrokenPolicy("empty", (wrong("spec"),))
-    assert read["odd"] == BrokenPolicy("odd", (wrong("spec", "must be an object with fields"),))
+    assert read["broken"] == InvalidPolicy(
+        "broken", (wrong("spec.maintenanceWindows"),), Selector()
+    )
+    assert read["empty"] == InvalidPolicy("empty", (wrong("spec"),))
+    assert read["odd"] == InvalidPolicy("odd", (wrong("spec", "must be an object with fields"),))
 
 
 def test_a_customize_call_is_its_pools_name() -> None:

@@ -8,8 +8,8 @@ import pytest
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.codes import ObjectCode, fatal
 from hooks.rotation.model.objects import (
-    BrokenPolicy,
     Exclusion,
+    InvalidPolicy,
     Policy,
     Requirement,
     Selector,
@@ -227,7 +227,7 @@ def test_a_broken_policy_keeps_the_selector_that_can_be_read(
     selector: object, read: Selector | None
 ) -> None:
     value = parse_policy(policy(nodePoolSelector=selector, minRotationChances=0, suspend="x"))
-    assert isinstance(value, BrokenPolicy)
+    assert isinstance(value, InvalidPolicy)
     assert (value.name, value.uid, value.generation) == ("api", "u", 3)
     assert value.selector == read
     assert "spec.minRotationChances" in {finding.field for finding in value.problems}
@@ -236,7 +236,7 @@ def test_a_broken_policy_keeps_the_selector_that_can_be_read(
 @pytest.mark.parametrize("spec", [None, [], "x", 7, True])
 def test_a_spec_that_is_none_has_no_selector(spec: object) -> None:
     value = parse_policy({"metadata": {"name": "api"}, "spec": spec})
-    assert isinstance(value, BrokenPolicy)
+    assert isinstance(value, InvalidPolicy)
     assert [finding.field for finding in value.problems] == ["spec"]
     assert value.selector is None
 
@@ -247,7 +247,7 @@ def test_a_spec_that_is_none_has_no_selector(spec: object) -> None:
 def test_a_policy_has_a_name(metadata: object, name: str) -> None:
     value = parse_policy(policy() | {"metadata": metadata})
     nameless = fatal(ObjectCode.POLICY_INVALID, "metadata.name must be given", "metadata.name")
-    assert value == BrokenPolicy(name, (nameless,), Selector())
+    assert value == InvalidPolicy(name, (nameless,), Selector())
 
 
 def test_a_misspelt_field_beside_the_spec_is_found_with_the_rest() -> None:
@@ -292,6 +292,6 @@ def test_what_is_fatal_but_can_be_read_is_read(figure: Json, code: str, field: s
     assert (finding.severity, finding.code, finding.field) == ("fatal", code, field)
     value["spec"]["suspend"] = "yes"
     broken = parse_policy(value)
-    assert isinstance(broken, BrokenPolicy)
+    assert isinstance(broken, InvalidPolicy)
     assert [problem.code for problem in broken.problems] == ["PolicyInvalid", code]
     assert broken.problems[1] == finding

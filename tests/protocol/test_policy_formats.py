@@ -10,11 +10,11 @@ from hypothesis import strategies as st
 from hooks.protocol.policy_formats import (
     AGE_THRESHOLD,
     DURATION,
-    INSTANT,
-    ZONE,
+    TIME_ZONE,
+    TIMESTAMP,
     is_label_key,
 )
-from hooks.rotation.model.durations import parse_duration, parse_stamp
+from hooks.rotation.model.durations import parse_duration, parse_timestamp
 from hooks.rotation.policy.zones import is_known_zone
 
 
@@ -85,13 +85,13 @@ def test_and_nothing_else(text: str) -> None:
     ],
 )
 def test_the_pattern_of_zones_lets_real_ones_pass(zone: str) -> None:
-    assert re.fullmatch(ZONE, zone)
+    assert re.fullmatch(TIME_ZONE, zone)
     assert is_known_zone(zone)
 
 
 @pytest.mark.parametrize("zone", ["", "../etc/passwd", "/UTC", "UTC/", "+09:00", "Asia/Tokyo\n"])
 def test_what_is_spelt_like_no_zone(zone: str) -> None:
-    assert not re.fullmatch(ZONE, zone)
+    assert not re.fullmatch(TIME_ZONE, zone)
 
 
 @pytest.mark.parametrize(
@@ -99,8 +99,8 @@ def test_what_is_spelt_like_no_zone(zone: str) -> None:
     ["2026-12-24T00:00:00Z", "2026-12-24T00:00:00.123456789+05:30", "9999-12-31T23:59:59-23:59"],
 )
 def test_the_pattern_of_instants_lets_times_pass(text: str) -> None:
-    assert re.fullmatch(INSTANT, text)
-    assert parse_stamp(text)
+    assert re.fullmatch(TIMESTAMP, text)
+    assert parse_timestamp(text)
 
 
 @pytest.mark.parametrize(
@@ -115,7 +115,7 @@ def test_the_pattern_of_instants_lets_times_pass(text: str) -> None:
     ],
 )
 def test_what_is_spelt_like_no_instant(text: str) -> None:
-    assert not re.fullmatch(INSTANT, text)
+    assert not re.fullmatch(TIMESTAMP, text)
 
 
 @pytest.mark.parametrize(

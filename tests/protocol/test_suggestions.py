@@ -26,12 +26,12 @@ from hooks.protocol import suggestions
     ],
 )
 def test_times_of_day(found: object, told: str) -> None:
-    assert suggestions.clock(found) == f'write "{told}"'
+    assert suggestions.time_of_day_hint(found) == f'write "{told}"'
 
 
 @pytest.mark.parametrize("found", ["", "25:00", "2:61", "noon", None, True, [2], 2.5])
 def test_no_time_of_day(found: object) -> None:
-    assert suggestions.clock(found) == ""
+    assert suggestions.time_of_day_hint(found) == ""
 
 
 @pytest.mark.parametrize(
@@ -51,25 +51,25 @@ def test_no_time_of_day(found: object) -> None:
     ],
 )
 def test_durations(found: object, told: str) -> None:
-    assert suggestions.duration(found) == f"write {told}"
+    assert suggestions.duration_hint(found) == f"write {told}"
 
 
 @pytest.mark.parametrize("found", [336, "336", " 336 "])
 def test_a_number_lacks_its_unit(found: object) -> None:
-    assert suggestions.duration(found) == "write its unit, too: 336h, 336m or 336s"
+    assert suggestions.duration_hint(found) == "write its unit, too: 336h, 336m or 336s"
 
 
 def test_a_word_instead_of_a_duration() -> None:
-    assert suggestions.duration_or("never", "Never") == "write Never"
-    assert suggestions.age("Auto") == "write auto"
-    assert suggestions.age("10d") == "write 240h"
+    assert suggestions.duration_or_keyword_hint("never", "Never") == "write Never"
+    assert suggestions.age_threshold_hint("Auto") == "write auto"
+    assert suggestions.age_threshold_hint("10d") == "write 240h"
 
 
 @pytest.mark.parametrize(
     "found", ["", "soon", "P1M", "-1h", "1h x", "1 moon", "0d", 0, None, 1.5, {}]
 )
 def test_no_duration(found: object) -> None:
-    assert suggestions.duration(found) == ""
+    assert suggestions.duration_hint(found) == ""
 
 
 @pytest.mark.parametrize(
@@ -90,7 +90,7 @@ def test_no_duration(found: object) -> None:
     ],
 )
 def test_zones(found: object, told: str) -> None:
-    assert suggestions.zone(found) == told
+    assert suggestions.time_zone_hint(found) == told
 
 
 @pytest.mark.parametrize(
@@ -105,7 +105,7 @@ def test_zones(found: object, told: str) -> None:
     ],
 )
 def test_instants(found: object, told: str) -> None:
-    assert suggestions.instant(found) == told
+    assert suggestions.timestamp_hint(found) == told
 
 
 @pytest.mark.parametrize(
@@ -118,12 +118,12 @@ def test_instants(found: object, told: str) -> None:
     ],
 )
 def test_truths(found: object, told: str) -> None:
-    assert suggestions.truth(found) == told
+    assert suggestions.boolean_hint(found) == told
 
 
 def test_whole_numbers() -> None:
-    assert suggestions.whole("2") == "write 2, without quotes"
-    assert suggestions.whole("two") == ""
+    assert suggestions.integer_hint("2") == "write 2, without quotes"
+    assert suggestions.integer_hint("two") == ""
 
 
 @pytest.mark.parametrize(
@@ -131,7 +131,7 @@ def test_whole_numbers() -> None:
     [("Monday", "write Mon"), ("sat", "write Sat"), ("Thr", "write Thu"), ("x", ""), (1, "")],
 )
 def test_words(found: object, told: str) -> None:
-    assert suggestions.one_of(found, ("Mon", "Thu", "Sat")) == told
+    assert suggestions.choice_hint(found, ("Mon", "Thu", "Sat")) == told
 
 
 @pytest.mark.parametrize(
@@ -144,7 +144,7 @@ def test_words(found: object, told: str) -> None:
     ],
 )
 def test_fields(found: str, told: str) -> None:
-    assert suggestions.field(found, ("expireAfter", "taints")) == told
+    assert suggestions.field_name_hint(found, ("expireAfter", "taints")) == told
 
 
 @pytest.mark.parametrize(
@@ -163,7 +163,7 @@ def test_fields(found: str, told: str) -> None:
     ],
 )
 def test_what_was_found_is_shown(found: object, told: str) -> None:
-    assert suggestions.shown(found) == told
+    assert suggestions.format_value(found) == told
 
 
 @pytest.mark.parametrize(
@@ -177,12 +177,12 @@ def test_what_was_found_is_shown(found: object, told: str) -> None:
     ],
 )
 def test_what_is_wrong_with_any_text(found: object, told: str) -> None:
-    assert suggestions.of_any_text(found) == told
+    assert suggestions.general_hint(found) == told
 
 
 def test_a_value_where_several_may_stand() -> None:
-    assert suggestions.listed("Wed") == "write [Wed]"
-    assert suggestions.listed(3) == ""
+    assert suggestions.list_hint("Wed") == "write [Wed]"
+    assert suggestions.list_hint(3) == ""
 
 
 @pytest.mark.parametrize(
@@ -198,8 +198,10 @@ def test_a_value_where_several_may_stand() -> None:
 )
 def test_no_day_of_several_is_lost(found: str, days: str) -> None:
     week = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
-    assert suggestions.one_of(found, week) == f"write {days}"
+    assert suggestions.choice_hint(found, week) == f"write {days}"
 
 
 def test_another_city_is_no_misspelling() -> None:
-    assert suggestions.zone("Europe/Munich").startswith("write the zone that the place is in")
+    assert suggestions.time_zone_hint("Europe/Munich").startswith(
+        "write the zone that the place is in"
+    )

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from hooks import names
-from hooks.cluster.reader import LiveReader
+from hooks.cluster.reader import ApiReader
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.reconcile import decide
@@ -107,7 +107,7 @@ def _decide(line: int) -> Decision:
         image="registry.k8s.io/pause:3.10",
         examined={},
     )
-    return decide(obs, LiveReader(_live(request), names.NAMESPACE))
+    return decide(obs, ApiReader(_live(request), names.NAMESPACE))
 
 
 def _listed(decision: Decision) -> str:

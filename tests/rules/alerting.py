@@ -8,9 +8,9 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from hooks.rotation.model.decision import Decision, Figures, Step
+from hooks.rotation.model.decision import Decision, PoolGauges, Step
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
+from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import DRAIN, SUCCESS, SURGE_WAIT
 from tests.monitoring_files import ALERTS
 from tests.rules.promtool import POOL, Replica, Story, judge
@@ -18,12 +18,12 @@ from tests.rules.promtool import POOL, Replica, Story, judge
 HOUR = 60
 DAY = 24 * HOUR
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
-AT_REST = Figures(
+AT_REST = PoolGauges(
     age_threshold=timedelta(days=5),
     chances=2,
     capacity=7,
-    t_rot_est=timedelta(minutes=25),
-    t_rot=timedelta(minutes=77),
+    expected_rotation_time=timedelta(minutes=25),
+    max_rotation_time=timedelta(minutes=77),
     period=timedelta(days=1),
     next_window=NOW,
     slack=timedelta(days=9),
@@ -71,13 +71,13 @@ def alert(fired: Fired) -> dict[str, Any]:
 
 def ended(outcome: str, name: str = "e") -> Decision:
     spans = ((SURGE_WAIT, timedelta(minutes=3)), (DRAIN, timedelta(minutes=8)))
-    told = Announce(name, "Reason", outcome, warning=False, kind="NodePool", regarding=POOL,
+    told = EmitEvent(name, "Reason", outcome, warning=False, kind="NodePool", regarding=POOL,
                     regarding_uid="uid", note="", at=NOW,
                     durations=spans if outcome == SUCCESS else ())  # fmt: skip
-    return Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED, announcements=(told,))
+    return Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED, events=(told,))
 
 
-def begun(figures: Figures = AT_REST, minutes: int = 30) -> tuple[Story, Replica, Replica]:
+def begun(figures: PoolGauges = AT_REST, minutes: int = 30) -> tuple[Story, Replica, Replica]:
     """Two replicas that have both seen the pool for a while."""
     story = Story()
     first, second = story.replica("hooks-1"), story.replica("hooks-2")
@@ -86,6 +86,6 @@ def begun(figures: Figures = AT_REST, minutes: int = 30) -> tuple[Story, Replica
     return story, first, second
 
 
-def shown(story: Story, figures: Figures, reason: Reason = Reason.NO_CANDIDATE) -> None:
+def shown(story: Story, figures: PoolGauges, reason: Reason = Reason.NO_CANDIDATE) -> None:
     for replica in story.replicas:
         replica.pass_over(figures, reason)

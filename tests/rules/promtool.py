@@ -20,10 +20,10 @@ import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
 from hooks import names
-from hooks.rotation.model.decision import Decision, Figures
+from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.reasons import Reason
-from hooks.telemetry.certificate import CertificateEnd
-from hooks.telemetry.drains import Evictions, Rollouts
+from hooks.telemetry.certificate import CertificateExpiryMetric
+from hooks.telemetry.drain_metrics import EvictionMetrics, RolloutMetrics
 from hooks.telemetry.metrics import Metrics
 from tests.monitoring_files import FOLDER
 
@@ -92,18 +92,18 @@ class Replica:
     def __init__(self, pod: str, clock: Clock) -> None:
         self.pod = pod
         self.metrics = Metrics(clock)
-        self.rollouts = Rollouts()
+        self.rollouts = RolloutMetrics()
         self.metrics.add(self.rollouts)
 
-    def pass_over(self, figures: Figures, reason: Reason = Reason.NO_CANDIDATE) -> None:
-        self.metrics.show(POOL, figures, reason)
+    def pass_over(self, figures: PoolGauges, reason: Reason = Reason.NO_CANDIDATE) -> None:
+        self.metrics.set_pool_gauges(POOL, figures, reason)
         self.answer(200)
 
     def answer(self, status: int) -> None:
-        self.metrics.answered(names.SYNC_NODEPOOL, status, 0.02, 5000)
+        self.metrics.observe_hook_call(names.SYNC_NODEPOOL, status, 0.02, 5000)
 
     def count(self, decision: Decision) -> None:
-        self.metrics.count(POOL, decision, {one.name for one in decision.announcements})
+        self.metrics.count(POOL, decision, {one.name for one in decision.events})
 
     def scrape(self) -> Series:
         return _scraped(self.pod, self.metrics)
@@ -115,10 +115,10 @@ class Webhook:
     def __init__(self, pod: str) -> None:
         self.pod = pod
         self.metrics = Metrics()
-        self.evictions = Evictions()
+        self.evictions = EvictionMetrics()
         self.metrics.add(self.evictions)
         self.not_after: float | None = None
-        self.metrics.add(CertificateEnd(lambda: self.not_after))
+        self.metrics.add(CertificateExpiryMetric(lambda: self.not_after))
 
     def scrape(self) -> Series:
         return _scraped(self.pod, self.metrics)
@@ -169,7 +169,7 @@ class Story:
         for _ in range(minutes):
             self._clock.now += 60
             for replica in self.replicas:
-                replica.metrics.heard(POOL)
+                replica.metrics.mark_pool_seen(POOL)
                 replica.answer(status)
 
     def _scrape(self) -> Series:

@@ -104,7 +104,7 @@ def test_a_rollout_that_timed_out_is_told_for_an_hour(
     tmp_path: Path, outcome: Outcome, fired: list[Fired]
 ) -> None:
     story, _, second = begun()
-    second.rollouts.ended(outcome, timedelta(minutes=10))
+    second.rollouts.count_outcome(outcome, timedelta(minutes=10))
     story.minutes(2 * HOUR)
     judged(tmp_path, story, {29: [], 32: fired, 85: fired, 95: []})
 
@@ -115,7 +115,7 @@ def test_a_rollout_that_timed_out_before_a_new_replica_s_first_scrape_is_told_as
     story, *_ = begun()
     new = story.replica("hooks-3")
     new.pass_over(AT_REST)
-    new.rollouts.ended(Outcome.TIMEOUT, timedelta(minutes=10))
+    new.rollouts.count_outcome(Outcome.TIMEOUT, timedelta(minutes=10))
     story.minutes(2 * HOUR)
     judged(tmp_path, story, {29: [], 31: [TIMED_OUT], 85: [TIMED_OUT], 95: []})
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hooks.rotation.model.decision import Figures
+from hooks.rotation.model.decision import PoolGauges
 from tests.rules.alerting import AT_REST, HOUR, Fired, begun, judged, shown
 
 STATES = [
@@ -73,7 +73,7 @@ STATES = [
 
 @pytest.mark.parametrize(("bad", "good", "after", "fired"), STATES)
 def test_a_state_is_told_while_it_lasts(
-    tmp_path: Path, bad: Figures, good: Figures, after: int, fired: Fired
+    tmp_path: Path, bad: PoolGauges, good: PoolGauges, after: int, fired: Fired
 ) -> None:
     story, first, _ = begun(good)
     # Only one of the replicas has seen it.
@@ -89,13 +89,13 @@ def test_a_state_is_told_while_it_lasts(
     "figures",
     [
         pytest.param(replace(AT_REST, slack=timedelta(0)), id="no node has a deadline"),
-        pytest.param(Figures(slack=timedelta(minutes=5)), id="no policy governs the pool"),
+        pytest.param(PoolGauges(slack=timedelta(minutes=5)), id="no policy governs the pool"),
         pytest.param(
             replace(AT_REST, slack=timedelta(minutes=5), in_progress=True), id="its turn has come"
         ),
     ],
 )
-def test_a_near_deadline_that_needs_nobody_is_not_told(tmp_path: Path, figures: Figures) -> None:
+def test_a_near_deadline_that_needs_nobody_is_not_told(tmp_path: Path, figures: PoolGauges) -> None:
     story, *_ = begun(figures)
     story.minutes(30)
     judged(tmp_path, story, {59: []})

@@ -104,8 +104,8 @@ def test_a_window_that_shuts_before_one_rotation_may_be_over_is_long_enough(
     tmp_path: Path,
 ) -> None:
     bound = timedelta(days=1)
-    story, *_ = begun(replace(DUE, t_rot=bound))
-    shown(story, replace(IN_WINDOW, in_progress=False, t_rot=bound), Reason.NO_HEADROOM)
+    story, *_ = begun(replace(DUE, max_rotation_time=bound))
+    shown(story, replace(IN_WINDOW, in_progress=False, max_rotation_time=bound), Reason.NO_HEADROOM)
     story.minutes(HOUR)
     judged(tmp_path, story, {59: [], 60: [stalled("NoHeadroom", "31m 0s")]})
 

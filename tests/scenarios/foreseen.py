@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from forecast.model.life import Assumptions
-from forecast.model.plan import Plan, plan
-from forecast.snapshot import snapshot
+from forecast.model.plan import Plan, build_plan
+from forecast.model.simulated_node import Assumptions
+from forecast.snapshot import parse_snapshot
 from hooks import names
 from hooks.cli.documents import Document
 from simulator.verdict.history import Change
@@ -45,7 +45,7 @@ def foresee(stage: Stage, assumed: Assumptions) -> Plan:
         for one in stage.api.find(kind)
         if kind != "NodePool" or one["metadata"]["name"].startswith(stage.name)
     ]
-    return plan(snapshot(objects).fleet, stage.now().replace(microsecond=0), assumed)
+    return build_plan(parse_snapshot(objects).fleet, stage.now().replace(microsecond=0), assumed)
 
 
 def planned(made: Plan) -> list[Start]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from forecast.model.life import Assumptions
+from forecast.model.simulated_node import Assumptions
 from tests.scenarios.foreseen import foresee, happened, planned
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import policy, stamp

@@ -76,10 +76,10 @@ def _finalizers(one: Obj | None) -> object:
 
 
 def test_a_write_in_each_pass_is_no_idling(monkeypatch: pytest.MonkeyPatch) -> None:
-    carry_out = NodePoolSync.carry_out
+    decide_and_apply = NodePoolSync.decide_and_apply
 
     def chatter(self: NodePoolSync, obs: Observation, api: Api, request_id: str) -> Decision:
-        done = carry_out(self, obs, api, request_id)
+        done = decide_and_apply(self, obs, api, request_id)
         api.create_event("default", _event(f"noderotation-{request_id}"))
         return done
 
@@ -87,7 +87,7 @@ def test_a_write_in_each_pass_is_no_idling(monkeypatch: pytest.MonkeyPatch) -> N
         driver = surging(stage)
         driver.finish()
         idles(driver, 120.0)
-        monkeypatch.setattr(NodePoolSync, "carry_out", chatter)
+        monkeypatch.setattr(NodePoolSync, "decide_and_apply", chatter)
         with pytest.raises(AssertionError):
             idles(driver, 120.0)
 

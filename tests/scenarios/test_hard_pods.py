@@ -59,7 +59,7 @@ def test_recreate_stops_when_the_pods_crash_on_the_new_node(stage: Pools) -> Non
 def test_a_namespace_too_large_to_read_holds_no_other_node(
     stage: Pools, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reader, "TOO_MANY", 2)
+    monkeypatch.setattr(reader, "LIST_LIMIT", 2)
     stage.pool(Shape(grace=None))
     database = lodgers("pa", "db", "3", 1) | {"kind": "StatefulSet"}
     database["spec"] |= {"serviceName": "db", "podManagementPolicy": "Parallel"}

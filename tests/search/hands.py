@@ -17,7 +17,7 @@ from typing_extensions import override
 
 from hooks import names
 from hooks.cluster.errors import Conflict, NotFound
-from hooks.cluster.reader import LiveReader
+from hooks.cluster.reader import ApiReader
 from hooks.cluster.resources import Resource
 from hooks.rotation.model.objects import Claim, Node, Pod, Pool
 from tests.search.state import State, find
@@ -175,7 +175,7 @@ class Hands:
 
 
 @dataclass(frozen=True, slots=True)
-class Reads(LiveReader):
+class Reads(ApiReader):
     """The live reads, of values that have been read once already."""
 
     api: Hands

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from hooks import names
-from hooks.rotation.model.writes import DeleteCandidate, Reap
+from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
 from tests.search.hands import CLOCK, WORKLOADS, Hands
 from tests.search.state import Flight, Job, State, find
 from tests.search.things import Thing
@@ -67,8 +67,8 @@ def deleted(state: State, job: Job, claim: Thing) -> State:
     landing of that. Each was right when it looked. What counts then may be no success: an expiry,
     if the claim is gone before the next pass, or nothing.
     """
-    if not isinstance(job.write, DeleteCandidate):
-        assert isinstance(job.write, Reap)
+    if not isinstance(job.write, DeleteRotatedClaim):
+        assert isinstance(job.write, DeleteUnusedClaim)
         _reaped(state, claim, job.write.claim)
         return state
     pool, lane = state.pool, _lane(state, claim.name)
@@ -107,7 +107,7 @@ def _taken_back(state: State, lane: str) -> bool:
     return any(key in planned and planned[key] is None for key in keys)
 
 
-def _falls_back(state: State, write: DeleteCandidate, claim: Thing) -> None:
+def _falls_back(state: State, write: DeleteRotatedClaim, claim: Thing) -> None:
     expect(holds=is_open(state), promise="S1: a fallback outside the window")
     policy = write.policy
     allowed = policy.fallback and not policy.suspend and not policy.dry_run
@@ -289,7 +289,7 @@ def left(state: State) -> list[str]:
     going = pool is None or pool.deleting
     found: list[str] = []
     if pool is not None and not going:
-        found += [key for key in pool.notes if key.endswith(names.CLEARED_AT_THE_END)]
+        found += [key for key in pool.notes if key.endswith(names.ACTIVE_ROTATION_KEYS)]
         found += [pod.name for pod in state.pods if not pod.deleting]
     for host in state.nodes:
         found += [f"Node {host.name}: {mark}" for mark in MARKS if host.note(mark) is not None]

@@ -1,6 +1,6 @@
 """A pass in steps, each by the real software: decide, one write, the parts of the answer.
 
-What `NodePoolSync.carry_out` does in one go is cut here between any two of its calls, so that
+What `NodePoolSync.decide_and_apply` does in one go is cut here between any two of its calls, so that
 anything can come between: `decide` is called as it is, and each write goes
 through an `Applier` of its own, which keeps nothing between writes but the names of the Events
 that it counted. Then Metacontroller's part, in its order. What a step did is remembered by all
@@ -23,8 +23,8 @@ from hooks.rotation.model.objects import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write
 from hooks.rotation.reconcile import decide
-from hooks.rotation.state.annotations import merged
-from hooks.rotation.state.lanes import ends_the_pass, turns
+from hooks.rotation.state.annotations import merge_lane_changes
+from hooks.rotation.state.lanes import lanes_to_sync, must_end_sync
 from tests.search import judge
 from tests.search.around import removed
 from tests.search.hands import CLOCK, Effect, Reads
@@ -81,7 +81,7 @@ def begin(state: State, request: Groups) -> State:
     found = _BEGUN.recalled(
         (request, state.policy, state.phase),
         state,
-        lambda reader: _decided(request, (), turns(observation(state, request)), reader),
+        lambda reader: _decided(request, (), lanes_to_sync(observation(state, request)), reader),
     )
     return _turn(state, Flight(WRITING, *found, current=request.pool is state.pool))
 
@@ -97,7 +97,7 @@ def _next_lane(state: State, flight: Flight) -> Flight:
     """One lane's writes are over, and the next decides."""
     plan = flight.plan
     earlier = (*plan.earlier, flight.stopped or plan.decision)
-    if ends_the_pass(plan.obs, earlier[-1]):
+    if must_end_sync(plan.obs, earlier[-1]):
         *others, last = (stop(each, Reason.UNKNOWN_STATE) for each in plan.later)
         ended = _plan(plan.request, plan.later[-1:], last, (*earlier, *others))
         return flight._replace(jobs=(), plan=ended, stopped=None)
@@ -121,7 +121,7 @@ def _job(write: Write) -> Job:
 
 def _update(request: Groups, decisions: Sequence[Decision]) -> tuple[tuple[str, str | None], ...]:
     assert request.pool is not None
-    changes = sorted(merged(each.annotations for each in decisions).items())
+    changes = sorted(merge_lane_changes(each.annotations for each in decisions).items())
     return tuple((key, value) for key, value in changes if request.pool.note(key) != value)
 
 
@@ -136,7 +136,7 @@ def _plan(
         tuple(pod.name for pod in request.pods if not pod.deleting),
         obs.pool.anchor, obs.pool.anchor_uid, obs.pool.deleting,
         _update(request, earlier), [each.placeholder for each in earlier],
-        (hash(request), obs.now, obs.policies, len(later), ends_the_pass(obs, decision))
+        (hash(request), obs.now, obs.policies, len(later), must_end_sync(obs, decision))
         if later else None,
     )  # fmt: skip
     key = repr(rests_on)

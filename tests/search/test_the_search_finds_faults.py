@@ -69,7 +69,10 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., object]], .
     ),
     "a fallback is always fine": (
         "S1",
-        ((guards, "may_fall_back", _yes), (reconcile, "may_fall_back", _yes)),
+        (
+            (guards, "may_delete_without_successor", _yes),
+            (reconcile, "may_delete_without_successor", _yes),
+        ),
     ),
     "the claim guard lets all through": ("C1", ((apply, "claim_guard", _none),)),
     "the create guard lets all through": ("S4", ((placeholder, "create_guard", _none),)),

@@ -53,7 +53,7 @@ def test_between_two_there_is_a_rest_that_the_end_cuts_short() -> None:
     tasks(second.set)
     assert first.wait(10)
     assert not second.wait(0.2)
-    tasks.hurry()
+    tasks.stop_pausing()
     assert second.wait(10)
 
 

@@ -15,7 +15,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from gunicorn.glogging import Logger
 
 from hooks.server.certificates import CertificateFiles, Certificates
-from hooks.server.expiry import AGAIN, SOON
+from hooks.server.expiry import WARN_BEFORE_EXPIRY, WARNING_INTERVAL
 from tests.server.log import Log, kept
 from tests.server.tls_files import Pair, issued
 
@@ -123,7 +123,7 @@ def test_the_end_is_told_when_it_is_near_when_it_is_there_and_once_a_day(
             log.lines.clear()
     near, there = [ENDS.format(cert=made.cert)], [ENDED.format(cert=made.cert)]
     assert told == {-24 * day: near for day in range(7, 0, -1)} | dict.fromkeys((0, 24, 48), there)
-    assert (SOON, AGAIN) == (7 * 24 * 3600, 24 * 3600)
+    assert (WARN_BEFORE_EXPIRY, WARNING_INTERVAL) == (7 * 24 * 3600, 24 * 3600)
 
 
 def test_what_has_ended_is_told_when_it_is_loaded(tmp_path: Path, log: Log) -> None:

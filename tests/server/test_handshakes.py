@@ -17,7 +17,7 @@ from gunicorn.glogging import Logger
 from gunicorn.workers.gthread import TConn
 
 from hooks.server.certificates import CertificateFiles, Certificates
-from hooks.server.handshakes import MOST_HANDSHAKES, Handshakes
+from hooks.server.handshakes import MAX_HANDSHAKES, Handshakes
 from tests.server.tls_files import HOST, client, issued
 
 AUTHORITY = trustme.CA()
@@ -49,7 +49,7 @@ class Loop:
 
     def begin(self, ours: socket.socket) -> TConn:
         conn = TConn(Config(), ours, (HOST, 1), ADDRESS)
-        assert self.handshakes.concern(conn)
+        assert self.handshakes.needs_handshake(conn)
         self.handshakes.begin(conn)
         return conn
 
@@ -101,7 +101,7 @@ def test_a_handshake_waits_for_its_peer_to_speak_and_to_listen(
         assert (seen[0], seen[1]) == (EVENT_READ, EVENT_WRITE)
         with closing(conn.sock), pytest.raises(KeyError):
             loop.watched(conn)
-        assert not loop.handshakes.concern(conn)
+        assert not loop.handshakes.needs_handshake(conn)
 
 
 def test_a_peer_that_does_not_shake_hands_is_refused_and_still_watched(
@@ -117,13 +117,13 @@ def test_a_peer_that_does_not_shake_hands_is_refused_and_still_watched(
 
 
 def test_of_too_many_the_oldest_goes_and_all_go_in_time(loop: Loop) -> None:
-    pairs = [socket.socketpair() for _ in range(MOST_HANDSHAKES + 2)]
+    pairs = [socket.socketpair() for _ in range(MAX_HANDSHAKES + 2)]
     begun = [loop.begin(ours) for ours, _ in pairs]
     assert loop.gone == begun[:2]
     loop.handshakes.end_overdue()
     assert loop.gone == begun[:2]
-    loop.handshakes.hurry(0.01)
-    loop.handshakes.hurry(60)
+    loop.handshakes.shorten_deadlines(0.01)
+    loop.handshakes.shorten_deadlines(60)
     time.sleep(0.02)
     loop.handshakes.end_overdue()
     assert (loop.gone, loop.done, loop.refused) == (begun, [], [])
@@ -133,7 +133,7 @@ def test_of_too_many_the_oldest_goes_and_all_go_in_time(loop: Loop) -> None:
 
 
 def test_one_that_gave_way_in_the_same_round_is_left_alone(loop: Loop) -> None:
-    pairs = [socket.socketpair() for _ in range(MOST_HANDSHAKES + 1)]
+    pairs = [socket.socketpair() for _ in range(MAX_HANDSHAKES + 1)]
     begun = [loop.begin(ours) for ours, _ in pairs[:-1]]
     pairs[0][1].sendall(b"hello")
     ((key, _),) = loop.poller.select(1)
@@ -149,4 +149,4 @@ def test_one_that_gave_way_in_the_same_round_is_left_alone(loop: Loop) -> None:
 def test_only_connections_of_its_address_concern_it(loop: Loop) -> None:
     ours, theirs = socket.socketpair()
     with closing(ours), closing(theirs):
-        assert not loop.handshakes.concern(TConn(Config(), ours, (HOST, 1), (HOST, 8080)))
+        assert not loop.handshakes.needs_handshake(TConn(Config(), ours, (HOST, 1), (HOST, 8080)))

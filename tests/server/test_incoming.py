@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from gunicorn.http.errors import LimitRequestLine
 
-from hooks.server.incoming import LARGEST_HEAD, LONGEST_SIZE, Incoming, Progress
-from hooks.server.reading import PIECE, BufferedRequest
-from hooks.server.refusals import refusal
+from hooks.server.error_responses import build_error_response
+from hooks.server.incoming import MAX_CHUNK_SIZE_LINE, MAX_HEADER_BYTES, IncomingRequest, Progress
+from hooks.server.reading import PARSER_READ_BYTES, BufferedRequest
 from hooks.server.threads import Body
 
 LIMIT = 20
@@ -17,8 +17,8 @@ CHUNKED = b"Transfer-Encoding: chunked\r\n\r\n"
 PARTIAL, READY, OVERLONG = Progress.PARTIAL, Progress.READY, Progress.OVERLONG
 
 
-def incoming() -> Incoming:
-    return Incoming(0.0, LIMIT, lambda token: token == b"s3cret")
+def incoming() -> IncomingRequest:
+    return IncomingRequest(0.0, LIMIT, lambda token: token == b"s3cret")
 
 
 WHOLE = {
@@ -78,10 +78,10 @@ def test_a_body_that_will_be_refused_is_not_waited_for(data: bytes) -> None:
 @pytest.mark.parametrize(
     ("beginning", "longest"),
     [
-        (b"", LARGEST_HEAD),
-        (POST + TOKEN + b"X: ", LARGEST_HEAD - len(POST + TOKEN + b"X: ")),
-        (POST + TOKEN + CHUNKED, LONGEST_SIZE),
-        (POST + TOKEN + CHUNKED + b"0", LARGEST_HEAD),
+        (b"", MAX_HEADER_BYTES),
+        (POST + TOKEN + b"X: ", MAX_HEADER_BYTES - len(POST + TOKEN + b"X: ")),
+        (POST + TOKEN + CHUNKED, MAX_CHUNK_SIZE_LINE),
+        (POST + TOKEN + CHUNKED + b"0", MAX_HEADER_BYTES),
     ],
 )
 def test_what_has_no_end_is_overlong(beginning: bytes, longest: int) -> None:
@@ -102,7 +102,7 @@ def test_what_has_no_end_is_overlong(beginning: bytes, longest: int) -> None:
 def test_whether_a_sender_asks_first_is_seen(header: bytes, asks: bool) -> None:
     made = incoming()
     made.add(POST + TOKEN + header + b"Content-Length: 3\r\n\r\n")
-    assert made.asks_first is asks
+    assert made.expects_continue is asks
 
 
 def test_where_everyone_may_call_a_body_is_waited_for_without_a_token() -> None:
@@ -112,7 +112,7 @@ def test_where_everyone_may_call_a_body_is_waited_for_without_a_token() -> None:
         asked.append(token)
         return True
 
-    made = Incoming(0.0, LIMIT, admits)
+    made = IncomingRequest(0.0, LIMIT, admits)
     data = POST + b"Content-Length: 3\r\n\r\n"
     assert [made.add(data), made.add(b"ab"), made.add(b"c")] == [PARTIAL, PARTIAL, READY]
     assert asked == [None]
@@ -134,15 +134,15 @@ def test_a_body_in_chunks_is_too_large_as_soon_as_a_chunk_says_so(data: bytes) -
 def test_what_is_held_is_what_came_of_a_body_that_is_waited_for() -> None:
     made = incoming()
     made.add(POST + TOKEN + b"X: " + b"x" * 9999)
-    before = made.held
+    before = made.buffered_bytes
     made.add(b"\r\nContent-Length: 3\r\n\r\nab")
-    assert (before, made.held) == (0, len(made.data))
+    assert (before, made.buffered_bytes) == (0, len(made.data))
 
 
 def test_a_thread_reads_what_is_there_and_waits_for_nothing() -> None:
-    request = BufferedRequest(bytearray(b"x" * PIECE + b"y"), 12.5)
+    request = BufferedRequest(bytearray(b"x" * PARSER_READ_BYTES + b"y"), 12.5)
     seen = [(len(next(request)), request.unread, request.rest()) for _ in range(2)]
-    assert seen == [(PIECE, 1, b"y"), (1, 0, b"")]
+    assert seen == [(PARSER_READ_BYTES, 1, b"y"), (1, 0, b"")]
     for _ in range(2):
         with pytest.raises(ConnectionResetError, match="isn't waited for"):
             next(request)
@@ -160,7 +160,7 @@ def test_malformed_framing_is_a_value_error() -> None:
 
 
 def test_a_defect_tells_nothing() -> None:
-    head, _, body = refusal(KeyError("secret detail")).partition(b"\r\n\r\n")
+    head, _, body = build_error_response(KeyError("secret detail")).partition(b"\r\n\r\n")
     assert head.startswith(b"HTTP/1.1 500 Internal Server Error\r\n")
     assert body == (
         b'{"error": {"code": "Internal", "field": "", "message": "a defect; the log tells more"}}'

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from hooks.rotation.model.quantity import parse_quantity
-from hooks.server.process import options
+from hooks.server.process import gunicorn_options
 from hooks.settings import read_settings
 from tests.server.peers import answer_of, trickle
 from tests.server.plain import HEAD, LIMIT, READ_TIME, THREADS, TOKEN, Server, request, serving
@@ -244,7 +244,7 @@ def test_a_connection_that_waited_when_it_stopped_is_served(tmp_path: Path) -> N
 
 
 def test_a_slow_pass_never_looks_like_a_dead_worker() -> None:
-    made = options(read_settings({"NODEROTATION_TOKEN_FILE": "x"}))
+    made = gunicorn_options(read_settings({"NODEROTATION_TOKEN_FILE": "x"}))
     assert (made["workers"], made["timeout"], made["graceful_timeout"]) == (1, 0, 15)
 
 
@@ -254,7 +254,7 @@ def test_a_slow_pass_never_looks_like_a_dead_worker() -> None:
 def test_what_is_held_of_unfinished_requests_goes_by_the_largest_body(
     limit: str, held: str
 ) -> None:
-    made = options(
+    made = gunicorn_options(
         read_settings({"NODEROTATION_TOKEN_FILE": "x", "NODEROTATION_BODY_LIMIT": limit})
     )
-    assert getattr(made["worker_class"], "held", None) == parse_quantity(held)
+    assert getattr(made["worker_class"], "buffer_limit", None) == parse_quantity(held)

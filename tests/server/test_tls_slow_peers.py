@@ -13,8 +13,8 @@ from select import select
 
 import pytest
 
-from hooks.server.limits import MOST_AT_FIRST, MOST_AT_OTHERS
-from hooks.server.process import CONNECTIONS, HELD
+from hooks.server.limits import MAX_WAITING_ON_MAIN_ADDRESS, MAX_WAITING_ON_OTHER_ADDRESSES
+from hooks.server.process import BUFFER_LIMIT_BOUNDS, MAX_CONNECTIONS
 from tests.server.peers import answer_of, trickle
 from tests.server.secure import (
     HANDSHAKE_TIME,
@@ -76,7 +76,7 @@ def test_peers_that_trickle_are_cut_off(tmp_path: Path) -> None:
 
 def test_any_number_of_handshakes_that_never_end_keeps_nobody_out(server: Server) -> None:
     with ExitStack() as peers:
-        for _ in range(CONNECTIONS + THREADS + 50):
+        for _ in range(MAX_CONNECTIONS + THREADS + 50):
             peers.enter_context(closing(sent(server.connect_raw(), hello()[:50])))
         assert server.ask()["scheme"] == "https"
         with closing(server.connect_plain()) as peer:
@@ -119,7 +119,7 @@ def test_when_too_much_is_held_the_largest_goes_and_all_others_are_served(server
     with ExitStack() as peers:
         largest = [
             peers.enter_context(closing(sent(server.connect(), request(body=b"x" * LIMIT)[:-1])))
-            for _ in range(HELD[0] // LIMIT + 5)
+            for _ in range(BUFFER_LIMIT_BOUNDS[0] // LIMIT + 5)
         ]
         halves = [
             peers.enter_context(closing(sent(server.connect(), HALF))) for _ in range(4 * THREADS)
@@ -161,7 +161,7 @@ def test_when_too_much_waits_for_a_thread_only_what_is_little_joins_it(
         gate.wait_for(THREADS)
         large = [
             peers.enter_context(closing(sent(server.connect(), request(body=b"x" * LIMIT))))
-            for _ in range(HELD[0] // LIMIT + more)
+            for _ in range(BUFFER_LIMIT_BOUNDS[0] // LIMIT + more)
         ]
         little = peers.enter_context(closing(sent(server.connect(), request())))
         # While no thread is free only a refusal comes.
@@ -198,11 +198,14 @@ def test_peers_that_do_nothing_keep_nobody_out(
 ) -> None:
     with serving(tmp_path, *PATIENT) as server, ExitStack() as peers:
         first = peers.enter_context(closing(kept(server.connect())))
-        for _ in range(CONNECTIONS + THREADS + 30):
+        for _ in range(MAX_CONNECTIONS + THREADS + 30):
             peers.enter_context(closing(fill(server.connect())))
         assert_all_is_answered(server)
         assert first.recv(1) == b""
-        assert server.ask()["files"] < MOST_AT_FIRST + MOST_AT_OTHERS + 50
+        assert (
+            server.ask()["files"]
+            < MAX_WAITING_ON_MAIN_ADDRESS + MAX_WAITING_ON_OTHER_ADDRESSES + 50
+        )
         assert unexpected(server) == []
 
 
@@ -210,7 +213,7 @@ def test_those_of_the_plain_port_take_room_of_each_other_only(tmp_path: Path) ->
     with serving(tmp_path, *PATIENT) as server, ExitStack() as peers:
         secure = peers.enter_context(closing(kept(server.connect())))
         first = peers.enter_context(closing(kept(server.connect_plain())))
-        for _ in range(MOST_AT_OTHERS + 30):
+        for _ in range(MAX_WAITING_ON_OTHER_ADDRESSES + 30):
             peer = peers.enter_context(closing(server.connect_plain()))
             answer_of(sent(peer, b"hello\r\n\r\n"))
         assert first.recv(1) == b""

@@ -52,8 +52,8 @@ class Watched(NodePoolSync):
     decided: tuple[Decision, ...] = ()
 
     @override
-    def carry_out(self, obs: Observation, api: Api, request_id: str) -> Decision:
-        self.decided += (super().carry_out(obs, api, request_id),)
+    def decide_and_apply(self, obs: Observation, api: Api, request_id: str) -> Decision:
+        self.decided += (super().decide_and_apply(obs, api, request_id),)
         return self.decided[-1]
 
     def decision(self) -> Json:

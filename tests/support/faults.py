@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from hooks.cluster import errors
-from hooks.rotation.model.reader import TooMany, Unanswered
+from hooks.rotation.model.reader import ListTooLongError, ReadError
 from tests.support.live import Json, Live
 
 
@@ -60,7 +60,7 @@ def _raise(error: str) -> str | None:
     if error == "Lost":
         return "after"
     if error:
-        kind: type[Unanswered] = TooMany if error == "TooMany" else getattr(errors, error)
+        kind: type[ReadError] = ListTooLongError if error == "TooMany" else getattr(errors, error)
         message = "as the case says"
         raise kind(message)
     return None

@@ -266,7 +266,7 @@ class Striking:
             self.made.append(name)
         fault = self._due(kind, moment)
         if fault is not None:
-            self._carry_out(fault, kind, name)
+            self._decide_and_apply(fault, kind, name)
         self.there = kind == EVENT and moment == BEFORE and name in self.run.cluster.events
 
     def _due(self, kind: str, moment: str) -> Fault | None:
@@ -284,7 +284,7 @@ class Striking:
             return own.fault
         return None
 
-    def _carry_out(self, fault: Fault, kind: str, name: str) -> None:
+    def _decide_and_apply(self, fault: Fault, kind: str, name: str) -> None:
         self.struck = True
         events = self.run.cluster.events
         match fault:

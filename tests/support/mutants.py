@@ -113,7 +113,7 @@ MUTANTS = (
             Substitution(
                 "hooks/rotation/steps/placeholder.py",
                 "    if not node.unschedulable and not node.avoided:\n"
-                "        return Listed(None, Reason.SURGE_PENDING)\n",
+                "        return DesiredPlaceholder(None, Reason.SURGE_PENDING)\n",
                 "",
             ),
         ),
@@ -126,19 +126,19 @@ MUTANTS = (
                 "hooks/rotation/steps/drain.py",
                 "        Step.DELETE,\n        Reason.DRAIN_STARTED,\n",
                 "        Step.DELETE,\n        Reason.DRAIN_STARTED,\n"
-                "        placeholder=rotation.view.kept,\n",
+                "        placeholder=rotation.view.kept_placeholder,\n",
             ),
             Substitution(
                 "hooks/rotation/steps/drain.py",
                 "            Step.RESUME_DELETE,\n            Reason.DRAIN_STARTED,\n",
                 "            Step.RESUME_DELETE,\n            Reason.DRAIN_STARTED,\n"
-                "            placeholder=rotation.view.kept,\n",
+                "            placeholder=rotation.view.kept_placeholder,\n",
             ),
             Substitution(
                 "hooks/rotation/steps/drain.py",
                 "        Reason.DRAIN_STUCK if stuck else Reason.DRAINING,\n",
                 "        Reason.DRAIN_STUCK if stuck else Reason.DRAINING,\n"
-                "        placeholder=rotation.view.kept,\n",
+                "        placeholder=rotation.view.kept_placeholder,\n",
             ),
         ),
         blocked=True,

@@ -12,18 +12,18 @@ from typing import Final
 from typing_extensions import override
 
 from hooks import names
-from hooks.cluster.reader import LiveReader
+from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import Api
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.objects import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
-    Announce,
-    DeleteCandidate,
+    DeleteRotatedClaim,
+    DeleteUnusedClaim,
+    EmitEvent,
     PatchClaim,
-    Protect,
-    Reap,
-    Unprotect,
+    ProtectNode,
+    UnprotectNode,
     Write,
 )
 from hooks.rotation.reconcile import decide
@@ -91,12 +91,12 @@ class Noted(NodePoolSync):
         self.decided = None
 
     @override
-    def carry_out(self, obs: Observation, api: Api, request_id: str) -> Decision:
-        own, earlier = decide(obs, LiveReader(api, self.settings.namespace)), self.decided
+    def decide_and_apply(self, obs: Observation, api: Api, request_id: str) -> Decision:
+        own, earlier = decide(obs, ApiReader(api, self.settings.namespace)), self.decided
         self.decided = (
             own if earlier is None else replace(earlier, writes=earlier.writes + own.writes)
         )
-        return super().carry_out(obs, api, request_id)
+        return super().decide_and_apply(obs, api, request_id)
 
 
 def record(journey: Journey) -> tuple[Run, list[Passed]]:
@@ -121,7 +121,7 @@ def _points(run: Run, decision: Decision, before: Run) -> list[Point]:
     anchor = before.cluster.notes().get(names.ACTIVE_ROTATION)
     seen = run.striking.seen if run.striking is not None else []
     planned = iter(decision.writes)
-    counting = {write.name for write in decision.writes if isinstance(write, Announce)}
+    counting = {write.name for write in decision.writes if isinstance(write, EmitEvent)}
     found: list[Point] = []
     for index, (kind, name) in enumerate(seen):
         step, what = decision.step.value, kind
@@ -141,13 +141,13 @@ def _may_be(write: Write, kind: str, name: str) -> bool:
     match write:
         case PatchClaim(claim):
             return (kind, name) == (CLIENT[0], claim)
-        case Protect(node) | Unprotect(node):
+        case ProtectNode(node) | UnprotectNode(node):
             return (kind, name) == (CLIENT[1], node)
-        case DeleteCandidate():
+        case DeleteRotatedClaim():
             return (kind, name) == (CLIENT[2], write.claim)
-        case Reap():
+        case DeleteUnusedClaim():
             return kind == CLIENT[2]
-        case Announce():
+        case EmitEvent():
             return (kind, name) == (CLIENT[3], write.name)
 
 
@@ -156,7 +156,7 @@ def _step_of(write: Write, decision: Decision, anchor: str | None) -> str:
     match write:
         case PatchClaim() if not write.guard.anchored:
             return STRAYS
-        case Unprotect(_, claim) if claim != anchor:
+        case UnprotectNode(_, claim) if claim != anchor:
             return STRAYS
         case _:
             return decision.step.value

@@ -266,7 +266,9 @@ class Walk:
 
     def left(self) -> list[str]:
         """What of a rotation is still on the cluster, apart from what only Karpenter can end."""
-        found: list[str] = [key for key in names.CLEARED_AT_THE_END if key in self.cluster.notes()]
+        found: list[str] = [
+            key for key in names.ACTIVE_ROTATION_KEYS if key in self.cluster.notes()
+        ]
         for name, host in self.cluster.objects[NODE].items():
             notes = self.cluster.notes(host)
             found += [f"Node {name}: {mark}" for mark in MARKS if mark in notes]

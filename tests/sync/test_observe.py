@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 from typing import TypeVar
 
 from hooks.protocol.nodepool_request import SyncRequest, parse_sync
-from hooks.rotation.model.objects import Examined, Observation, Pod
+from hooks.rotation.model.objects import NodeCheckResult, Observation, Pod
 from hooks.sync.observe import observe
 from tests.protocol.recorded import body, syncs
 
@@ -28,7 +28,7 @@ def seen(request: SyncRequest, *, suspended: bool = False) -> Observation:
         suspended=suspended,
         namespace=NAMESPACE,
         image="registry.example/pause:1",
-        examined={"uid-1": Examined(workloads=frozenset({"web"}))},
+        examined={"uid-1": NodeCheckResult(workloads=frozenset({"web"}))},
     )
 
 
@@ -45,7 +45,7 @@ def test_everything_of_the_request_and_the_settings_is_there() -> None:
         suspended=True,
         namespace=NAMESPACE,
         image="registry.example/pause:1",
-        examined={"uid-1": Examined(workloads=frozenset({"web"}))},
+        examined={"uid-1": NodeCheckResult(workloads=frozenset({"web"}))},
     )
     assert (len(observation.claims), len(observation.nodes), len(observation.placeholders)) == (
         6,

@@ -10,7 +10,7 @@ import pytest
 
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.reasons import Reason
-from hooks.sync.nodepool import render, seconds
+from hooks.sync.nodepool import render, to_seconds
 
 
 @pytest.mark.parametrize(
@@ -23,8 +23,8 @@ from hooks.sync.nodepool import render, seconds
     ],
 )
 def test_whole_seconds_are_integers(span: timedelta, number: str) -> None:
-    assert repr(seconds(span)) == number
-    body = render(Decision(Step.AWAIT_SUCCESSOR, Reason.FROZEN, look_again=span))
+    assert repr(to_seconds(span)) == number
+    body = render(Decision(Step.AWAIT_SUCCESSOR, Reason.FROZEN, resync_after=span))
     assert body == f'{{"attachments":[],"resyncAfterSeconds":{number}}}'.encode()
 
 

@@ -15,7 +15,7 @@ from hooks import names
 from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.cluster.errors import Unavailable
-from hooks.cluster.verbs import EVENT_TIME, Verbs
+from hooks.cluster.verbs import EVENT_TIMEOUT, ApiClient
 from hooks.sync.nodepool import NodePoolSync
 from hooks.telemetry.metrics import Metrics
 from tests.cluster.kubeconfigs import kubeconfig
@@ -112,7 +112,7 @@ def test_a_hanging_event_api_holds_a_pass_up_for_a_second_and_soon_no_more(tmp_p
     server.rules.append(lambda seen: Reply(201, {}, wait=LONG) if seen.method == "POST" else None)
     connection = connect(find_access(kubeconfig(tmp_path, server.url, {})))
     now = datetime.fromisoformat(fixture.now)
-    hook = NodePoolSync(settings_from({}), Verbs(connection).within, lambda: now)
+    hook = NodePoolSync(settings_from({}), ApiClient(connection).within, lambda: now)
     tried = []
     begin = monotonic()
     for _ in range(3):
@@ -123,7 +123,7 @@ def test_a_hanging_event_api_holds_a_pass_up_for_a_second_and_soon_no_more(tmp_p
     server.stop()
     assert tried == [1, 2, 2]
     # Each had the time of an Event, not that of the pass.
-    assert took >= 2 * EVENT_TIME
+    assert took >= 2 * EVENT_TIMEOUT
     assert not server.was_waited_for
 
 

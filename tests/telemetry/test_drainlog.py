@@ -24,7 +24,7 @@ def lines_of(*verdicts: Verdict, log: DrainLog | None = None) -> list[Any]:
     used = log or DrainLog()
     with capture_logs() as lines:
         for verdict in verdicts:
-            used.answered("shop", "web-1", verdict, "r1")
+            used.log_eviction("shop", "web-1", verdict, "r1")
     return list(lines)
 
 
@@ -76,11 +76,11 @@ def test_other_words_are_news() -> None:
 
 
 def test_the_memory_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "LONGEST_MEMORY", 2)
+    monkeypatch.setattr(module, "LOG_CACHE_SIZE", 2)
     log = DrainLog()
     with capture_logs() as lines:
         for pod in ("a", "b", "c", "a", "c"):
-            log.answered("shop", pod, WAITS, "r1")
+            log.log_eviction("shop", pod, WAITS, "r1")
     assert [line["pod"] for line in lines] == ["a", "b", "c", "a"]
 
 
@@ -93,7 +93,7 @@ def test_long_words_cost_no_memory() -> None:
 
 def test_a_rollout_that_began() -> None:
     with capture_logs() as lines:
-        DrainLog().rolled("shop/web", Stage.ROLLS, "2026-11-29T20:00:00Z", "r1")
+        DrainLog().log_rollout_started("shop/web", Stage.ROLLS, "2026-11-29T20:00:00Z", "r1")
     assert lines == [
         {
             "event": "rollout started",
@@ -121,8 +121,8 @@ def test_a_rollout_that_began() -> None:
 def test_an_end(outcome: Outcome, event: str, level: str) -> None:
     log = DrainLog()
     with capture_logs() as lines:
-        log.ended("shop/web", Stage.COMPLETED, outcome, timedelta(seconds=20.5), "r1")
-        log.ended("shop/web", Stage.COMPLETED, outcome, None, "r1")
+        log.log_rollout_ended("shop/web", Stage.COMPLETED, outcome, timedelta(seconds=20.5), "r1")
+        log.log_rollout_ended("shop/web", Stage.COMPLETED, outcome, None, "r1")
     first, second = lines
     assert (first["event"], first["log_level"], first["took"]) == (event, level, 20.5)
     assert "took" not in second
@@ -132,7 +132,7 @@ def test_a_finding_is_told_when_it_is_new() -> None:
     log = DrainLog()
     with capture_logs() as lines:
         for finding in (ODD, ODD, Finding(Code.TIMEOUT_INVALID, "is another"), ODD):
-            log.found("shop/web", (finding,), "r1")
+            log.log_findings("shop/web", (finding,), "r1")
     assert [line["message"] for line in lines] == ["is no duration", "is another", "is no duration"]
     assert lines[0] == {
         "event": "annotation unusable",

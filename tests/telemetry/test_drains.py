@@ -11,7 +11,12 @@ from prometheus_client.registry import Collector
 from hooks.cluster import errors
 from hooks.cluster.drain import DrainApi
 from hooks.drain.reasons import Answer, Outcome, Reason
-from hooks.telemetry.drains import ROLLOUT_BOUNDS, CountedDrainApi, Evictions, Rollouts
+from hooks.telemetry.drain_metrics import (
+    ROLLOUT_BOUNDS,
+    CountedDrainApi,
+    EvictionMetrics,
+    RolloutMetrics,
+)
 from hooks.telemetry.metrics import Metrics
 from tests.support.live import Json
 from tests.support.singleton import cluster, deployment, evicted, replica_set
@@ -34,7 +39,7 @@ def series(collector: Collector, name: str) -> dict[tuple[str, ...], float]:
 
 
 def test_each_answer_is_counted_by_its_reason_and_begins_with_zero() -> None:
-    evictions = Evictions()
+    evictions = EvictionMetrics()
     before = series(evictions, "gracefuldrain_evictions_total")
     denials = {"PodNotRead", "IsSuccessor", "RolloutInProgress", "RolloutAdopted",
                "RolloutRequested"}  # fmt: skip
@@ -43,11 +48,11 @@ def test_each_answer_is_counted_by_its_reason_and_begins_with_zero() -> None:
         ("allow", "PodNotRead"): 0,
         **{("deny" if reason in denials else "allow", reason.value): 0 for reason in Reason},
     }
-    evictions.answered(Answer.DENY, Reason.ROLLOUT_REQUESTED)
-    evictions.answered(Answer.DENY, Reason.ROLLOUT_IN_PROGRESS)
-    evictions.answered(Answer.DENY, Reason.ROLLOUT_IN_PROGRESS)
+    evictions.count_response(Answer.DENY, Reason.ROLLOUT_REQUESTED)
+    evictions.count_response(Answer.DENY, Reason.ROLLOUT_IN_PROGRESS)
+    evictions.count_response(Answer.DENY, Reason.ROLLOUT_IN_PROGRESS)
     # After a while of failing reads it is allowed.
-    evictions.answered(Answer.ALLOW, Reason.POD_NOT_READ)
+    evictions.count_response(Answer.ALLOW, Reason.POD_NOT_READ)
     after = series(evictions, "gracefuldrain_evictions_total")
     assert {labels: value for labels, value in after.items() if value} == {
         ("deny", "RolloutRequested"): 1,
@@ -57,11 +62,11 @@ def test_each_answer_is_counted_by_its_reason_and_begins_with_zero() -> None:
 
 
 def test_each_end_is_counted_and_begins_with_zero() -> None:
-    rollouts = Rollouts()
+    rollouts = RolloutMetrics()
     assert series(rollouts, "gracefuldrain_rollouts_total") == {(one.value,): 0 for one in Outcome}
-    rollouts.ended(Outcome.COMPLETED, timedelta(seconds=20))
-    rollouts.ended(Outcome.TIMEOUT, timedelta(minutes=10))
-    rollouts.ended(Outcome.SCALED, None)
+    rollouts.count_outcome(Outcome.COMPLETED, timedelta(seconds=20))
+    rollouts.count_outcome(Outcome.TIMEOUT, timedelta(minutes=10))
+    rollouts.count_outcome(Outcome.SCALED, None)
     shown = series(rollouts, "gracefuldrain_rollouts_total")
     assert {labels for labels, value in shown.items() if value} == {
         ("completed",),
@@ -71,12 +76,12 @@ def test_each_end_is_counted_and_begins_with_zero() -> None:
 
 
 def test_only_what_was_completed_has_a_duration() -> None:
-    rollouts = Rollouts()
+    rollouts = RolloutMetrics()
     name = "gracefuldrain_rollout_duration_seconds"
     assert series(rollouts, f"{name}_count") == {(): 0}
-    rollouts.ended(Outcome.COMPLETED, timedelta(seconds=20))
-    rollouts.ended(Outcome.COMPLETED, None)
-    rollouts.ended(Outcome.TIMEOUT, timedelta(minutes=10))
+    rollouts.count_outcome(Outcome.COMPLETED, timedelta(seconds=20))
+    rollouts.count_outcome(Outcome.COMPLETED, None)
+    rollouts.count_outcome(Outcome.TIMEOUT, timedelta(minutes=10))
     assert series(rollouts, f"{name}_count") == {(): 1}
     assert series(rollouts, f"{name}_sum") == {(): 20}
     buckets = series(rollouts, f"{name}_bucket")

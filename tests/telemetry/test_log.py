@@ -10,10 +10,10 @@ from collections.abc import Iterator
 import pytest
 import structlog
 
-from hooks.rotation.model.decision import Decision, Report, Step
+from hooks.rotation.model.decision import Decision, LogLine, Step
 from hooks.rotation.model.reasons import Reason
 from hooks.telemetry import log
-from hooks.telemetry.log import Journal, configure
+from hooks.telemetry.log import SyncLog, configure
 
 NOBODY: frozenset[str] = frozenset()
 
@@ -30,13 +30,13 @@ def _lines(out: io.StringIO) -> list[dict[str, object]]:
     return [json.loads(line) for line in out.getvalue().splitlines()]
 
 
-def _decision(*reports: Report, claim: str | None = "old") -> Decision:
+def _decision(*reports: LogLine, claim: str | None = "old") -> Decision:
     return Decision(Step.AWAIT_SUCCESSOR, Reason.SURGE_PENDING, claim=claim, reports=reports)
 
 
 def test_a_line_is_one_json_object_with_the_fixed_keys(out: io.StringIO) -> None:
-    report = Report("drain started", (("node", "n\n1"), ("passed_over", {"tooYoung": 2})))
-    Journal().record("api", _decision(report), NOBODY, "r-1")
+    report = LogLine("drain started", (("node", "n\n1"), ("passed_over", {"tooYoung": 2})))
+    SyncLog().record("api", _decision(report), NOBODY, "r-1")
     (line,) = _lines(out)
     moment = line.pop("ts")
     assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", str(moment))
@@ -57,14 +57,14 @@ def test_a_line_is_one_json_object_with_the_fixed_keys(out: io.StringIO) -> None
 def test_the_threshold(level: str, written: int) -> None:
     stream = io.StringIO()
     configure(level, stream)
-    Journal().record("api", _decision(Report("x")), NOBODY, "")
+    SyncLog().record("api", _decision(LogLine("x")), NOBODY, "")
     structlog.reset_defaults()
     assert len(_lines(stream)) == written
 
 
 def test_what_an_event_counts_is_told_by_whoever_created_it(out: io.StringIO) -> None:
-    journal = Journal()
-    report = Report("rotation complete", once="event-1")
+    journal = SyncLog()
+    report = LogLine("rotation complete", once="event-1")
     journal.record("api", _decision(report), frozenset({"event-2"}), "")
     assert _lines(out) == []
     journal.record("api", _decision(report), frozenset({"event-1"}), "")
@@ -72,10 +72,10 @@ def test_what_an_event_counts_is_told_by_whoever_created_it(out: io.StringIO) ->
 
 
 def test_a_level_is_told_on_change_only(out: io.StringIO) -> None:
-    journal = Journal()
+    journal = SyncLog()
 
     def tell(pool: str, why: str, claim: str | None = "old") -> None:
-        report = Report("no candidate", (("why", why),), on_change=True)
+        report = LogLine("no candidate", (("why", why),), on_change=True)
         journal.record(pool, _decision(report, claim=claim), NOBODY, "")
 
     for pool, why in (("api", "Frozen"), ("api", "Frozen"), ("web", "Frozen"), ("api", "Frozen"),
@@ -94,11 +94,11 @@ def test_a_level_is_told_on_change_only(out: io.StringIO) -> None:
 
 def test_several_levels_of_one_kind_stand_for_themselves(out: io.StringIO) -> None:
     """Two unreadable annotations must not take turns for ever."""
-    journal = Journal()
+    journal = SyncLog()
 
-    def report(key: str) -> Report:
+    def report(key: str) -> LogLine:
         fields = (("nodeclaim", f"{key}-claim"), ("reason", "MalformedState"), ("annotation", key))
-        return Report("malformed state", fields, on_change=True, about=key)
+        return LogLine("malformed state", fields, on_change=True, about=key)
 
     for claim in ("old", "old", "other"):
         journal.record("api", _decision(report("a"), report("b"), claim=claim), NOBODY, "")
@@ -107,11 +107,11 @@ def test_several_levels_of_one_kind_stand_for_themselves(out: io.StringIO) -> No
 
 
 def test_the_memory_is_bounded(out: io.StringIO, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(log, "LONGEST_MEMORY", 2)
-    journal = Journal()
+    monkeypatch.setattr(log, "LOG_CACHE_SIZE", 2)
+    journal = SyncLog()
 
     def tell(pool: str) -> None:
-        journal.record(pool, _decision(Report("x", on_change=True)), NOBODY, "")
+        journal.record(pool, _decision(LogLine("x", on_change=True)), NOBODY, "")
 
     for pool in ("a", "b", "a", "c", "a", "b"):
         tell(pool)
@@ -121,11 +121,11 @@ def test_the_memory_is_bounded(out: io.StringIO, monkeypatch: pytest.MonkeyPatch
 
 def test_a_text_that_others_reword_is_no_news(out: io.StringIO) -> None:
     """The scheduler counts its nodes anew in each message; the level stays the same."""
-    journal = Journal()
+    journal = SyncLog()
     told = (("old", "0/5 nodes"), ("old", "0/6 nodes"), ("next", "0/6 nodes"))
     for claim, message in told:
         fields = (("message", message),)
-        report = Report("placeholder unschedulable", fields, on_change=True, level="x")
+        report = LogLine("placeholder unschedulable", fields, on_change=True, change_key="x")
         journal.record("api", _decision(report, claim=claim), NOBODY, "")
     lines = [(line["nodeclaim"], line["message"]) for line in _lines(out)]
     assert lines == [told[0], told[2]]
@@ -134,8 +134,8 @@ def test_a_text_that_others_reword_is_no_news(out: io.StringIO) -> None:
 def test_what_people_should_look_at_stays_when_only_warnings_are_logged() -> None:
     stream = io.StringIO()
     configure("warning", stream)
-    reports = (Report("attempt failed", warning=True), Report("drain started"))
-    Journal().record("api", _decision(*reports), NOBODY, "")
+    reports = (LogLine("attempt failed", warning=True), LogLine("drain started"))
+    SyncLog().record("api", _decision(*reports), NOBODY, "")
     structlog.reset_defaults()
     assert [(line["event"], line["level"]) for line in _lines(stream)] == [
         ("attempt failed", "warning")

@@ -10,26 +10,26 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from hooks.drain.reasons import Outcome
-from hooks.rotation.model.decision import Decision, Figures, Step
+from hooks.rotation.model.decision import Decision, PoolGauges, Step
 from hooks.rotation.model.objects import Malformed
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
+from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import (
     DRAIN,
     EXPIRED,
     FAILURE,
     FALLBACK,
-    NOTHING,
+    NOT_COUNTED,
     SUCCESS,
     SURGE_WAIT,
 )
 from hooks.telemetry import definitions
-from hooks.telemetry.drains import Rollouts
-from hooks.telemetry.gauges import gauges
+from hooks.telemetry.drain_metrics import RolloutMetrics
+from hooks.telemetry.gauges import gauge_values_of
 from hooks.telemetry.metrics import Metrics
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
-WHOLE = Figures(
+WHOLE = PoolGauges(
     candidates=3,
     in_progress=True,
     window_active=True,
@@ -38,8 +38,8 @@ WHOLE = Figures(
     age_threshold=timedelta(hours=2),
     chances=2,
     capacity=15,
-    t_rot_est=timedelta(minutes=7),
-    t_rot=timedelta(minutes=9),
+    expected_rotation_time=timedelta(minutes=7),
+    max_rotation_time=timedelta(minutes=9),
     period=timedelta(days=1),
     short_lead=4,
     drain_stuck=True,
@@ -56,13 +56,13 @@ class Clock:
         return self.now
 
 
-def event(name: str, outcome: str, *durations: tuple[str, timedelta]) -> Announce:
-    return Announce(name, "Reason", outcome, warning=False, kind="NodePool", regarding="api",
+def event(name: str, outcome: str, *durations: tuple[str, timedelta]) -> EmitEvent:
+    return EmitEvent(name, "Reason", outcome, warning=False, kind="NodePool", regarding="api",
                     regarding_uid="uid", note="", at=NOW, durations=durations)  # fmt: skip
 
 
-def told(*announcements: Announce) -> Decision:
-    return Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED, announcements=announcements)
+def told(*announcements: EmitEvent) -> Decision:
+    return Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED, events=announcements)
 
 
 def shown(metrics: Metrics) -> list[Any]:
@@ -71,7 +71,9 @@ def shown(metrics: Metrics) -> list[Any]:
 
 def samples(metrics: Metrics, name: str) -> dict[tuple[str, ...], float]:
     """The series of one metric: values of labels in their order, a bucket's bound last, to value."""
-    metric = next(metric for metric in definitions.METRICS_OF_HOOKS if name.startswith(metric.name))
+    metric = next(
+        metric for metric in definitions.HOOK_SERVER_METRICS if name.startswith(metric.name)
+    )
     labels = (*metric.labels, "le") if name.endswith("_bucket") else metric.labels
     return {
         tuple(sample.labels[label] for label in labels): sample.value
@@ -84,21 +86,21 @@ def samples(metrics: Metrics, name: str) -> dict[tuple[str, ...], float]:
 def busy() -> Metrics:
     """Metrics that have seen one of everything."""
     metrics = Metrics(Clock())
-    metrics.show("api", WHOLE, Reason.DRAIN_STUCK)
+    metrics.set_pool_gauges("api", WHOLE, Reason.DRAIN_STUCK)
     ends = event("e", SUCCESS, (SURGE_WAIT, timedelta(seconds=30)), (DRAIN, timedelta(hours=5)))
     metrics.count("api", told(ends), {"e"})
-    metrics.answered("/sync/nodepool", 200, 0.02, 5000)
-    metrics.called("get", "nodes", "ok")
-    rollouts = Rollouts()
-    rollouts.ended(Outcome.COMPLETED, timedelta(seconds=20))
+    metrics.observe_hook_call("/sync/nodepool", 200, 0.02, 5000)
+    metrics.count_api_call("get", "nodes", "ok")
+    rollouts = RolloutMetrics()
+    rollouts.count_outcome(Outcome.COMPLETED, timedelta(seconds=20))
     metrics.add(rollouts)
     return metrics
 
 
 def test_what_is_exported_is_what_names_says() -> None:
-    full = {m.name.removesuffix("_total"): m for m in definitions.METRICS_OF_HOOKS}
+    full = {m.name.removesuffix("_total"): m for m in definitions.HOOK_SERVER_METRICS}
     assert {(family.name, family.type, family.documentation) for family in shown(busy())} == {
-        (name, metric.kind, metric.meaning) for name, metric in full.items()
+        (name, metric.kind, metric.help_text) for name, metric in full.items()
     }
     for family in shown(busy()):
         labels = {frozenset(sample.labels) for sample in family.samples}
@@ -109,15 +111,15 @@ def test_what_is_exported_is_what_names_says() -> None:
 
 def test_nothing_but_that_is_exported() -> None:
     suffixes = ("_bucket", "_count", "_sum")
-    known = {metric.name for metric in definitions.METRICS_OF_HOOKS}
-    histograms = {m.name + end for m in definitions.METRICS_OF_HOOKS if m.kind == "histogram"
+    known = {metric.name for metric in definitions.HOOK_SERVER_METRICS}
+    histograms = {m.name + end for m in definitions.HOOK_SERVER_METRICS if m.kind == "histogram"
                   for end in suffixes}  # fmt: skip
     sampled = {sample.name for family in shown(busy()) for sample in family.samples}
     assert sampled <= known | histograms
 
 
 def test_each_gauge_has_its_figure() -> None:
-    assert {metric.name: value for metric, value in gauges(WHOLE).items()} == {
+    assert {metric.name: value for metric, value in gauge_values_of(WHOLE).items()} == {
         "noderotation_candidates": 3,
         "noderotation_in_progress": 1,
         "noderotation_window_active": 1,
@@ -135,27 +137,27 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_next_window_timestamp": NOW.timestamp() + 3600,
         "noderotation_deadline_slack_seconds": -30,
     }
-    assert tuple(gauges(WHOLE)) == definitions.POOL_GAUGES
+    assert tuple(gauge_values_of(WHOLE)) == definitions.POOL_GAUGES
 
 
 def test_what_there_is_not_is_zero_and_an_unreadable_freeze_has_no_end() -> None:
-    assert set(gauges(Figures()).values()) == {0}
-    assert gauges(replace(WHOLE, freeze_until=Malformed("?")))[definitions.FREEZE_UNTIL] == float(
-        "inf"
-    )
+    assert set(gauge_values_of(PoolGauges()).values()) == {0}
+    assert gauge_values_of(replace(WHOLE, freeze_until=Malformed("?")))[
+        definitions.FREEZE_UNTIL
+    ] == float("inf")
 
 
 def test_gauges_are_of_the_last_pass_and_one_reason_is_present() -> None:
     metrics = busy()
     assert samples(metrics, "noderotation_reason") == {("api", "DrainStuck"): 1}
-    metrics.show("api", Figures(), Reason.NO_CANDIDATE)
+    metrics.set_pool_gauges("api", PoolGauges(), Reason.NO_CANDIDATE)
     assert samples(metrics, "noderotation_reason") == {("api", "NoCandidate"): 1}
     assert samples(metrics, "noderotation_candidates") == {("api",): 0}
 
 
 def test_a_pool_whose_passes_all_fail_has_no_gauges_yet() -> None:
     metrics = Metrics(Clock())
-    metrics.heard("api")
+    metrics.mark_pool_seen("api")
     assert samples(metrics, "noderotation_in_progress") == {}
     assert samples(metrics, "noderotation_forceful_fallback_total") == {("api",): 0}
 
@@ -163,7 +165,7 @@ def test_a_pool_whose_passes_all_fail_has_no_gauges_yet() -> None:
 def test_only_what_is_counted_counts() -> None:
     metrics = Metrics(Clock())
     events = (event("a", SUCCESS), event("b", FAILURE), event("c", EXPIRED), event("d", FALLBACK),
-              event("e", NOTHING), event("f", FAILURE))  # fmt: skip
+              event("e", NOT_COUNTED), event("f", FAILURE))  # fmt: skip
     metrics.count("api", told(*events), {"a", "b", "d", "e", "f"})
     inline = Decision(Step.ROLL_BACK, Reason.ROTATION_FAILED, writes=(event("g", FAILURE),))
     metrics.count("api", inline, {"g"})
@@ -194,7 +196,7 @@ def test_phases_are_counted_in_buckets_that_double_from_thirty_seconds() -> None
 
 def test_a_hook_is_measured_by_status_and_by_size_where_there_is_a_body() -> None:
     metrics = busy()
-    metrics.answered("/sync/nodepool", 401, 0.5, None)
+    metrics.observe_hook_call("/sync/nodepool", 401, 0.5, None)
     assert samples(metrics, "noderotation_hook_duration_seconds_count") == {
         ("/sync/nodepool", "200"): 1,
         ("/sync/nodepool", "401"): 1,
@@ -208,7 +210,7 @@ def test_a_pool_that_is_silent_for_ten_resync_periods_loses_all_its_series(
 ) -> None:
     clock = Clock()
     metrics = Metrics(clock)
-    metrics.show("api", WHOLE, Reason.FROZEN)
+    metrics.set_pool_gauges("api", WHOLE, Reason.FROZEN)
     metrics.count("api", told(event("a", SUCCESS, (DRAIN, timedelta(0)))), {"a"})
     clock.now = silent
     pools = {sample.labels["nodepool"] for family in shown(metrics) for sample in family.samples}
@@ -221,7 +223,7 @@ def test_a_pool_that_is_heard_of_keeps_its_counters_though_its_passes_fail() -> 
     metrics.count("api", told(event("a", SUCCESS)), {"a"})
     for _ in range(20):
         clock.now += 300
-        metrics.heard("api")
+        metrics.mark_pool_seen("api")
     assert samples(metrics, "noderotation_completed_total")["api", "success"] == 1
 
 
@@ -231,7 +233,7 @@ def test_a_thousand_pools_come_and_go_without_leaving_series_behind() -> None:
     before = len(metrics.exposition())
     for number in range(1000):
         pool = f"pool-{number}"
-        metrics.show(pool, WHOLE, Reason.FROZEN)
+        metrics.set_pool_gauges(pool, WHOLE, Reason.FROZEN)
         metrics.count(pool, told(event("a", FAILURE, (DRAIN, timedelta(0)))), {"a"})
         clock.now += 1
     # Also when nobody asks: a new pool makes those that are gone be forgotten.
@@ -244,7 +246,7 @@ def test_a_process_without_a_scraper_forgets_too() -> None:
     clock = Clock()
     metrics = Metrics(clock)
     for number in range(3):
-        metrics.show(f"pool-{number}", WHOLE, Reason.FROZEN)
+        metrics.set_pool_gauges(f"pool-{number}", WHOLE, Reason.FROZEN)
         clock.now += 600
     clock.now -= 599
     assert sorted(samples(metrics, "noderotation_reason")) == [("pool-2", "Frozen")]

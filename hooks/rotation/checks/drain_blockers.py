@@ -3,10 +3,11 @@
 The module answers two questions:
 
 - What blocks a drain right now? :mod:`hooks.rotation.reports.stuck_drain` reads the Pods and
-  PodDisruptionBudgets (PDBs), and reports what :func:`blockers` and :func:`progress` return.
+  PodDisruptionBudgets (PDBs), and reports what :func:`describe_blocking_pods` and
+  :func:`termination_progress` return.
 - Could a drain never finish? The start checks and the checks before the delete ask
-  :func:`endless_drain`. noderotation does not begin such a drain, because the deletion of a NodeClaim
-  cannot be undone.
+  :func:`why_drain_cannot_finish`. noderotation does not begin such a drain, because the deletion of a
+  NodeClaim cannot be undone.
 
 The rules follow the eviction API (which PDBs apply to a Pod) and Karpenter (which Pods a drain waits
 for).
@@ -19,15 +20,15 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.durations import ZERO, format_stamp, parse_duration, shifted
+from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, parse_duration
 from hooks.rotation.model.objects import Budget, Claim, Pod
-from hooks.rotation.model.reader import Reader, TooMany
-from hooks.rotation.model.selectors import covers
+from hooks.rotation.model.reader import ListTooLongError, Reader
+from hooks.rotation.model.selectors import pdb_selects_pod
 from hooks.rotation.policy.schedule import deadline
 
-MOST: Final = 10
+MAX_PODS_NAMED: Final = 10
 """The maximum number of Pods to name in one message, so that the log line stays short and readable."""
-STAGES: Final = ("Drained", "VolumesDetached", "InstanceTerminating")
+TERMINATION_CONDITIONS: Final = ("Drained", "VolumesDetached", "InstanceTerminating")
 """The NodeClaim conditions that show how far Karpenter is in terminating a node, earliest first."""
 
 _WAIT_AFTER_GRACE: Final = timedelta(minutes=1)
@@ -37,7 +38,9 @@ _FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
 _TRUE: Final = "True"
 
 
-def blockers(pods: Iterable[Pod], budgets: Iterable[Budget], now: datetime) -> tuple[str, ...]:
+def describe_blocking_pods(
+    pods: Iterable[Pod], budgets: Iterable[Budget], now: datetime
+) -> tuple[str, ...]:
     """Return a description of each Pod that blocks the drain now, sorted by namespace and name.
 
     ``pods`` are the Pods on the draining Node. A Pod blocks the drain if a PodDisruptionBudget or the
@@ -45,35 +48,40 @@ def blockers(pods: Iterable[Pod], budgets: Iterable[Budget], now: datetime) -> t
     ended.
     """
     all_budgets = tuple(budgets)
-    checked = ((pod, _blockers_of_pod(pod, all_budgets, now)) for pod in awaited(pods))
+    checked = ((pod, _blockers_of_pod(pod, all_budgets, now)) for pod in pods_to_drain(pods))
     return tuple(
         f"{_namespaced_name(pod)} ({', '.join(reasons)})" for pod, reasons in checked if reasons
     )
 
 
-def listed(parts: Sequence[str]) -> str:
+def join_first_ten(parts: Sequence[str]) -> str:
     """Return the first ten ``parts`` joined by semicolons, followed by "and N more" if there are more."""
-    more = (f"and {len(parts) - MOST} more",) if len(parts) > MOST else ()
-    return "; ".join((*parts[:MOST], *more))
+    more = (f"and {len(parts) - MAX_PODS_NAMED} more",) if len(parts) > MAX_PODS_NAMED else ()
+    return "; ".join((*parts[:MAX_PODS_NAMED], *more))
 
 
-def progress(conditions: Iterable[tuple[str, str, str]]) -> str:
+def termination_progress(conditions: Iterable[tuple[str, str, str]]) -> str:
     """Return one line that shows how far Karpenter is in terminating a node.
 
     ``conditions`` are the NodeClaim's conditions as (type, status, reason). An example of the result is
     "Drained True, VolumesDetached not begun, InstanceTerminating not begun".
     """
     by_type = {kind: (status, reason) for kind, status, reason in conditions}
-    return ", ".join(f"{stage} {_format_stage(*by_type.get(stage, ('', '')))}" for stage in STAGES)
+    return ", ".join(
+        f"{stage} {_format_stage(*by_type.get(stage, ('', '')))}"
+        for stage in TERMINATION_CONDITIONS
+    )
 
 
-def beyond_pods(conditions: Iterable[tuple[str, str, str]]) -> str:
+def blocker_after_drain(conditions: Iterable[tuple[str, str, str]]) -> str:
     """Return why a drained node still exists, or "" if Karpenter has not finished draining the node.
 
     ``conditions`` are the NodeClaim's conditions as (type, status, reason).
     """
     by_type = {kind: (status, reason) for kind, status, reason in conditions}
-    drained, volumes, instance = (by_type.get(stage, ("", ""))[0] for stage in STAGES)
+    drained, volumes, instance = (
+        by_type.get(stage, ("", ""))[0] for stage in TERMINATION_CONDITIONS
+    )
     if instance == _TRUE:
         return "the instance doesn't end, or a finalizer keeps the Node or the NodeClaim"
     if drained != _TRUE:
@@ -90,7 +98,7 @@ def _format_stage(status: str, reason: str) -> str:
     return (status if plain else f"{status} ({reason})") or "not begun"
 
 
-def awaited(pods: Iterable[Pod]) -> list[Pod]:
+def pods_to_drain(pods: Iterable[Pod]) -> list[Pod]:
     """Return the Pods that a drain waits for, sorted by namespace and name.
 
     A drain does not wait for finished Pods, mirror Pods, or Pods that tolerate Karpenter's disruption
@@ -113,7 +121,7 @@ def _blockers_of_pod(pod: Pod, budgets: Iterable[Budget], now: datetime) -> tupl
     reasons = (
         (_termination_blocker(pod, now),)
         if pod.deleting
-        else (protection(pod, now), _pdb_blocker(pod, budgets))
+        else (do_not_disrupt_blocker(pod, now), _pdb_blocker(pod, budgets))
     )
     return tuple(reason for reason in reasons if reason)
 
@@ -125,10 +133,10 @@ def _termination_blocker(pod: Pod, now: datetime) -> str:
     """
     if not isinstance(pod.ends_by, datetime) or not ZERO < now - pod.ends_by <= _WAIT_AFTER_GRACE:
         return ""
-    return f"terminating, its grace ended at {format_stamp(pod.ends_by)}"
+    return f"terminating, its grace ended at {format_timestamp(pod.ends_by)}"
 
 
-def protection(pod: Pod, now: datetime) -> str:
+def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
     """Return a description of the Pod's ``do-not-disrupt`` annotation if it blocks eviction at ``now``.
 
     The annotation's value is "true", or a duration that counts from the Pod's start. Return "" if the
@@ -145,8 +153,8 @@ def protection(pod: Pod, now: datetime) -> str:
         return ""
     if not isinstance(pod.started, datetime):
         return f"{names.DO_NOT_DISRUPT} for {text} from its start"
-    until = shifted(pod.started, duration)
-    return f"{names.DO_NOT_DISRUPT} until {format_stamp(until)}" if now < until else ""
+    until = add_clamped(pod.started, duration)
+    return f"{names.DO_NOT_DISRUPT} until {format_timestamp(until)}" if now < until else ""
 
 
 def _pdb_blocker(pod: Pod, budgets: Iterable[Budget]) -> str:
@@ -154,7 +162,9 @@ def _pdb_blocker(pod: Pod, budgets: Iterable[Budget]) -> str:
     if pod.phase == "Pending":
         # The eviction API ignores PDBs for a Pending Pod.
         return ""
-    matching = sorted((pdb for pdb in budgets if covers(pdb, pod)), key=lambda pdb: pdb.name)
+    matching = sorted(
+        (pdb for pdb in budgets if pdb_selects_pod(pdb, pod)), key=lambda pdb: pdb.name
+    )
     if len(matching) > 1:
         pdb_names = " and ".join(budget.name for budget in matching[:_MAX_PDBS_NAMED])
         return f"{len(matching)} budgets at once, {pdb_names}: no Pod of several can be evicted"
@@ -167,28 +177,30 @@ def _refuses_eviction(budget: Budget, pod: Pod) -> bool:
     return budget.allowed <= 0 and (ready or not evicts_unready)
 
 
-def endless_drain(reader: Reader, claim: Claim, *, before_cordon: bool = False) -> str | None:
+def why_drain_cannot_finish(
+    reader: Reader, claim: Claim, *, before_cordon: bool = False
+) -> str | None:
     """Return a message that explains why a drain of the NodeClaim's Node could never finish, or else None.
 
     A NodeClaim with a ``terminationGracePeriod`` always yields None, because that period ends every
     drain. Otherwise the Pods and PodDisruptionBudgets (PDBs) are read from the API server. With
     ``before_cordon``, PDBs that may stop blocking once the Node is cordoned are ignored (see
-    :func:`lasting_budgets`).
+    :func:`pdbs_after_cordon`).
     """
     if claim.termination_grace_period is not None:
         return None
     pods = reader.pods_on(claim.node_name)
-    budgets = lasting_budgets(reader, pods) if before_cordon else reader.budgets()
-    blocked_pods = never_evicted(pods, budgets, reader.is_rolled, deadline(claim))
+    budgets = pdbs_after_cordon(reader, pods) if before_cordon else reader.budgets()
+    blocked_pods = describe_unevictable_pods(pods, budgets, reader.is_rolled, deadline(claim))
     if not blocked_pods:
         return None
     return (
-        f"nothing would ever evict {listed(blocked_pods)}. Change that, or give the NodePool's template a"
-        " terminationGracePeriod, which holds for nodes that come after it"
+        f"nothing would ever evict {join_first_ten(blocked_pods)}. Change that, or give the"
+        " NodePool's template a terminationGracePeriod, which holds for nodes that come after it"
     )
 
 
-def lasting_budgets(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
+def pdbs_after_cordon(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
     """Return the PodDisruptionBudgets (PDBs) that will still apply after the Node of ``pods`` is cordoned.
 
     This leaves out a PDB that never allows an eviction and protects one role, such as a database's
@@ -207,21 +219,21 @@ def _is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
     Such a PDB is taken to protect a role, such as a database's primary. Return False for a Pod of a
     ReplicaSet, for a Pod without a controller, and if the namespace has too many Pods to list.
     """
-    alone = budget.expected == 1 and covers(budget, pod)
+    alone = budget.expected == 1 and pdb_selects_pod(budget, pod)
     if not alone or pod.controller_kind in {"", "ReplicaSet"}:
         return False
     try:
         others = reader.pods_in(pod.namespace)
-    except TooMany:
+    except ListTooLongError:
         return False
     return any(
         (other.controller_kind, other.controller_name) == (pod.controller_kind, pod.controller_name)
-        and not covers(budget, other)
+        and not pdb_selects_pod(budget, other)
         for other in others
     )
 
 
-def never_evicted(
+def describe_unevictable_pods(
     pods: Iterable[Pod],
     budgets: Sequence[Budget],
     is_rolled: Callable[[str, str], bool],
@@ -232,7 +244,7 @@ def never_evicted(
     ``is_rolled(namespace, deployment)`` returns whether the graceful drain webhook would replace that
     Deployment's Pod with a rollout. A PodDisruptionBudget cannot block such a Pod.
     """
-    to_evict = (pod for pod in awaited(pods) if not pod.deleting and pod.surge_for is None)
+    to_evict = (pod for pod in pods_to_drain(pods) if not pod.deleting and pod.surge_for is None)
     checked = (
         (pod, _permanent_blocker(pod, budgets, is_rolled) or _blocker_past_expiry(pod, expiry))
         for pod in to_evict
@@ -245,7 +257,9 @@ def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:
 
     Draining such a node would achieve nothing, and would block the NodePool's other rotations.
     """
-    blocker = protection(pod, expiry) if expiry and isinstance(pod.started, datetime) else ""
+    blocker = (
+        do_not_disrupt_blocker(pod, expiry) if expiry and isinstance(pod.started, datetime) else ""
+    )
     return blocker and f"{blocker}, for the rest of the node's life"
 
 
@@ -255,7 +269,7 @@ def _permanent_blocker(
     if pod.do_not_disrupt == names.TRUE:
         return names.DO_NOT_DISRUPT
     # The eviction API ignores PDBs for a Pending Pod.
-    matching = [pdb for pdb in budgets if covers(pdb, pod) and pod.phase != "Pending"]
+    matching = [pdb for pdb in budgets if pdb_selects_pod(pdb, pod) and pod.phase != "Pending"]
     if len(matching) > 1:
         one, other, *_ = sorted(pdb.name for pdb in matching)
         return f"under two budgets, {one} and {other}"

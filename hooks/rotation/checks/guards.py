@@ -7,11 +7,11 @@ Each guard returns None if the write may proceed, and otherwise the :class:`Reas
 - :func:`claim_guard` runs before a NodeClaim is patched.
 - :func:`create_guard` runs before a placeholder Pod is created.
 
-Most new checks before the delete belong in :func:`hooks.rotation.checks.pre_delete.objection`, which
-:func:`delete_guard` calls; that module's docstring lists the steps. Add a check here only if it is about
-the state of the rotation itself (``_anchor_refusal``, ``_claim_refusal``, ``_readiness_refusal``), or
+Most new checks before the delete belong in :func:`hooks.rotation.checks.pre_delete.find_delete_objection`,
+which :func:`delete_guard` calls; that module's docstring lists the steps. Add a check here only if it is
+about the state of the rotation itself (``_anchor_refusal``, ``_claim_refusal``, ``_readiness_refusal``), or
 about whether the successor node is up (:func:`surge_ready`). In either case, add the new reason to
-:data:`ROLLBACK` if the rotation should return to waiting. Any other reason only stops the sync.
+:data:`STEP_BACK_REASONS` if the rotation should return to waiting. Any other reason only stops the sync.
 """
 
 from __future__ import annotations
@@ -20,17 +20,17 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.pre_delete import claim_of, objection
+from hooks.rotation.checks.pre_delete import find_delete_objection, read_claim_of_node
 from hooks.rotation.checks.start import Situation, pool_blocker
 from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Mode, Node, Pool
-from hooks.rotation.model.reader import Once, Reader
+from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import ClaimGuard, DeleteCandidate
+from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.policy.due import fallback_applies
-from hooks.rotation.state.lanes import lane_of, names_claim
+from hooks.rotation.state.lanes import is_rotating_claim, lane_of
 from hooks.rotation.successor import placeholder
 
-ROLLBACK: Final = frozenset(
+STEP_BACK_REASONS: Final = frozenset(
     {
         Reason.FROZEN,
         Reason.ABORTED,
@@ -68,7 +68,7 @@ def is_frozen(pool: Pool, now: datetime) -> bool:
     return isinstance(pool.freeze, Malformed) or now < pool.freeze
 
 
-def is_leaving(host: Node, claim: Claim | None) -> bool:
+def is_being_removed(host: Node, claim: Claim | None) -> bool:
     """Return whether the Node is being removed from the cluster.
 
     That is the case if the Node or its NodeClaim (``claim``) is being deleted, or if the Node has
@@ -90,7 +90,7 @@ def surge_ready(
     ``successor`` is the name of that Node's NodeClaim according to the hook request. It is used if the
     Node does not name its NodeClaim.
     """
-    pod = reader.placeholder(placeholder.name_of(claim.name))
+    pod = reader.placeholder(placeholder.placeholder_name_for(claim.name))
     if pod is None:
         return Reason.PLACEHOLDER_MISSING
     if pod.deleting or pod.phase != "Running" or not pod.node_name:
@@ -110,15 +110,15 @@ def _successor_node_refusal(
         return Reason.HOST_OF_ANOTHER_POOL
     if host.owner_claim == claim.name:
         return Reason.PLACEHOLDER_ON_CANDIDATE
-    owner = claim_of(reader, host, successor)
-    if owner is None or is_leaving(host, owner):
+    owner = read_claim_of_node(reader, host, successor)
+    if owner is None or is_being_removed(host, owner):
         return Reason.HOST_LEAVING
     if host.unschedulable:
         return Reason.HOST_UNSCHEDULABLE
     return None if host.ready else Reason.HOST_NOT_READY
 
 
-def may_fall_back(situation: Situation, claim: Claim) -> bool:
+def may_delete_without_successor(situation: Situation, claim: Claim) -> bool:
     """Return whether the NodeClaim may be deleted without first provisioning a successor node.
 
     The policy must ask for that, through the Recreate strategy or through a forceful fallback for a node
@@ -128,17 +128,17 @@ def may_fall_back(situation: Situation, claim: Claim) -> bool:
     return wanted and pool_blocker(situation) is None
 
 
-def delete_guard(reader: Reader, write: DeleteCandidate) -> tuple[Reason | None, Claim | None]:
+def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | None, Claim | None]:
     """Check against the API server whether the NodeClaim being rotated may be deleted now.
 
     Return the reason for refusing, or None if the delete may proceed, together with the NodeClaim as it
     was read. The caller uses the NodeClaim's UID and resourceVersion as preconditions of the delete.
 
     The order of the checks matters. Refusals that only stop the sync come first, then those in
-    :data:`ROLLBACK`. The last check is that the NodePool has ``active-rotation-state: draining``. If only
-    that annotation is missing, the ``resume-delete`` step restores it.
+    :data:`STEP_BACK_REASONS`. The last check is that the NodePool has ``active-rotation-state: draining``. If
+    only that annotation is missing, the ``resume-delete`` step restores it.
     """
-    reader = Once(reader)
+    reader = CachingReader(reader)
     pool = lane_of(reader.pool(write.pool), write.claim)
     refusal = _anchor_refusal(pool, write)
     if refusal is not None or pool is None:
@@ -150,12 +150,12 @@ def delete_guard(reader: Reader, write: DeleteCandidate) -> tuple[Reason | None,
     return _readiness_refusal(reader, write, pool, claim), claim
 
 
-def _anchor_refusal(pool: Pool | None, write: DeleteCandidate) -> Reason | None:
+def _anchor_refusal(pool: Pool | None, write: DeleteRotatedClaim) -> Reason | None:
     if pool is None:
         return Reason.POOL_GONE
     if pool.deleting:
         return Reason.POOL_DELETING
-    if not names_claim(pool, write.claim, write.uid):
+    if not is_rotating_claim(pool, write.claim, write.uid):
         return Reason.ANCHOR_ELSEWHERE
     return None if pool.mode is write.mode else Reason.MODE_CHANGED
 
@@ -169,7 +169,7 @@ def _claim_refusal(claim: Claim | None, uid: str) -> Reason | None:
 
 
 def _readiness_refusal(
-    reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim
+    reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim
 ) -> Reason | None:
     if is_frozen(pool, write.now):
         return Reason.FROZEN
@@ -177,12 +177,12 @@ def _readiness_refusal(
         return Reason.ABORTED
     if write.mode is not Mode.SURGE:
         situation = Situation(write.now, pool, write.policy, write.suspended, write.still_drains)
-        refusal = None if may_fall_back(situation, claim) else Reason.FALLBACK_NOT_OK
+        refusal = None if may_delete_without_successor(situation, claim) else Reason.FALLBACK_NOT_OK
     else:
         refusal = surge_ready(reader, pool.name, claim, write.successor)
     if refusal is not None:
         return refusal
-    found = objection(reader, write, pool, claim)
+    found = find_delete_objection(reader, write, pool, claim)
     if found is not None:
         return found.reason
     return None if pool.delete_decided else Reason.DECISION_MISSING
@@ -199,7 +199,7 @@ def claim_guard(
     pool = lane_of(pool, name)
     if pool is None:
         return Reason.POOL_GONE
-    if names_claim(pool, name, uid) is not guard.anchored:
+    if is_rotating_claim(pool, name, uid) is not guard.anchored:
         return Reason.ANCHOR_ELSEWHERE
     if claim is None or claim.uid != uid:
         return Reason.CLAIM_GONE
@@ -219,7 +219,7 @@ def create_guard(pool: Pool | None, claim: Claim | None, name: str, uid: str) ->
     pool = lane_of(pool, name)
     if pool is None or pool.deleting:
         return Reason.POOL_GONE
-    if not names_claim(pool, name, uid):
+    if not is_rotating_claim(pool, name, uid):
         return Reason.ANCHOR_ELSEWHERE
     if claim is None or claim.uid != uid:
         return Reason.CLAIM_GONE

@@ -11,15 +11,15 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.model.decision import POLL
-from hooks.rotation.model.durations import shifted
+from hooks.rotation.model.decision import POLL_DELAY
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Claim, Mode, Observation, Pod, Policy, Pool, StartBlocker
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.schedule import is_overdue, t_rot
+from hooks.rotation.policy.schedule import is_overdue, max_rotation_time
 from hooks.rotation.state.lanes import lanes_of
-from hooks.rotation.state.workloads import held_until, workloads_of
-from hooks.rotation.successor.effective import reschedulable
+from hooks.rotation.state.workloads import reserved_until, workloads_of
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 _POD_RECREATION_DELAY: Final = timedelta(minutes=2)
 """How long after the end of a rotation a newly created Pod still counts as a replacement.
@@ -34,7 +34,7 @@ The nodes created closest to the end of the rotation are chosen.
 
 
 @dataclass(frozen=True, slots=True)
-class Missing:
+class PendingReplacement:
     """A node or Pod that the next rotation has to wait for.
 
     ``what`` describes the problem to the user, and ``since`` is when the wait began.
@@ -44,7 +44,7 @@ class Missing:
     since: datetime
 
 
-def unreplaced(obs: Observation, policy: Policy, reader: Reader) -> StartBlocker | None:
+def replacement_blocker(obs: Observation, policy: Policy, reader: Reader) -> StartBlocker | None:
     """Return a start blocker if a node or Pod from the NodePool's latest rotations is not replaced yet.
 
     Another lane that is rotating a node without a successor also blocks. Return None if everything has
@@ -58,7 +58,7 @@ def unreplaced(obs: Observation, policy: Policy, reader: Reader) -> StartBlocker
     )
 
 
-def homeless(
+def unscheduled_pod_blocker(
     policy: Policy, reader: Reader, workloads: frozenset[str], now: datetime
 ) -> StartBlocker | None:
     """Return a start blocker if the strategy is Recreate and one of ``workloads`` has an unscheduled Pod.
@@ -68,12 +68,14 @@ def homeless(
     """
     pods = _pending_pods(reader, workloads) if policy.recreate else ()
     missing = (
-        Missing(f"Pod {p.key} has no node", _created_at(p, now)) for p in pods if not p.node_name
+        PendingReplacement(f"Pod {p.key} has no node", _created_at(p, now))
+        for p in pods
+        if not p.node_name
     )
     return _to_start_blocker(missing, policy, now)
 
 
-def is_to_be_confirmed(pool: Pool, policy: Policy, now: datetime) -> bool:
+def should_verify_replacement(pool: Pool, policy: Policy, now: datetime) -> bool:
     """Return whether it is time to verify that the node and Pods of the last Recreate rotation were replaced.
 
     That is the case once ``readyTimeout`` and the cooldown have passed, for as long as the NodePool has
@@ -84,39 +86,45 @@ def is_to_be_confirmed(pool: Pool, policy: Policy, now: datetime) -> bool:
     ended = pool.last_rotation_at
     if not policy.recreate or not pool.last_workloads or not isinstance(ended, datetime):
         return False
-    return is_overdue(policy, ended, now) and held_until(pool, policy, now) is None
+    return is_overdue(policy, ended, now) and reserved_until(pool, policy, now) is None
 
 
 def _to_start_blocker(
-    missing: Iterable[Missing], policy: Policy, now: datetime
+    missing: Iterable[PendingReplacement], policy: Policy, now: datetime
 ) -> StartBlocker | None:
     oldest = min(missing, key=lambda each: each.since, default=None)
     if oldest is None:
         return None
     late = is_overdue(policy, oldest.since, now)
-    return StartBlocker(Reason.AWAITING_REPLACEMENT, now + POLL, oldest.what, overdue=late)
+    return StartBlocker(Reason.AWAITING_REPLACEMENT, now + POLL_DELAY, oldest.what, overdue=late)
 
 
 def _missing_in_lane(
     obs: Observation, pool: Pool, policy: Policy, reader: Reader
-) -> Iterator[Missing]:
+) -> Iterator[PendingReplacement]:
     if pool.anchor is not None and pool.mode is not Mode.SURGE:
-        yield Missing(f"NodeClaim {pool.anchor} goes without a successor already", obs.now)
+        yield PendingReplacement(
+            f"NodeClaim {pool.anchor} goes without a successor already", obs.now
+        )
         return
     ended = pool.last_rotation_at
     if not isinstance(ended, datetime):
         return
-    began = shifted(ended, -t_rot(policy, pool.termination_grace_period))
-    settled = shifted(ended, _POD_RECREATION_DELAY)
+    began = add_clamped(ended, -max_rotation_time(policy, pool.termination_grace_period))
+    settled = add_clamped(ended, _POD_RECREATION_DELAY)
     remaining_claims = [claim for claim in obs.claims if not claim.deleting]
     new_claims = [claim for claim in remaining_claims if claim.created >= began]
     # Once one new node is Ready, nodes created after `settled` count as scale-up, not as replacements.
     later_nodes_are_growth = not pool.static and any(claim.ready for claim in new_claims)
     for claim in new_claims:
         if not claim.ready and not (later_nodes_are_growth and claim.created > settled):
-            yield Missing(f"NodeClaim {claim.name} isn't Ready yet", max(ended, claim.created))
+            yield PendingReplacement(
+                f"NodeClaim {claim.name} isn't Ready yet", max(ended, claim.created)
+            )
     if len(remaining_claims) < pool.replicas:
-        yield Missing(f"{len(remaining_claims)} of {pool.replicas} nodes are there", ended)
+        yield PendingReplacement(
+            f"{len(remaining_claims)} of {pool.replicas} nodes are there", ended
+        )
     for pod in _pending_pods(reader, pool.last_workloads):
         created = _created_at(pod, ended)
         # An unscheduled Pod can be a replacement even if it was not created between `began` and `settled`.
@@ -125,14 +133,14 @@ def _missing_in_lane(
             policy.recreate or (began <= created and not later_nodes_are_growth)
         )
         if awaits_node or began <= created <= settled:
-            yield Missing(f"Pod {pod.key} doesn't run yet", max(ended, created))
+            yield PendingReplacement(f"Pod {pod.key} doesn't run yet", max(ended, created))
     # Only Recreate waits for Pods to be Ready. A forceful fallback that waited would let its node expire,
     # because of a Pod that may never have been Ready.
     for pod in (
         _unready_pods(reader, pool.last_workloads, new_claims, ended) if policy.recreate else ()
     ):
         if began <= (created := _created_at(pod, ended)) <= settled:
-            yield Missing(f"Pod {pod.key} isn't Ready yet", max(ended, created))
+            yield PendingReplacement(f"Pod {pod.key} isn't Ready yet", max(ended, created))
 
 
 def _unready_pods(
@@ -157,7 +165,7 @@ def _pending_pods(reader: Reader, workloads: frozenset[str]) -> list[Pod]:
 
 
 def _pods_of_workloads(workloads: frozenset[str], pods: Iterable[Pod]) -> list[Pod]:
-    movable_pods = reschedulable(sorted(pods, key=lambda pod: pod.key))
+    movable_pods = reschedulable_pods(sorted(pods, key=lambda pod: pod.key))
     return [pod for pod in movable_pods if workloads_of((pod,), ()) & workloads]
 
 

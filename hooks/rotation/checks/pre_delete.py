@@ -1,18 +1,18 @@
 """The last checks before a NodeClaim is deleted: can its Pods be evicted, and can they run elsewhere?
 
-:func:`objection` runs the checks on fresh data from the API server. It is called while a surge waits,
-and again by :func:`hooks.rotation.checks.guards.delete_guard` just before the delete.
+:func:`find_delete_objection` runs the checks on fresh data from the API server. It is called while a surge
+waits, and again by :func:`hooks.rotation.checks.guards.delete_guard` just before the delete.
 
 To add a check before the delete:
 
 1. Add a :class:`Reason` in :mod:`hooks.rotation.model.reasons`, and describe it in ``docs/runbook.md``.
-2. Return an :class:`Objection` with that reason from :func:`objection`. A check of the successor node
-   belongs in ``_check_successor_node``. Put cheap checks before those that list objects.
-3. Add the reason to :data:`hooks.rotation.checks.guards.ROLLBACK`, so that the rotation returns to
+2. Return an :class:`Objection` with that reason from :func:`find_delete_objection`. A check of the successor
+   node belongs in ``_check_successor_node``. Put cheap checks before those that list objects.
+3. Add the reason to :data:`hooks.rotation.checks.guards.STEP_BACK_REASONS`, so that the rotation returns to
    waiting if the check fails at the last moment.
 
 :mod:`hooks.rotation.checks.guards` checks whether the successor node is up at all.
-:mod:`hooks.rotation.successor.fit` has the scheduler's rules for whether a Pod fits on a Node.
+:mod:`hooks.rotation.successor.node_fit` has the scheduler's rules for whether a Pod fits on a Node.
 """
 
 from __future__ import annotations
@@ -20,24 +20,24 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
-from hooks.rotation.checks.drain_blockers import endless_drain
-from hooks.rotation.model.objects import BrokenPolicy, Claim, Mode, Node, Policy, Pool
+from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
+from hooks.rotation.model.objects import Claim, InvalidPolicy, Mode, Node, Policy, Pool
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import DeleteCandidate
+from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.due import is_due
-from hooks.rotation.policy.schedule import derive
-from hooks.rotation.state.lanes import is_anothers
+from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.state.lanes import belongs_to_other_lane
 from hooks.rotation.state.workloads import (
     WorkloadReservation,
-    holder,
-    holds_of_others,
+    find_overlapping_reservation,
+    reservations_of_others,
     workloads_on,
 )
-from hooks.rotation.successor.effective import reschedulable
-from hooks.rotation.successor.fit import Cause, Host, Misfit, misfit
-from hooks.rotation.successor.placeholder import name_of
-from hooks.rotation.successor.size import size
+from hooks.rotation.successor.node_fit import AvoidReason, FitFailure, Host, first_fit_failure
+from hooks.rotation.successor.placeholder import placeholder_name_for
+from hooks.rotation.successor.placeholder_size import compute_placeholder_size
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class Objection:
 
     reason: Reason
     detail: str
-    cause: Cause | None = None
+    cause: AvoidReason | None = None
     awaits_handover: bool = False
     """Whether the only obstacle is a PodDisruptionBudget that protects a role, such as a database's primary.
 
@@ -58,7 +58,9 @@ class Objection:
     """
 
 
-def objection(reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim) -> Objection | None:
+def find_delete_objection(
+    reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim
+) -> Objection | None:
     """Return the first reason not to delete the NodeClaim now, or None if all checks pass.
 
     Call this function once the successor node is up, or if the rotation does not use a successor.
@@ -68,10 +70,10 @@ def objection(reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim) 
         return Objection(
             Reason.OPTED_OUT, f"an operator has set do-not-disrupt on Node {node.name}"
         )
-    drain_problem = endless_drain(reader, claim)
-    if drain_problem is not None and endless_drain(reader, claim, before_cordon=True):
+    drain_problem = why_drain_cannot_finish(reader, claim)
+    if drain_problem is not None and why_drain_cannot_finish(reader, claim, before_cordon=True):
         return Objection(Reason.DRAIN_CANNOT_END, drain_problem)
-    pod = reader.placeholder(name_of(claim.name)) if write.mode is Mode.SURGE else None
+    pod = reader.placeholder(placeholder_name_for(claim.name)) if write.mode is Mode.SURGE else None
     host = None if pod is None else reader.node(pod.node_name)
     # Check the successor node before the expensive list calls below: a surge waits here for many syncs.
     if (
@@ -79,20 +81,20 @@ def objection(reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim) 
         and (node_objection := _check_successor_node(reader, write, pool, claim, host)) is not None
     ):
         return node_objection
-    reservation = in_the_way(reader, pool, claim, write.policies, write.now)
+    reservation = blocking_reservation(reader, pool, claim, write.policies, write.now)
     if reservation is not None:
-        return Objection(Reason.WORKLOAD_BUSY, reservation.worded)
+        return Objection(Reason.WORKLOAD_BUSY, reservation.message)
     fit_objection = None if host is None else _check_pods_fit(reader, pool, claim, host)
     if fit_objection is None and drain_problem is not None:
         return Objection(Reason.DRAIN_CANNOT_END, drain_problem, awaits_handover=True)
     return fit_objection
 
 
-def in_the_way(
+def blocking_reservation(
     reader: Reader,
     pool: Pool,
     claim: Claim,
-    policies: tuple[Policy | BrokenPolicy, ...],
+    policies: tuple[Policy | InvalidPolicy, ...],
     now: datetime,
 ) -> WorkloadReservation | None:
     """Return another rotation's reservation of a workload that has a Pod on the NodeClaim's Node, or None.
@@ -100,24 +102,26 @@ def in_the_way(
     A reservation counts if the other rotation is evicting Pods of that workload, is about to, or has just
     done so. Two rotations must not evict Pods of one workload at the same time.
     """
-    reservations = holds_of_others(reader, pool, policies, now)
-    blocking = [
-        reservation for reservation in reservations if reservation.keeps_from_deleting(pool)
-    ]
-    return holder(blocking, workloads_on(reader, claim.node_name)) if blocking else None
+    reservations = reservations_of_others(reader, pool, policies, now)
+    blocking = [reservation for reservation in reservations if reservation.blocks_deletion_by(pool)]
+    return (
+        find_overlapping_reservation(blocking, workloads_on(reader, claim.node_name))
+        if blocking
+        else None
+    )
 
 
 def _check_successor_node(
-    reader: Reader, write: DeleteCandidate, pool: Pool, claim: Claim, host: Node
+    reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim, host: Node
 ) -> Objection | None:
-    if is_anothers(pool, host):
+    if belongs_to_other_lane(pool, host):
         return Objection(Reason.HOST_TAKEN, f"Node {host.name} is another rotation's")
-    owner = claim_of(reader, host, write.successor)
+    owner = read_claim_of_node(reader, host, write.successor)
     if owner is None or not owner.initialized:
         detail = f"the NodeClaim of Node {host.name} isn't Initialized"
         return Objection(Reason.HOST_NOT_INITIALIZED, detail)
-    if is_next_in_line(write.policy, pool, owner, claim, write.now):
-        return Objection(Reason.HOST_DUE, f"Node {host.name} is due itself", Cause.DUE)
+    if is_successor_due(write.policy, pool, owner, claim, write.now):
+        return Objection(Reason.HOST_DUE, f"Node {host.name} is due itself", AvoidReason.DUE)
     return None
 
 
@@ -129,31 +133,33 @@ def _check_pods_fit(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Obj
     return Objection(Reason.POD_DOES_NOT_FIT, detail, failure.cause)
 
 
-def _first_pod_not_fitting(reader: Reader, pool: Pool, claim: Claim, node: Node) -> Misfit | None:
+def _first_pod_not_fitting(
+    reader: Reader, pool: Pool, claim: Claim, node: Node
+) -> FitFailure | None:
     pods = pods_with_volumes(reader, claim.node_name)
     pods_to_move, old_node = (
-        reschedulable(pods),
+        reschedulable_pods(pods),
         reader.node(claim.node_name) or Node(claim.node_name),
     )
     if any(volume.driver for pod in pods_to_move for volume in pod.volumes):
         host = Host(node, pods_with_volumes(reader, node.name), reader.volume_limits(node.name))
     else:
         host = Host(node, reader.pods_on(node.name))
-    failure = misfit(pods_to_move, old_node, host)
-    if failure is None or failure.cause is Cause.UNPREPARED:
+    failure = first_fit_failure(pods_to_move, old_node, host)
+    if failure is None or failure.cause is AvoidReason.UNPREPARED:
         return failure
-    placeholder_size = size(
+    placeholder_size = compute_placeholder_size(
         pool, reader.claim(claim.name) or claim, old_node, pods, reader.daemon_sets()
     )
-    return misfit(pods_to_move, old_node, host, placeholder_size.shortfall)
+    return first_fit_failure(pods_to_move, old_node, host, placeholder_size.shortfall)
 
 
-def came_for(other: Claim, candidate: Claim) -> bool:
+def created_during_attempt(other: Claim, candidate: Claim) -> bool:
     """Return whether the NodeClaim ``other`` was created after the attempt to rotate ``candidate`` began."""
     return isinstance(candidate.started_at, datetime) and other.created > candidate.started_at
 
 
-def is_next_in_line(
+def is_successor_due(
     policy: Policy, pool: Pool, host: Claim, candidate: Claim, now: datetime
 ) -> bool:
     """Return whether ``host``, the successor node's NodeClaim, is itself due for rotation.
@@ -162,12 +168,12 @@ def is_next_in_line(
     to rotate ``candidate`` started never counts as due, because otherwise no successor might ever be
     accepted.
     """
-    if came_for(host, candidate) or host.created == candidate.started_at:
+    if created_during_attempt(host, candidate) or host.created == candidate.started_at:
         return False
-    return is_due(policy, pool, host, derive(policy, pool, now), now)
+    return is_due(policy, pool, host, compute_schedule(policy, pool, now), now)
 
 
-def claim_of(reader: Reader, host: Node, successor: str | None) -> Claim | None:
+def read_claim_of_node(reader: Reader, host: Node, successor: str | None) -> Claim | None:
     """Return the NodeClaim of the Node ``host`` from the API server, or None if none is found.
 
     The NodeClaim in the Node's owner reference is preferred. Failing that, the NodeClaim named

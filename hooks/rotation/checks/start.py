@@ -18,10 +18,10 @@ from typing import Final, Generic, TypeAlias, TypeVar
 
 from hooks import names
 from hooks.lazy import lazy
-from hooks.rotation.checks.drain_blockers import endless_drain
-from hooks.rotation.checks.pods_ready import homeless, unreplaced
-from hooks.rotation.model.decision import POLL
-from hooks.rotation.model.durations import shifted
+from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
+from hooks.rotation.checks.pods_ready import replacement_blocker, unscheduled_pod_blocker
+from hooks.rotation.model.decision import POLL_DELAY
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
@@ -29,31 +29,45 @@ from hooks.rotation.model.objects import (
     Mode,
     Node,
     Observation,
+    ParsedTime,
     Pod,
     Policy,
     Pool,
-    Stamp,
     StartBlocker,
 )
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.rotation.policy.due import is_due, is_excluded
+from hooks.rotation.policy.due import active_exclusion, is_due
 from hooks.rotation.policy.findings import fatal_findings
-from hooks.rotation.policy.schedule import Schedule, backoff, derive, failure_pause, is_overdue
+from hooks.rotation.policy.schedule import (
+    Schedule,
+    backoff,
+    compute_schedule,
+    failure_pause,
+    is_overdue,
+)
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from hooks.rotation.state.lanes import is_anothers, other_anchors, seeking
+from hooks.rotation.state.lanes import (
+    belongs_to_other_lane,
+    other_claims_awaiting_successor,
+    other_rotating_claims,
+)
 from hooks.rotation.state.workloads import (
     WorkloadReservation,
-    comes_first,
-    holder,
-    holds_of,
-    holds_of_others,
+    find_overlapping_reservation,
+    find_pool_with_priority,
     other_pools,
+    reservations_of,
+    reservations_of_others,
     workloads_on,
 )
-from hooks.rotation.successor.effective import summed
-from hooks.rotation.successor.headroom import as_allowed, instance, short_of
-from hooks.rotation.successor.template import unfit_template, unknown_device
+from hooks.rotation.successor.nodepool_limits import (
+    instance_capacity,
+    limits_blocking_successor,
+    with_minimum_cpus,
+)
+from hooks.rotation.successor.pod_requests import sum_resources
+from hooks.rotation.successor.template_checks import find_template_problem, find_unlisted_device
 
 # --- What the checks can read. ---
 
@@ -74,12 +88,12 @@ class Situation:
     @lazy
     def schedule(self) -> Schedule:
         """The timing figures that follow from the policy and the NodePool."""
-        return derive(self.policy, self.pool, self.now)
+        return compute_schedule(self.policy, self.pool, self.now)
 
     @lazy
     def claims_of_other_lanes(self) -> frozenset[str]:
         """The names of the NodeClaims that the NodePool's other lanes are rotating."""
-        return other_anchors(self.pool)
+        return other_rotating_claims(self.pool)
 
 
 class Reservations:
@@ -93,13 +107,13 @@ class Reservations:
     def in_pool(self) -> tuple[WorkloadReservation, ...]:
         """The reservations of the NodePool's other lanes."""
         obs = self._obs
-        return holds_of(self.reader, obs.pool.siblings, obs.policies, obs.now)
+        return reservations_of(self.reader, obs.pool.siblings, obs.policies, obs.now)
 
     @lazy
     def in_cluster(self) -> tuple[WorkloadReservation, ...]:
         """The reservations of all other lanes and NodePools. Computing them lists the NodePools."""
         obs = self._obs
-        return holds_of_others(self.reader, obs.pool, obs.policies, obs.now)
+        return reservations_of_others(self.reader, obs.pool, obs.policies, obs.now)
 
 
 @dataclass(frozen=True)
@@ -226,7 +240,7 @@ def window_is_open(situation: Situation) -> StartBlocker | None:
 
 def not_excluded(situation: Situation) -> StartBlocker | None:
     """Block during one of the policy's exclusions."""
-    exclusion = is_excluded(situation.policy, situation.now)
+    exclusion = active_exclusion(situation.policy, situation.now)
     if exclusion is None:
         return None
     return StartBlocker(Reason.EXCLUDED, exclusion.end, exclusion.reason)
@@ -252,13 +266,13 @@ def failure_pause_is_over(situation: Situation) -> StartBlocker | None:
 
 
 def _paused(
-    since: Stamp, pause: timedelta, now: datetime, reason: Reason, key: str
+    since: ParsedTime, pause: timedelta, now: datetime, reason: Reason, key: str
 ) -> StartBlocker | None:
     if since is None:
         return None
     if isinstance(since, Malformed):
         return StartBlocker(Reason.MALFORMED_STATE, detail=f"{key} is unreadable: {since.text!r}")
-    return StartBlocker(reason, shifted(since, pause)) if now - since < pause else None
+    return StartBlocker(reason, add_clamped(since, pause)) if now - since < pause else None
 
 
 def pool_is_ready(situation: Situation) -> StartBlocker | None:
@@ -325,7 +339,7 @@ def backoff_is_over(situation: Situation, claim: Claim) -> StartBlocker | None:
         return None
     if isinstance(claim.failed_at, Malformed):
         return StartBlocker(Reason.BACKING_OFF, skip=SkipReason.IN_BACKOFF)
-    until = shifted(claim.failed_at, backoff(situation.policy, claim.retry_count))
+    until = add_clamped(claim.failed_at, backoff(situation.policy, claim.retry_count))
     if situation.now >= until:
         return None
     return StartBlocker(Reason.BACKING_OFF, until, skip=SkipReason.IN_BACKOFF)
@@ -355,19 +369,23 @@ def node_is_ready(candidate: Candidate) -> StartBlocker | None:
 
 def not_a_successor(candidate: Candidate) -> StartBlocker | None:
     """Skip a Node that another lane uses, usually as its successor."""
-    return _SKIP[SkipReason.IN_FLIGHT] if is_anothers(candidate.obs.pool, candidate.node) else None
+    return (
+        _SKIP[SkipReason.IN_FLIGHT]
+        if belongs_to_other_lane(candidate.obs.pool, candidate.node)
+        else None
+    )
 
 
 def new_node_can_run_the_pods(candidate: Candidate) -> StartBlocker | None:
     """Skip a Node whose Pods could not run on any node that the NodePool provisions today."""
     pool, claim, mode = candidate.obs.pool, candidate.claim, candidate.mode
     reader = candidate.reader
-    problem = unfit_template(pool, candidate.node, candidate.pods, mode, reader.daemon_sets)
+    problem = find_template_problem(pool, candidate.node, candidate.pods, mode, reader.daemon_sets)
     if problem is None and mode is Mode.FALLBACK:
         # Unlike under Recreate, this does not block the whole NodePool: the later nodes may surge.
         problem = pool.not_registering
     if problem is None and mode is not Mode.SURGE and not pool.static:
-        problem = unknown_device(candidate.pods, lambda: reader.claim(claim.name) or claim)
+        problem = find_unlisted_device(candidate.pods, lambda: reader.claim(claim.name) or claim)
     if problem is None:
         return None
     return StartBlocker(Reason.NO_SUCCESSOR_POSSIBLE, detail=problem, skip=SkipReason.NO_SUCCESSOR)
@@ -376,7 +394,7 @@ def new_node_can_run_the_pods(candidate: Candidate) -> StartBlocker | None:
 def drain_can_end(candidate: Candidate) -> StartBlocker | None:
     """Skip a Node with a Pod that Karpenter could never evict."""
     surge = candidate.mode is Mode.SURGE
-    problem = endless_drain(candidate.reader, candidate.claim, before_cordon=surge)
+    problem = why_drain_cannot_finish(candidate.reader, candidate.claim, before_cordon=surge)
     if problem is None:
         return None
     return StartBlocker(Reason.DRAIN_CANNOT_END, detail=problem, skip=SkipReason.ENDLESS_DRAIN)
@@ -390,27 +408,33 @@ def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
     wanted, reservations = candidate.workloads, candidate.reservations
     if not wanted:
         return None
-    other = holder(reservations.in_pool, wanted) or holder(reservations.in_cluster, wanted)
+    other = find_overlapping_reservation(
+        reservations.in_pool, wanted
+    ) or find_overlapping_reservation(reservations.in_cluster, wanted)
     if other is None:
         return None
-    return StartBlocker(Reason.WORKLOAD_BUSY, other.until or candidate.obs.now + POLL, other.worded)
+    return StartBlocker(
+        Reason.WORKLOAD_BUSY, other.until or candidate.obs.now + POLL_DELAY, other.message
+    )
 
 
 def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
     """Skip a Node that shares a workload with a more urgent node of another NodePool."""
     obs, wanted = candidate.obs, candidate.workloads
     others = other_pools(candidate.reader, obs.pool) if wanted else ()
-    ahead = comes_first(others, candidate.claim, wanted, obs.now)
+    ahead = find_pool_with_priority(others, candidate.claim, wanted, obs.now)
     if ahead is None:
         return None
     detail = f"it shares a workload with a node of NodePool {ahead.name} whose deadline is earlier"
-    return StartBlocker(Reason.WORKLOAD_BUSY, obs.now + POLL, detail)
+    return StartBlocker(Reason.WORKLOAD_BUSY, obs.now + POLL_DELAY, detail)
 
 
 def no_unscheduled_pods(candidate: Candidate) -> StartBlocker | None:
     """Under Recreate, skip a Node while one of its workloads has a Pod without a node."""
     situation = candidate.situation
-    blocker = homeless(situation.policy, candidate.reader, candidate.workloads, situation.now)
+    blocker = unscheduled_pod_blocker(
+        situation.policy, candidate.reader, candidate.workloads, situation.now
+    )
     return None if blocker is None else replace(blocker, skip=SkipReason.WORKLOAD_BUSY)
 
 
@@ -427,7 +451,7 @@ def pool_can_surge(candidate: Candidate) -> StartBlocker | None:
 
 def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
     """Block a surge while another lane rolls back, so that the rollback can identify its unused node."""
-    others = seeking(candidate.obs) if candidate.mode is Mode.SURGE else ()
+    others = other_claims_awaiting_successor(candidate.obs) if candidate.mode is Mode.SURGE else ()
     policy, now = candidate.situation.policy, candidate.obs.now
     if not any(is_overdue(policy, other.started_at, now) for other in others):
         return None
@@ -438,7 +462,7 @@ def last_replacement_is_ready(candidate: Candidate) -> StartBlocker | None:
     """Block a rotation without a successor until the previous node and its Pods have been replaced."""
     if candidate.mode is Mode.SURGE:
         return None
-    return unreplaced(candidate.obs, candidate.situation.policy, candidate.reader)
+    return replacement_blocker(candidate.obs, candidate.situation.policy, candidate.reader)
 
 
 def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
@@ -451,7 +475,7 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
         return None
     surge = candidate.mode is Mode.SURGE
     expected = _with_pending_successors(obs, reader) if surge else obs
-    exceeded = short_of(expected, reader, claim, in_its_place=not surge)
+    exceeded = limits_blocking_successor(expected, reader, claim, in_its_place=not surge)
     if not exceeded:
         return None
     if surge and candidate.situation.claims_of_other_lanes:
@@ -463,13 +487,15 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
 def _with_pending_successors(obs: Observation, reader: Reader) -> Observation:
     """Return the observation as it will be when the other lanes have their successors."""
     pool = obs.pool
-    claims = (reader.claim(claim.name) for claim in seeking(obs) if pool.limits)
+    claims = (
+        reader.claim(claim.name) for claim in other_claims_awaiting_successor(obs) if pool.limits
+    )
     successors = (
-        {**as_allowed(pool, instance(claim)), "nodes": Fraction(1)}
+        {**with_minimum_cpus(pool, instance_capacity(claim)), "nodes": Fraction(1)}
         for claim in claims
         if claim is not None
     )
-    return replace(obs, pool=replace(pool, used=summed((pool.used, *successors))))
+    return replace(obs, pool=replace(pool, used=sum_resources((pool.used, *successors))))
 
 
 # --- The list. ---

@@ -10,17 +10,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from hooks.rotation.model.decision import Report
+from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.objects import Claim, ClaimState, Node, Observation, Pool
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import PatchClaim, Unprotect, Write
-from hooks.rotation.state.annotations import attempt_over
-from hooks.rotation.state.lanes import lanes_of, names_claim
+from hooks.rotation.model.writes import PatchClaim, UnprotectNode, Write
+from hooks.rotation.state.annotations import record_attempt_end
+from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 from hooks.rotation.state.node_marks import marked_for
 
 
-def is_forgotten(claim: Claim, pools: Sequence[Pool]) -> bool:
+def is_orphaned_claim(claim: Claim, pools: Sequence[Pool]) -> bool:
     """Return whether the NodeClaim's state is pending or draining although no NodePool is rotating it.
 
     A failed or expired NodeClaim is meant to keep its annotations, so it does not count. Neither does a
@@ -29,18 +29,18 @@ def is_forgotten(claim: Claim, pools: Sequence[Pool]) -> bool:
     in_progress = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
     if not in_progress or claim.deleting:
         return False
-    return not any(names_claim(pool, claim.name, claim.uid) for pool in pools)
+    return not any(is_rotating_claim(pool, claim.name, claim.uid) for pool in pools)
 
 
 @dataclass(frozen=True, slots=True)
-class Strays:
+class OrphanCleanup:
     """The writes that clean up after rotations that no longer exist, and the log lines that report them."""
 
     writes: tuple[Write, ...] = ()
-    reports: tuple[Report, ...] = ()
+    reports: tuple[LogLine, ...] = ()
 
 
-def find_strays(obs: Observation, reader: Reader) -> Strays:
+def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
     """Return the writes that clean up Nodes and NodeClaims marked for a rotation that no longer exists.
 
     The objects are found in Metacontroller's request. The request may be stale, so the NodePool is read
@@ -48,22 +48,24 @@ def find_strays(obs: Observation, reader: Reader) -> Strays:
     """
     nodes = [node for node in obs.nodes if _has_orphaned_markers(obs.pool, node)]
     claims = [
-        claim for claim in obs.claims if claim.state and is_forgotten(claim, lanes_of(obs.pool))
+        claim
+        for claim in obs.claims
+        if claim.state and is_orphaned_claim(claim, lanes_of(obs.pool))
     ]
     if not nodes and not claims:
-        return Strays()
+        return OrphanCleanup()
     current_pool = reader.pool(obs.pool.name)
     if current_pool is None:
-        return Strays()
+        return OrphanCleanup()
     writes: list[Write] = [
-        Unprotect(node.name, node.surge_for or "")
+        UnprotectNode(node.name, node.surge_for or "")
         for node in nodes
         if _has_orphaned_markers(current_pool, node)
     ]
-    orphaned = [claim for claim in claims if is_forgotten(claim, lanes_of(current_pool))]
-    failed = attempt_over(ClaimState.FAILED, obs.now)
+    orphaned = [claim for claim in claims if is_orphaned_claim(claim, lanes_of(current_pool))]
+    failed = record_attempt_end(ClaimState.FAILED, obs.now)
     writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
-    return Strays(tuple(writes), tuple(_orphaned_claim_report(claim) for claim in orphaned))
+    return OrphanCleanup(tuple(writes), tuple(_orphaned_claim_report(claim) for claim in orphaned))
 
 
 def _has_orphaned_markers(pool: Pool, node: Node) -> bool:
@@ -72,10 +74,10 @@ def _has_orphaned_markers(pool: Pool, node: Node) -> bool:
     )
 
 
-def _orphaned_claim_report(claim: Claim) -> Report:
+def _orphaned_claim_report(claim: Claim) -> LogLine:
     fields = (
         ("nodeclaim", claim.name),
         ("reason", Reason.ANCHOR_ELSEWHERE.value),
         ("state", str(claim.state)),
     )
-    return Report("forgotten attempt failed", fields, warning=True)
+    return LogLine("forgotten attempt failed", fields, warning=True)

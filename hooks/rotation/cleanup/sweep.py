@@ -14,7 +14,7 @@ from hooks.rotation.model.objects import Node, Pool
 from hooks.rotation.successor.placeholder import label_value
 
 POOL_KEYS: Final = (
-    *names.CLEARED_AT_THE_END,
+    *names.ACTIVE_ROTATION_KEYS,
     names.LAST_ROTATION_AT,
     names.LAST_WORKLOADS,
     names.LAST_FAILURE_AT,
@@ -43,7 +43,7 @@ The retry backoff state is included, because it has no use after noderotation is
 
 
 @dataclass(frozen=True, slots=True)
-class Mark:
+class RotationMarker:
     """Identifies the rotation that a Node or a placeholder Pod belongs to, from its annotations and labels.
 
     ``claim`` is the full name of the NodeClaim being rotated, from the ``surge-for`` annotation.
@@ -56,12 +56,14 @@ class Mark:
     pool: str | None
 
 
-def mark_of(node: Node) -> Mark:
+def marker_of(node: Node) -> RotationMarker:
     """Return the annotation and label values that identify which rotation a Node belongs to."""
-    return Mark(node.surge_for, node.surge_for_label, node.labels.get(names.NODEPOOL_LABEL))
+    return RotationMarker(
+        node.surge_for, node.surge_for_label, node.labels.get(names.NODEPOOL_LABEL)
+    )
 
 
-def is_stale(mark: Mark, pools: Sequence[Pool]) -> bool:
+def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
     """Return whether the rotation that a Node or placeholder Pod is marked for is no longer in progress.
 
     ``pools`` must be read after the marked object, so that a rotation that starts in between is seen.

@@ -8,26 +8,34 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from hooks.rotation.checks.pre_delete import came_for
+from hooks.rotation.checks.pre_delete import created_during_attempt
 from hooks.rotation.model.objects import Claim, ClaimState, Observation, Pod, Policy, Pool
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.writes import Reap
+from hooks.rotation.model.writes import DeleteUnusedClaim
 from hooks.rotation.policy.schedule import is_overdue
-from hooks.rotation.state.lanes import is_anothers, lane_of, names_claim
+from hooks.rotation.state.lanes import belongs_to_other_lane, is_rotating_claim, lane_of
 from hooks.rotation.successor import placeholder
 
 _MAX_EXTRA_NODES: Final = 5
 
 
-def reaps(obs: Observation, claim: Claim, policy: Policy | None) -> tuple[Reap, ...]:
+def unused_node_deletions(
+    obs: Observation, claim: Claim, policy: Policy | None
+) -> tuple[DeleteUnusedClaim, ...]:
     """Return the requests to delete the nodes that were provisioned for a failed rotation of ``claim``.
 
     The first request is for the intended replacement node. The others are for up to five more nodes that
     registered during the attempt, oldest first. Each request is checked again before anything is deleted.
     """
     starting = tuple(c.name for c in obs.claims if _is_starting(c) and c != claim)
-    for_successor = Reap(obs.pool.name, claim.name, claim.uid, policy, starting, obs.now)
-    new_claims = (c for c in obs.claims if came_for(c, claim) and c.registered and not c.deleting)
+    for_successor = DeleteUnusedClaim(
+        obs.pool.name, claim.name, claim.uid, policy, starting, obs.now
+    )
+    new_claims = (
+        c
+        for c in obs.claims
+        if created_during_attempt(c, claim) and c.registered and not c.deleting
+    )
     others = sorted((c.created, c.name) for c in new_claims if c.name != claim.surge_claim)
     return (
         for_successor,
@@ -35,7 +43,7 @@ def reaps(obs: Observation, claim: Claim, policy: Policy | None) -> tuple[Reap, 
     )
 
 
-def is_contested(obs: Observation, claim: Claim) -> bool:
+def is_new_node_ambiguous(obs: Observation, claim: Claim) -> bool:
     """Return whether a node that is starting could belong to this rotation or to a concurrent one.
 
     That is the case if the rotation of ``claim`` has not recorded its replacement node, a placeholder Pod
@@ -43,14 +51,16 @@ def is_contested(obs: Observation, claim: Claim) -> bool:
     """
     unscheduled = any(not pod.node_name and not pod.deleting for pod in obs.placeholders)
     successor_unknown = unscheduled and claim.surge_claim is None
-    return successor_unknown and any(_is_starting(c) and came_for(c, claim) for c in obs.claims)
+    return successor_unknown and any(
+        _is_starting(c) and created_during_attempt(c, claim) for c in obs.claims
+    )
 
 
 def _is_starting(claim: Claim) -> bool:
     return not claim.registered or not claim.initialized
 
 
-def reap_victim(reader: Reader, write: Reap) -> Claim | None:
+def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | None:
     """Return the unused NodeClaim that may be deleted after a failed rotation attempt, or None.
 
     All objects are read from the API server. The attempt must have timed out, been aborted or lost its
@@ -58,7 +68,7 @@ def reap_victim(reader: Reader, write: Reap) -> Claim | None:
     doubt, return None.
     """
     pool = lane_of(reader.pool(write.pool), write.claim)
-    if pool is None or pool.delete_decided or not names_claim(pool, write.claim, write.uid):
+    if pool is None or pool.delete_decided or not is_rotating_claim(pool, write.claim, write.uid):
         return None
     if _placeholder_exists(reader, write):
         return None
@@ -74,31 +84,39 @@ def reap_victim(reader: Reader, write: Reap) -> Claim | None:
     return unused if _is_empty(reader, unused, candidate) else None
 
 
-def _placeholder_exists(reader: Reader, write: Reap) -> bool:
+def _placeholder_exists(reader: Reader, write: DeleteUnusedClaim) -> bool:
     """Return whether the rotation's placeholder Pod still exists and is not terminating.
 
     The timeout comes from the hook request, which could be forged. The Pod is deleted only when
     Metacontroller applies a hook response, so its absence shows that the rotation is really being rolled
     back.
     """
-    pod = reader.placeholder(placeholder.name_of(write.claim))
+    pod = reader.placeholder(placeholder.placeholder_name_for(write.claim))
     return pod is not None and not pod.deleting
 
 
-def _find_unused_claim(reader: Reader, write: Reap, pool: Pool, candidate: Claim) -> Claim | None:
+def _find_unused_claim(
+    reader: Reader, write: DeleteUnusedClaim, pool: Pool, candidate: Claim
+) -> Claim | None:
     named = write.suspect or candidate.surge_claim
-    current = (reader.claim(name) for name in ((named,) if named else write.coming))
-    new_claims = [c for c in current if c and c.name != candidate.name and came_for(c, candidate)]
+    current = (reader.claim(name) for name in ((named,) if named else write.starting_claims))
+    new_claims = [
+        c
+        for c in current
+        if c and c.name != candidate.name and created_during_attempt(c, candidate)
+    ]
     if new_claims and (write.suspect or not named):
         return _infer_unused_claim(reader, write, pool, new_claims)
     node = reader.node(new_claims[0].node_name) if new_claims and pool.siblings else None
     return (
-        None if not new_claims or (node is not None and is_anothers(pool, node)) else new_claims[0]
+        None
+        if not new_claims or (node is not None and belongs_to_other_lane(pool, node))
+        else new_claims[0]
     )
 
 
 def _infer_unused_claim(
-    reader: Reader, write: Reap, pool: Pool, new_claims: list[Claim]
+    reader: Reader, write: DeleteUnusedClaim, pool: Pool, new_claims: list[Claim]
 ) -> Claim | None:
     """Return the NodeClaim in ``new_claims`` that a failed rotation most likely left unused, or None.
 
@@ -107,7 +125,7 @@ def _infer_unused_claim(
     return None if there are more unused nodes than the rotations explain, at one node each.
     """
     waiting = (lane.anchor for lane in pool.siblings if lane.anchor and not lane.delete_decided)
-    pods = [reader.placeholder(placeholder.name_of(name)) for name in waiting]
+    pods = [reader.placeholder(placeholder.placeholder_name_for(name)) for name in waiting]
     if any(pod is not None and not pod.node_name for pod in pods):
         return None
     new_claims = [
@@ -133,7 +151,7 @@ def _is_opted_out_or_cordoned(reader: Reader, claim: Claim) -> bool:
     return node is not None and (node.opted_out or node.unschedulable)
 
 
-def _is_unusable(reader: Reader, write: Reap, pool: Pool, claim: Claim) -> bool:
+def _is_unusable(reader: Reader, write: DeleteUnusedClaim, pool: Pool, claim: Claim) -> bool:
     """Return whether a new node was rejected by this rotation, or has been unable to accept Pods too long.
 
     A node is unable to accept Pods if it is not initialized or has a taint that is not in the NodePool's
@@ -160,6 +178,7 @@ def _is_empty(reader: Reader, unused: Claim, candidate: Claim) -> bool:
 def _is_disposable(pod: Pod, candidate: Claim) -> bool:
     finished = pod.phase in {"Succeeded", "Failed"}
     is_placeholder = (
-        pod.name == placeholder.name_of(candidate.name) and pod.surge_for == candidate.name
+        pod.name == placeholder.placeholder_name_for(candidate.name)
+        and pod.surge_for == candidate.name
     )
     return finished or pod.mirror or pod.controller_kind == "DaemonSet" or is_placeholder

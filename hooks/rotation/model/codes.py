@@ -87,6 +87,6 @@ def warning(code: Code | ObjectCode, message: str, field: str = "") -> Finding:
 _ORDER: Final = {code.value: place for place, code in enumerate(Code)}
 
 
-def place(finding: Finding) -> int:
+def finding_sort_key(finding: Finding) -> int:
     """Return the sort key of a finding, which is the position of its code in :class:`Code`."""
     return _ORDER[finding.code]

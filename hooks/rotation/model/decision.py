@@ -14,15 +14,15 @@ from typing import Any, Final, TypeAlias
 
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.objects import Examined, Stamp
+from hooks.rotation.model.objects import NodeCheckResult, ParsedTime
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce, Write
+from hooks.rotation.model.writes import EmitEvent, Write
 
-RESYNC: Final = timedelta(seconds=60)
+DEFAULT_RESYNC_DELAY: Final = timedelta(seconds=60)
 """The maximum time between two syncs of a NodePool."""
-POLL: Final = timedelta(seconds=10)
+POLL_DELAY: Final = timedelta(seconds=10)
 """The time between syncs while waiting on Pods or other NodePools, whose changes do not trigger a sync."""
-SOON: Final = timedelta(seconds=2)
+SHORT_RESYNC_DELAY: Final = timedelta(seconds=2)
 """The delay before the next sync, if this sync was stopped early or did only the first part of a step."""
 
 
@@ -56,18 +56,18 @@ class Step(StrEnum):
     STOP = "stop"
 
 
-Census: TypeAlias = tuple[tuple[str, int], ...]
+SkipCounts: TypeAlias = tuple[tuple[str, int], ...]
 """Pairs of a reason for skipping NodeClaims and the number of NodeClaims skipped, sorted by reason."""
-Value: TypeAlias = str | int | Mapping[str, int]
+LogValue: TypeAlias = str | int | Mapping[str, int]
 Manifest: TypeAlias = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class LogLine:
     """A log line that is written only after all API writes of the sync have succeeded."""
 
     event: str
-    fields: tuple[tuple[str, Value], ...] = ()
+    fields: tuple[tuple[str, LogValue], ...] = ()
     """The fields of the line. ``nodeclaim`` and ``reason`` override the values from the decision."""
     once: str | None = None
     """The name of the Event that deduplicates this line, or None.
@@ -84,7 +84,7 @@ class Report:
 
     Changes are tracked separately for each subject, regardless of what the sync decided.
     """
-    level: str = ""
+    change_key: str = ""
     """The value that ``on_change`` compares in place of ``fields``. If empty, ``fields`` is compared.
 
     This is useful when a field quotes a message that another component keeps rewording.
@@ -94,7 +94,7 @@ class Report:
 
 
 @dataclass(frozen=True, slots=True)
-class Figures:
+class PoolGauges:
     """The values of a NodePool's Prometheus gauges. A value that does not apply is zero."""
 
     candidates: int = 0
@@ -106,12 +106,12 @@ class Figures:
     window_active: bool = False
     conflict: bool = False
     """Whether several RotationPolicies tie for the NodePool, or the one that governs it is invalid."""
-    freeze_until: Stamp = None
+    freeze_until: ParsedTime = None
     age_threshold: timedelta = ZERO
     chances: int = 0
     capacity: int = 0
-    t_rot_est: timedelta = ZERO
-    t_rot: timedelta = ZERO
+    expected_rotation_time: timedelta = ZERO
+    max_rotation_time: timedelta = ZERO
     period: timedelta = ZERO
     short_lead: int = 0
     drain_stuck: bool = False
@@ -133,7 +133,7 @@ class Decision:
     placeholder Pod to create, or only the Pod's name if an existing Pod is to be kept. None makes
     Metacontroller delete the Pod.
 
-    ``announcements`` are the Events to emit after the writes have succeeded, with the most important
+    ``events`` are the Events to emit after the writes have succeeded, with the most important
     first. No write waits for these Events.
     """
 
@@ -144,27 +144,27 @@ class Decision:
     writes: tuple[Write, ...] = ()
     annotations: Mapping[str, str | None] = field(default_factory=dict)
     placeholder: Manifest | None = None
-    look_again: timedelta = RESYNC
-    reports: tuple[Report, ...] = ()
-    announcements: tuple[Announce, ...] = ()
-    census: Census = ()
-    examined: Mapping[str, Examined] = field(default_factory=dict)
+    resync_after: timedelta = DEFAULT_RESYNC_DELAY
+    reports: tuple[LogLine, ...] = ()
+    events: tuple[EmitEvent, ...] = ()
+    census: SkipCounts = ()
+    examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
     """The results of the Node checks, by NodeClaim UID. The hook server caches them for a minute."""
     eligible: int | None = None
     """The number of NodeClaims that could be rotated, or None if this sync did not count them."""
     awaited: str | None = None
     """The value for the NodePool's ``awaited`` annotation. See :mod:`hooks.rotation.state.workloads`."""
     findings: tuple[Finding, ...] = ()
-    figures: Figures = Figures()
+    figures: PoolGauges = PoolGauges()
     lane: int = 1
 
 
-def look_again(now: datetime, *times: datetime | None) -> timedelta:
+def delay_until_next_sync(now: datetime, *times: datetime | None) -> timedelta:
     """Return the delay until the next sync, which is the time until the earliest future time given.
 
     Times that are None or have passed are ignored. The result is at least one second and at most
-    :data:`RESYNC`.
+    :data:`DEFAULT_RESYNC_DELAY`.
     """
     delays = [time - now for time in times if time is not None and time > now]
-    nearest = min(delays, default=RESYNC)
-    return min(max(nearest, timedelta(seconds=1)), RESYNC)
+    nearest = min(delays, default=DEFAULT_RESYNC_DELAY)
+    return min(max(nearest, timedelta(seconds=1)), DEFAULT_RESYNC_DELAY)

@@ -18,7 +18,7 @@ from hooks.rotation.model.objects import Malformed
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from hooks.rotation.model.objects import Span, Stamp
+    from hooks.rotation.model.objects import ParsedDuration, ParsedTime
 
 ZERO: Final = timedelta(0)
 _MAX_TEXT_LENGTH: Final = 64
@@ -70,7 +70,7 @@ def parse_flag_duration(text: str) -> timedelta:
     return _parse(text, _FLAG_UNITS)
 
 
-def parse_span(text: str | None) -> Span:
+def parse_karpenter_duration(text: str | None) -> ParsedDuration:
     """Parse the value of Karpenter's ``expireAfter`` or ``terminationGracePeriod`` field.
 
     Return None if the field is missing or ``Never``. Return :class:`Malformed` if the value is invalid or
@@ -85,7 +85,7 @@ def parse_span(text: str | None) -> Span:
     return span if span >= ZERO else Malformed(text)
 
 
-def parse_stamp(text: str | None) -> Stamp:
+def parse_timestamp(text: str | None) -> ParsedTime:
     """Parse an RFC 3339 timestamp into a UTC datetime, truncated to microseconds.
 
     Return None if ``text`` is None. Return :class:`Malformed` for any other invalid text, including an
@@ -98,7 +98,7 @@ def parse_stamp(text: str | None) -> Stamp:
     return _parse_stamp(text)
 
 
-def format_go(span: timedelta) -> str:
+def format_go_duration(span: timedelta) -> str:
     """Format a duration exactly as Go's ``Duration.String`` does, such as ``1h17m0s``, ``25s`` or ``0s``."""
     sign, micros = _sign_and_micros(span)
     if micros == 0:
@@ -115,15 +115,15 @@ def format_go(span: timedelta) -> str:
     return f"{sign}{minutes}m{seconds}" if minutes else f"{sign}{seconds}"
 
 
-def format_setting(span: timedelta) -> str:
+def format_manifest_duration(span: timedelta) -> str:
     """Format a duration as a user would write it in a manifest, such as ``337h17m`` or ``336h``.
 
     This is Go's format without components that are zero.
     """
-    return _ZERO_COMPONENTS.sub("", format_go(span))
+    return _ZERO_COMPONENTS.sub("", format_go_duration(span))
 
 
-def format_people(span: timedelta) -> str:
+def format_human_duration(span: timedelta) -> str:
     """Format a duration for display, with days and without zero components, such as ``5d22h43m``.
 
     Fractions of a second are dropped, unless the duration is shorter than one second.
@@ -131,7 +131,7 @@ def format_people(span: timedelta) -> str:
     sign, micros = _sign_and_micros(span)
     seconds = micros // 10**6
     if seconds == 0:
-        return format_go(span)
+        return format_go_duration(span)
     minutes, seconds = divmod(seconds, 60)
     hours, minutes = divmod(minutes, 60)
     days, hours = divmod(hours, 24)
@@ -139,12 +139,12 @@ def format_people(span: timedelta) -> str:
     return sign + "".join(f"{count}{unit}" for count, unit in parts if count)
 
 
-def format_stamp(at: datetime) -> str:
+def format_timestamp(at: datetime) -> str:
     """Format a timezone-aware datetime as RFC 3339 in UTC, in whole seconds: ``2026-11-29T22:00:00Z``."""
     return at.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="seconds") + "Z"
 
 
-def shifted(at: datetime, by: timedelta) -> datetime:
+def add_clamped(at: datetime, by: timedelta) -> datetime:
     """Return the UTC time ``at`` plus ``by``, clamped to the range of ``datetime`` instead of overflowing."""
     try:
         return at + by

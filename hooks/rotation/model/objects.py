@@ -26,9 +26,9 @@ class Malformed:
     text: str
 
 
-Stamp: TypeAlias = datetime | Malformed | None
+ParsedTime: TypeAlias = datetime | Malformed | None
 """A parsed timestamp: a UTC datetime, :class:`Malformed` if it is invalid, or None if it is missing."""
-Span: TypeAlias = timedelta | Malformed | None
+ParsedDuration: TypeAlias = timedelta | Malformed | None
 """A parsed duration: a timedelta, :class:`Malformed` if invalid, or None if missing or ``Never``."""
 Quantity: TypeAlias = Fraction
 """An exact amount of a resource in its base unit, such as cores, bytes or a number of devices."""
@@ -105,14 +105,14 @@ class Claim:
     pool: str = ""
     """The name of the NodePool, from the ``karpenter.sh/nodepool`` label."""
     instance_type: str = ""
-    expire_after: Span = None
-    termination_grace_period: Span = None
+    expire_after: ParsedDuration = None
+    termination_grace_period: ParsedDuration = None
     state: ClaimState | Malformed | None = None
-    started_at: Stamp = None
-    failed_at: Stamp = None
+    started_at: ParsedTime = None
+    failed_at: ParsedTime = None
     retry_count: int | Malformed = 0
     other_failures: int = 0
-    frozen_attempt: Stamp = None
+    frozen_attempt: ParsedTime = None
     surge_claim: str | None = None
     due_requested: bool = False
     requirements: tuple[Requirement, ...] = ()
@@ -266,10 +266,10 @@ class Pod:
     uid: str = ""
     labels: Mapping[str, str] = field(default_factory=dict)
     phase: str = ""
-    started: Stamp = None
+    started: ParsedTime = None
     """The time at which the kubelet accepted the Pod (``status.startTime``)."""
     deleting: bool = False
-    ends_by: Stamp = None
+    ends_by: ParsedTime = None
     """The end of the grace period of a terminating Pod, which is the Pod's ``deletionTimestamp``."""
     node_name: str = ""
     controller_kind: str = ""
@@ -287,7 +287,7 @@ class Pod:
     """Whether the Pod tolerates the ``karpenter.sh/disrupted`` taint, so a drain does not wait for it."""
     conditions: tuple[tuple[str, str, str], ...] = ()
     """The type, status and message of each of the Pod's conditions."""
-    created: Stamp = None
+    created: ParsedTime = None
     controller_name: str = ""
     resize_infeasible: bool = False
     pod_granted: Resources | None = None
@@ -333,16 +333,16 @@ class Pool:
     anchor_uid: str | None = None
     delete_decided: bool = False
     """Whether the decision to delete that NodeClaim is recorded (``active-rotation-state: draining``)."""
-    draining_at: Stamp = None
+    draining_at: ParsedTime = None
     surge_wait: str | None = None
     mode: Mode = Mode.SURGE
     workloads: frozenset[str] = frozenset()
     last_workloads: frozenset[str] = frozenset()
     abort: str | None = None
-    freeze: Stamp = None
-    last_rotation_at: Stamp = None
-    last_failure_at: Stamp = None
-    due_before: Stamp = None
+    freeze: ParsedTime = None
+    last_rotation_at: ParsedTime = None
+    last_failure_at: ParsedTime = None
+    due_before: ParsedTime = None
     awaited: str | None = None
     renewed_before: str | None = None
     leftovers: frozenset[str] = frozenset()
@@ -358,8 +358,8 @@ class Pool:
     """Whether this is a built-in NodePool of EKS Auto Mode, which users cannot modify."""
     nodes_opt_out: bool = False
     """Whether the NodePool's template sets ``karpenter.sh/do-not-disrupt`` on every node."""
-    expire_after: Span = None
-    termination_grace_period: Span = None
+    expire_after: ParsedDuration = None
+    termination_grace_period: ParsedDuration = None
     requirements: tuple[Requirement, ...] = ()
     """The requirements of the NodePool's template, plus an ``In`` requirement for each template label."""
     taints: tuple[Taint, ...] = ()
@@ -474,7 +474,7 @@ class Policy:
 
 
 @dataclass(frozen=True, slots=True)
-class BrokenPolicy:
+class InvalidPolicy:
     """An invalid RotationPolicy, with all the problems that were found in it.
 
     ``selector`` is None if the NodePool selector is invalid too. Otherwise the selector still competes
@@ -509,14 +509,14 @@ class StartBlocker:
 
 
 @dataclass(frozen=True, slots=True)
-class Examined:
+class NodeCheckResult:
     """The result of the Node checks for one NodeClaim: a blocker, or else the workloads on the Node."""
 
     blocker: StartBlocker | None = None
     workloads: frozenset[str] = frozenset()
 
     @property
-    def opted_out(self) -> bool:
+    def is_opted_out(self) -> bool:
         """Whether the Node was skipped because of the user's ``karpenter.sh/do-not-disrupt``."""
         return self.blocker is not None and self.blocker.skip is SkipReason.OPTED_OUT
 
@@ -527,7 +527,7 @@ class Observation:
 
     now: datetime
     pool: Pool
-    policies: tuple[Policy | BrokenPolicy, ...] = ()
+    policies: tuple[Policy | InvalidPolicy, ...] = ()
     claims: tuple[Claim, ...] = ()
     nodes: tuple[Node, ...] = ()
     """The Nodes that Metacontroller sent, which are those with noderotation's ``surge-for`` label."""
@@ -536,7 +536,7 @@ class Observation:
     """Whether the ``NODEROTATION_SUSPEND`` setting prevents new rotations from starting."""
     namespace: str = "node-rotation-system"
     image: str = "registry.k8s.io/pause:3.10"
-    examined: Mapping[str, Examined] = field(default_factory=dict)
+    examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
     """The cached check results of NodeClaims that were skipped within the last minute, by UID.
 
     A cached result can only make the sync skip a NodeClaim. It never allows a rotation to start.

@@ -15,18 +15,18 @@ Asked = ParamSpec("Asked")
 Answer = TypeVar("Answer")
 
 
-class Unanswered(Exception):
+class ReadError(Exception):
     """Raised when a read from the API server fails, so that the state of the object is unknown."""
 
 
-class TooMany(Unanswered):
+class ListTooLongError(ReadError):
     """Raised when a list has too many objects to be read. Retrying does not help."""
 
 
 class Reader(Protocol):
     """The reads from the API server that the rotation logic may make.
 
-    A method returns None if the object does not exist (404), and raises :class:`Unanswered` if the read
+    A method returns None if the object does not exist (404), and raises :class:`ReadError` if the read
     fails.
     """
 
@@ -55,10 +55,10 @@ class Reader(Protocol):
         """Return all NodePools in the cluster."""
 
     def all_nodes(self) -> tuple[Node, ...]:
-        """Return all Nodes in the cluster. Raise :class:`TooMany` if the list is too long to read."""
+        """Return all Nodes in the cluster. Raise :class:`ListTooLongError` if there are too many."""
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """Return all Pods in a namespace. Raise :class:`TooMany` if the list is too long to read."""
+        """Return all Pods in a namespace. Raise :class:`ListTooLongError` if the list is too long to read."""
 
     def pending_pods(self) -> tuple[Pod, ...]:
         """Return the Pods of all namespaces that are in the Pending phase."""
@@ -82,7 +82,7 @@ class Reader(Protocol):
         """
 
 
-class Once:
+class CachingReader:
     """A :class:`Reader` that caches its results, so that one decision sees each object in only one state."""
 
     def __init__(self, reader: Reader) -> None:
@@ -104,7 +104,7 @@ class Once:
 
     def briefly(self) -> Reader:
         """Return a new caching reader with a short timeout, for optional reads."""
-        return Once(self._reader.briefly())
+        return CachingReader(self._reader.briefly())
 
 
 def _cached(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:

@@ -30,7 +30,7 @@ def matches(selector: Selector, labels: Mapping[str, str]) -> bool:
     )
 
 
-def covers(budget: Budget, pod: Pod) -> bool:
+def pdb_selects_pod(budget: Budget, pod: Pod) -> bool:
     """Return whether the PodDisruptionBudget is in the Pod's namespace and selects the Pod."""
     if budget.selector is None or budget.namespace != pod.namespace:
         return False

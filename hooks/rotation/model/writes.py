@@ -12,14 +12,14 @@ from datetime import datetime, timedelta
 from typing import TypeAlias
 
 from hooks.rotation.model.objects import (
-    BrokenPolicy,
     Claim,
     ClaimState,
+    InvalidPolicy,
     Malformed,
     Mode,
+    ParsedTime,
     Policy,
     Pool,
-    Stamp,
 )
 
 
@@ -35,7 +35,7 @@ class ClaimGuard:
     pool: str
     anchored: bool
     state: ClaimState | Malformed | None
-    started_at: Stamp
+    started_at: ParsedTime
     deleting: bool
 
 
@@ -61,7 +61,7 @@ class PatchClaim:
 
 
 @dataclass(frozen=True, slots=True)
-class Protect:
+class ProtectNode:
     """A request to protect a Node from Karpenter's disruption during the rotation of NodeClaim ``claim``.
 
     The write sets ``karpenter.sh/do-not-disrupt`` and noderotation's own annotations and labels. It also
@@ -76,7 +76,7 @@ class Protect:
 
 
 @dataclass(frozen=True, slots=True)
-class Unprotect:
+class UnprotectNode:
     """A request to remove the annotations, labels and cordon that the rotation of ``claim`` put on a Node.
 
     Anything that an administrator set is kept. The write is idempotent.
@@ -87,7 +87,7 @@ class Unprotect:
 
 
 @dataclass(frozen=True, slots=True)
-class DeleteCandidate:
+class DeleteRotatedClaim:
     """A request to delete the NodeClaim being rotated, if a final check against the API server passes.
 
     ``successor`` names the NodeClaim on whose node the placeholder Pod runs, according to
@@ -104,16 +104,16 @@ class DeleteCandidate:
     now: datetime
     successor: str | None = None
     still_drains: str | None = None
-    policies: tuple[Policy | BrokenPolicy, ...] = ()
+    policies: tuple[Policy | InvalidPolicy, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
-class Reap:
+class DeleteUnusedClaim:
     """A request to delete the unused node that was provisioned for a failed rotation of NodeClaim ``claim``.
 
     The NodeClaim to delete is ``suspect`` if that is set, or else the one named in the ``surge-claim``
-    annotation of ``claim``. Without either, it is the only NodeClaim in ``coming`` that was created
-    during the attempt. ``coming`` lists the NodeClaims in Metacontroller's request that are not
+    annotation of ``claim``. Without either, it is the only NodeClaim in ``starting_claims`` that was created
+    during the attempt. ``starting_claims`` lists the NodeClaims in Metacontroller's request that are not
     initialized. If ``policy`` is None, no policy governs the NodePool, so the attempt does not need to
     time out first.
 
@@ -124,13 +124,13 @@ class Reap:
     claim: str
     uid: str
     policy: Policy | None
-    coming: tuple[str, ...]
+    starting_claims: tuple[str, ...]
     now: datetime
     suspect: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class Announce:
+class EmitEvent:
     """A request to create a Kubernetes Event, and to update the metrics for what the Event reports.
 
     ``name`` is deterministic, and only the sync that first creates the Event updates the metrics. That
@@ -138,7 +138,7 @@ class Announce:
     phase of the rotation.
 
     An Event in a decision's ``writes`` is created in order with the other writes. An Event in a
-    decision's ``announcements`` is created after all writes.
+    decision's ``events`` is created after all writes.
     """
 
     name: str
@@ -153,4 +153,6 @@ class Announce:
     durations: tuple[tuple[str, timedelta], ...] = ()
 
 
-Write: TypeAlias = PatchClaim | Protect | Unprotect | DeleteCandidate | Reap | Announce
+Write: TypeAlias = (
+    PatchClaim | ProtectNode | UnprotectNode | DeleteRotatedClaim | DeleteUnusedClaim | EmitEvent
+)

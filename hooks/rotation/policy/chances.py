@@ -18,26 +18,26 @@ from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Final, TypeAlias
 
-from hooks.rotation.model.durations import ZERO, shifted
+from hooks.rotation.model.durations import ZERO, add_clamped
 from hooks.rotation.model.objects import Exclusion, Policy
-from hooks.rotation.policy.schedule import times
+from hooks.rotation.policy.schedule import multiply_duration
 from hooks.rotation.policy.windows import (
     HORIZON,
     Occurrence,
     Windows,
     is_continuous,
     occurrences,
-    turns,
+    split_long_occurrences,
 )
 
 Exclusions: TypeAlias = tuple[Exclusion, ...]
 
-FARTHEST: Final = 10 * HORIZON
+EXCLUSION_LOOKAHEAD: Final = 10 * HORIZON
 """How far ahead exclusions are considered: about ten years.
 
 Nobody plans exclusions beyond that, so a node that expires later becomes due at its usual age.
 """
-ENOUGH: Final = timedelta(minutes=1)
+MIN_OPEN_TIME: Final = timedelta(minutes=1)
 """How long a maintenance window must be open outside exclusions for a rotation to be able to start in it."""
 
 
@@ -49,9 +49,9 @@ class Chances:
     chance.
     """
 
-    usable: tuple[datetime, ...]
+    usable_from: tuple[datetime, ...]
     """For each window, the time at which it has been open for one minute outside the policy's exclusions."""
-    over: tuple[datetime, ...]
+    ends: tuple[datetime, ...]
     """For each window, the time at which it closes, or at which an exclusion blocks the rest of it."""
 
     def count(self, after: datetime, until: datetime) -> int:
@@ -60,27 +60,27 @@ class Chances:
         A window that is already open at ``after`` counts. A window that has not been open for a minute
         by ``until`` does not.
         """
-        return max(0, self.before(until) - self.gone(after))
+        return max(0, self.count_usable_by(until) - self.count_ended_by(after))
 
-    def before(self, until: datetime) -> int:
+    def count_usable_by(self, until: datetime) -> int:
         """Return the number of windows that have been open for at least a minute by ``until``.
 
         If two NodeClaims get the same number for their latest start times, they share the same last
         window.
         """
-        return bisect_right(self.usable, until)
+        return bisect_right(self.usable_from, until)
 
-    def gone(self, at: datetime) -> int:
+    def count_ended_by(self, at: datetime) -> int:
         """Return the number of windows that have ended by the given time."""
-        return bisect_right(self.over, at)
+        return bisect_right(self.ends, at)
 
-    def left(self, until: datetime, wanted: int) -> datetime | None:
+    def at_most_left_from(self, until: datetime, wanted: int) -> datetime | None:
         """Return the time from which at most ``wanted`` windows remain before ``until``.
 
         Return None if no more than ``wanted`` windows lie before ``until`` in the first place.
         """
-        index = self.before(until) - wanted - 1
-        return self.over[index] if index >= 0 else None
+        index = self.count_usable_by(until) - wanted - 1
+        return self.ends[index] if index >= 0 else None
 
 
 def chances_between(
@@ -92,11 +92,11 @@ def chances_between(
     rotations of ``max_duration`` each fit into the time outside exclusions.
     """
     if is_continuous(policy.windows, after):
-        return open_time(policy.exclusions, after, until) // max_duration
-    return chances(policy, after, until).count(after, until)
+        return time_outside_exclusions(policy.exclusions, after, until) // max_duration
+    return usable_windows(policy, after, until).count(after, until)
 
 
-def chances(policy: Policy, after: datetime, until: datetime) -> Chances:
+def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
     """Return the maintenance windows between two times in which a rotation can start despite exclusions.
 
     The result covers a wider range, from the midnight before ``after`` to at least ``until``. It is
@@ -107,7 +107,7 @@ def chances(policy: Policy, after: datetime, until: datetime) -> Chances:
     return _cached_chances(policy.windows, policy.exclusions, day, horizons)
 
 
-def few_left_from(
+def last_chances_begin_at(
     policy: Policy, after: datetime, until: datetime, max_duration: timedelta
 ) -> datetime | None:
     """Return the time from which at most ``minRotationChances`` usable windows remain before ``until``.
@@ -117,9 +117,9 @@ def few_left_from(
     """
     if is_continuous(policy.windows, after):
         return _open_time_runs_short_at(
-            policy.exclusions, after, until, times(policy.chances + 1, max_duration)
+            policy.exclusions, after, until, multiply_duration(policy.chances + 1, max_duration)
         )
-    since = chances(policy, after, until).left(until, policy.chances)
+    since = usable_windows(policy, after, until).at_most_left_from(until, policy.chances)
     return since if since is not None and since > after else None
 
 
@@ -129,17 +129,17 @@ def open_spans(policy: Policy, after: datetime, until: datetime) -> Iterator[Occ
     Every window that overlaps ``[after, until)`` is included, and is not cut off at those two times.
     """
     for occurrence in occurrences(policy.windows, after, until):
-        yield from _subtract_exclusions(occurrence, merged(policy.exclusions))
+        yield from _subtract_exclusions(occurrence, merge_exclusions(policy.exclusions))
 
 
-def open_time(exclusions: Exclusions, after: datetime, until: datetime) -> timedelta:
+def time_outside_exclusions(exclusions: Exclusions, after: datetime, until: datetime) -> timedelta:
     """Return how much of the period ``[after, until)`` is not covered by any exclusion."""
-    parts = _subtract_exclusions(Occurrence(after, until), merged(exclusions))
+    parts = _subtract_exclusions(Occurrence(after, until), merge_exclusions(exclusions))
     return sum((part.end - part.start for part in parts), ZERO)
 
 
 @lru_cache(maxsize=256)
-def merged(exclusions: Exclusions) -> tuple[Occurrence, ...]:
+def merge_exclusions(exclusions: Exclusions) -> tuple[Occurrence, ...]:
     """Return the exclusions as sorted periods, joining any that overlap or touch and dropping empty ones."""
     spans: list[Occurrence] = []
     for exclusion in sorted(exclusions, key=lambda exclusion: (exclusion.start, exclusion.end)):
@@ -159,7 +159,9 @@ def _open_time_runs_short_at(
 
     Return None if that is already the case at ``after``.
     """
-    for part in reversed(tuple(_subtract_exclusions(Occurrence(after, until), merged(exclusions)))):
+    for part in reversed(
+        tuple(_subtract_exclusions(Occurrence(after, until), merge_exclusions(exclusions)))
+    ):
         length = part.end - part.start
         if length >= wanted:
             # At `part.end - wanted`, exactly `wanted` still remains, so return the next instant.
@@ -176,10 +178,12 @@ def _midnight(at: datetime) -> datetime:
 def _cached_chances(
     windows: Windows, exclusions: Exclusions, day: datetime, horizons: int
 ) -> Chances:
-    excluded = merged(exclusions)
+    excluded = merge_exclusions(exclusions)
     usable: list[datetime] = []
     over: list[datetime] = []
-    for occurrence in turns(occurrences(windows, day, shifted(day, horizons * HORIZON))):
+    for occurrence in split_long_occurrences(
+        occurrences(windows, day, add_clamped(day, horizons * HORIZON))
+    ):
         parts = tuple(_subtract_exclusions(occurrence, excluded))
         since = _usable_from(parts)
         if since is not None:
@@ -190,7 +194,7 @@ def _cached_chances(
 
 def _usable_from(parts: tuple[Occurrence, ...]) -> datetime | None:
     """Return the time at which the periods add up to one minute, or None if they are shorter in total."""
-    missing = ENOUGH
+    missing = MIN_OPEN_TIME
     for part in parts:
         if part.end - part.start >= missing:
             return part.start + missing

@@ -15,7 +15,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TypeAlias
 
-from hooks.rotation.model.durations import shifted
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import (
     Claim,
     Exclusion,
@@ -23,8 +23,12 @@ from hooks.rotation.model.objects import (
     Policy,
     Pool,
 )
-from hooks.rotation.policy.chances import FARTHEST, few_left_from, merged
-from hooks.rotation.policy.schedule import Schedule, deadline, lead_time, t_rot
+from hooks.rotation.policy.chances import (
+    EXCLUSION_LOOKAHEAD,
+    last_chances_begin_at,
+    merge_exclusions,
+)
+from hooks.rotation.policy.schedule import Schedule, deadline, lead_time, max_rotation_time
 from hooks.rotation.policy.windows import Occurrence, is_continuous, next_opening, open_occurrence
 
 OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
@@ -78,7 +82,7 @@ def is_requested(pool: Pool, claim: Claim) -> bool:
     return claim.due_requested or (isinstance(cutoff, datetime) and claim.created < cutoff)
 
 
-def has_only_drifted(
+def is_due_only_to_drift(
     policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime
 ) -> bool:
     """Return whether drift is the only reason why a due NodeClaim needs to be rotated.
@@ -97,7 +101,7 @@ def order_key(claim: Claim) -> OrderKey:
     return (expiry is None, expiry or claim.created, claim.created, claim.name)
 
 
-def is_excluded(policy: Policy, now: datetime) -> Exclusion | None:
+def active_exclusion(policy: Policy, now: datetime) -> Exclusion | None:
     """Return the policy's exclusion that currently blocks rotations from starting, or None.
 
     If several exclusions apply, return the one that ends last.
@@ -108,12 +112,12 @@ def is_excluded(policy: Policy, now: datetime) -> Exclusion | None:
     return max(active, key=lambda exclusion: exclusion.end, default=None)
 
 
-def next_gate_edge(policy: Policy, now: datetime) -> datetime | None:
+def next_schedule_boundary(policy: Policy, now: datetime) -> datetime | None:
     """Return the next time at which a maintenance window or an exclusion begins or ends.
 
     Return None if there is no such time after ``now``.
     """
-    excluded = merged(policy.exclusions)
+    excluded = merge_exclusions(policy.exclusions)
     boundaries = (
         _next_window_boundary(policy, now),
         *(boundary for span in excluded for boundary in (span.start, span.end)),
@@ -138,9 +142,9 @@ def _due_by_age_at(policy: Policy, claim: Claim, schedule: Schedule) -> datetime
     An explicit ``ageThreshold`` also applies to NodeClaims that never expire.
     """
     if policy.age_threshold is not None:
-        return shifted(claim.created, policy.age_threshold)
+        return add_clamped(claim.created, policy.age_threshold)
     expiry, lead = deadline(claim), lead_time(policy, schedule, claim)
-    return None if expiry is None or lead is None else shifted(expiry, -lead)
+    return None if expiry is None or lead is None else add_clamped(expiry, -lead)
 
 
 def _due_by_exclusions_at(
@@ -156,16 +160,16 @@ def _due_by_exclusions_at(
     exclusion = None if expiry is None else _last_exclusion_before(policy, expiry)
     if expiry is None or exclusion is None or exclusion.end <= now:
         return None
-    max_duration = t_rot(policy, claim.termination_grace_period)
-    latest_start = shifted(expiry, -max_duration)
+    max_duration = max_rotation_time(policy, claim.termination_grace_period)
+    latest_start = add_clamped(expiry, -max_duration)
     # After the last exclusion, minRotationChances + 1 windows take at most that many window periods. A
     # NodeClaim with more time than that has enough windows, so there is no need to count them.
     ample_time = schedule.window_lead + 2 * schedule.period
     if not schedule.continuous and (
-        latest_start - exclusion.end > ample_time or latest_start - now > FARTHEST
+        latest_start - exclusion.end > ample_time or latest_start - now > EXCLUSION_LOOKAHEAD
     ):
         return None
-    since = few_left_from(policy, now, latest_start, max_duration)
+    since = last_chances_begin_at(policy, now, latest_start, max_duration)
     if since is None:
         return now
     return since if since < exclusion.end else None
@@ -173,7 +177,7 @@ def _due_by_exclusions_at(
 
 def _last_exclusion_before(policy: Policy, end: datetime) -> Occurrence | None:
     """Return the last excluded period that begins before ``end``, or None if there is none."""
-    excluded = merged(policy.exclusions)
+    excluded = merge_exclusions(policy.exclusions)
     index = bisect_left(excluded, end, key=lambda span: span.start) - 1
     return excluded[index] if index >= 0 else None
 
@@ -187,7 +191,7 @@ def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
     expiry = deadline(claim)
     if not policy.fallback or expiry is None:
         return False
-    return expiry - now < t_rot(policy, claim.termination_grace_period)
+    return expiry - now < max_rotation_time(policy, claim.termination_grace_period)
 
 
 def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:

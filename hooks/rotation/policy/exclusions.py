@@ -13,11 +13,16 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from hooks.rotation.model.codes import Code, Finding, warning
-from hooks.rotation.model.durations import format_people, format_stamp, shifted
+from hooks.rotation.model.durations import add_clamped, format_human_duration, format_timestamp
 from hooks.rotation.model.objects import Claim, Policy, Pool
-from hooks.rotation.policy.chances import Chances, chances, merged, open_time
-from hooks.rotation.policy.feasibility import listed
-from hooks.rotation.policy.schedule import Schedule, known, t_rot
+from hooks.rotation.policy.chances import (
+    Chances,
+    merge_exclusions,
+    time_outside_exclusions,
+    usable_windows,
+)
+from hooks.rotation.policy.feasibility import format_name_list
+from hooks.rotation.policy.schedule import Schedule, duration_or_none, max_rotation_time
 from hooks.rotation.policy.windows import HORIZON, Occurrence
 
 
@@ -43,7 +48,7 @@ def exclusion_findings(
     The check covers the existing NodeClaims, a hypothetical node created now, and a hypothetical node
     created at the start of each upcoming exclusion.
     """
-    upcoming = tuple(span for span in merged(policy.exclusions) if span.end > now)
+    upcoming = tuple(span for span in merge_exclusions(policy.exclusions) if span.end > now)
     lifespans = [
         lifespan
         for lifespan in (
@@ -55,7 +60,7 @@ def exclusion_findings(
     ]
     if not lifespans:
         return
-    timeline = chances(
+    timeline = usable_windows(
         policy,
         min(lifespan.begin for lifespan in lifespans),
         max(lifespan.end for lifespan in lifespans),
@@ -74,45 +79,50 @@ def _existing_lifespans(
 ) -> Iterator[_Lifespan]:
     """Yield the lifespan of each existing NodeClaim that would have enough windows without exclusions."""
     for claim in claims:
-        lifetime = known(claim.expire_after)
-        max_duration = t_rot(policy, claim.termination_grace_period)
+        lifetime = duration_or_none(claim.expire_after)
+        max_duration = max_rotation_time(policy, claim.termination_grace_period)
         # A NodeClaim whose own expireAfter is too short gets a ShortLead warning, with or without
         # exclusions.
         if claim.deleting or lifetime is None or lifetime <= schedule.window_lead + max_duration:
             continue
-        yield _Lifespan(claim.created, shifted(claim.created, lifetime), max_duration, claim.name)
+        yield _Lifespan(
+            claim.created, add_clamped(claim.created, lifetime), max_duration, claim.name
+        )
 
 
 def _future_lifespans(
     policy: Policy, pool: Pool, upcoming: tuple[Occurrence, ...], now: datetime
 ) -> Iterator[_Lifespan]:
     """Yield the lifespans of hypothetical nodes created now and at the start of each upcoming exclusion."""
-    lifetime = known(pool.expire_after)
+    lifetime = duration_or_none(pool.expire_after)
     if lifetime is None:
         return
-    max_duration = t_rot(policy, pool.termination_grace_period)
+    max_duration = max_rotation_time(policy, pool.termination_grace_period)
     for begin in (now, *(span.start for span in upcoming)):
         if now <= begin <= now + HORIZON:
-            yield _Lifespan(begin, shifted(begin, lifetime), max_duration)
+            yield _Lifespan(begin, add_clamped(begin, lifetime), max_duration)
 
 
 def _count_chances(
     policy: Policy, schedule: Schedule, timeline: Chances, lifespan: _Lifespan
 ) -> int:
     """Return the number of maintenance windows in which the node's rotation can start and finish in time."""
-    latest_start = shifted(lifespan.end, -lifespan.max_duration)
+    latest_start = add_clamped(lifespan.end, -lifespan.max_duration)
     if schedule.continuous:
-        return open_time(policy.exclusions, lifespan.begin, latest_start) // lifespan.max_duration
+        return (
+            time_outside_exclusions(policy.exclusions, lifespan.begin, latest_start)
+            // lifespan.max_duration
+        )
     return timeline.count(lifespan.begin, latest_start)
 
 
 def _message(policy: Policy, affected: list[tuple[int, _Lifespan]]) -> str:
     fewest, worst = min(affected, key=lambda entry: (entry[0], entry[1].begin, entry[1].name))
     claim_names = sorted(entry.name for _, entry in affected if entry.name)
-    subject = f"NodeClaims {listed(claim_names)}" if claim_names else "new nodes"
+    subject = f"NodeClaims {format_name_list(claim_names)}" if claim_names else "new nodes"
     return (
         f"exclusions leave {subject} fewer than K = {policy.chances} chances; worst, a node of "
-        f"{format_stamp(worst.begin)} with deadline {format_stamp(worst.end)} gets {fewest}: shorten "
+        f"{format_timestamp(worst.begin)} with deadline {format_timestamp(worst.end)} gets {fewest}: shorten "
         f"the exclusions, open a window between them, or raise expireAfter "
-        f"({format_people(worst.end - worst.begin)})"
+        f"({format_human_duration(worst.end - worst.begin)})"
     )

@@ -14,18 +14,18 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.model.codes import Code, Finding, fatal, warning
-from hooks.rotation.model.durations import ZERO, format_people, format_setting
-from hooks.rotation.model.objects import Claim, Policy, Pool, Span
-from hooks.rotation.policy.schedule import Schedule, known, t_rot
+from hooks.rotation.model.durations import ZERO, format_human_duration, format_manifest_duration
+from hooks.rotation.model.objects import Claim, ParsedDuration, Policy, Pool
+from hooks.rotation.policy.schedule import Schedule, duration_or_none, max_rotation_time
 
-HARD_CAP: Final = timedelta(days=21)
+AUTO_MODE_MAX_LIFETIME: Final = timedelta(days=21)
 """The maximum lifetime of a node in EKS Auto Mode, including the time to drain the node."""
 _RECOMMENDED_CHANCES: Final = 2
 _NODES: Final = "nodes"
 _RESOURCES_OF_EVERY_NODE: Final = frozenset({"cpu", "memory"})
 
 
-def blockers_of_policy(policy: Policy) -> Iterator[Finding]:
+def fatal_findings_of_policy(policy: Policy) -> Iterator[Finding]:
     """Yield a fatal finding for each setting that makes the RotationPolicy unusable for any NodePool."""
     yield from _check_windows_open(policy)
     if policy.chances < 1:
@@ -37,7 +37,7 @@ def blockers_of_policy(policy: Policy) -> Iterator[Finding]:
     if policy.age_threshold is not None and policy.age_threshold <= ZERO:
         yield fatal(
             Code.OVERRIDE_NON_POSITIVE,
-            f"ageThreshold A = {format_people(policy.age_threshold)}: "
+            f"ageThreshold A = {format_human_duration(policy.age_threshold)}: "
             "set it to a positive duration, or to auto",
             "spec.ageThreshold",
         )
@@ -59,12 +59,12 @@ def _check_windows_open(policy: Policy) -> Iterator[Finding]:
     yield fatal(Code.NO_WINDOWS, text, field)
 
 
-def blockers_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> Iterator[Finding]:
+def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> Iterator[Finding]:
     """Yield a fatal finding if the NodePool's nodes expire too early to be rotated under the policy.
 
     That is the case when the derived age threshold is not positive, or when an explicit
     ``ageThreshold`` guarantees no maintenance window before expiry. The policy must already have passed
-    :func:`blockers_of_policy`.
+    :func:`fatal_findings_of_policy`.
     """
     lifetime, age = schedule.expire_after, schedule.age_threshold
     if lifetime is None or age is None:
@@ -76,8 +76,8 @@ def blockers_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> Iterator
     if policy.age_threshold is not None and schedule.chances is not None and schedule.chances < 1:
         yield fatal(
             Code.OVERRIDE_G_BELOW_ONE,
-            f"ageThreshold A = {format_people(age)} leaves no complete window (G = "
-            f"{schedule.chances}) before expireAfter E = {format_people(lifetime)} of NodePool "
+            f"ageThreshold A = {format_human_duration(age)} leaves no complete window (G = "
+            f"{schedule.chances}) before expireAfter E = {format_human_duration(lifetime)} of NodePool "
             f"{pool.name}: " + _lower_age_advice(schedule, lifetime, 1),
         )
 
@@ -92,16 +92,16 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
     if policy.retry_backoff < policy.ready_timeout:
         yield warning(
             Code.RETRY_BACKOFF_SHORT,
-            f"retryBackoff {format_people(policy.retry_backoff)} is shorter than readyTimeout "
-            f"{format_people(policy.ready_timeout)}, so a failing node is retried more often than "
+            f"retryBackoff {format_human_duration(policy.retry_backoff)} is shorter than readyTimeout "
+            f"{format_human_duration(policy.ready_timeout)}, so a failing node is retried more often than "
             "one attempt takes: raise retryBackoff, or lower readyTimeout",
         )
     estimate = policy.provisioning_estimate
     if estimate is not None and estimate > policy.ready_timeout:
         yield warning(
             Code.PROVISIONING_ESTIMATE_ABOVE_READY_TIMEOUT,
-            f"provisioningEstimate {format_people(estimate)} is longer than readyTimeout "
-            f"{format_people(policy.ready_timeout)}, so attempts are expected to time out: "
+            f"provisioningEstimate {format_human_duration(estimate)} is longer than readyTimeout "
+            f"{format_human_duration(policy.ready_timeout)}, so attempts are expected to time out: "
             "raise readyTimeout, or lower provisioningEstimate",
         )
     if names.ZONE_LABEL not in policy.required:
@@ -127,8 +127,8 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
     elif isinstance(grace, timedelta) and estimate is not None and estimate > grace:
         yield warning(
             Code.DRAIN_ESTIMATE_ABOVE_TGP,
-            f"drainEstimate {format_people(estimate)} is longer than "
-            f"terminationGracePeriod {format_people(grace)}, which ends every drain: "
+            f"drainEstimate {format_human_duration(estimate)} is longer than "
+            f"terminationGracePeriod {format_human_duration(grace)}, which ends every drain: "
             "lower drainEstimate, or raise terminationGracePeriod",
         )
     excess = _describe_excess_lifetime(pool, claims)
@@ -154,7 +154,7 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     """
     lifetime, age, chances = schedule.expire_after, schedule.age_threshold, schedule.chances
     if age is not None and age < schedule.period:
-        yield hardly_older(
+        yield low_age_threshold_warning(
             policy, age, schedule.period, _recommended_expire_after(policy, schedule)
         )
     if policy.age_threshold is None or lifetime is None or chances is None:
@@ -162,8 +162,8 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     if chances < policy.chances:
         yield warning(
             Code.OVERRIDE_G_BELOW_K,
-            f"ageThreshold A = {format_people(policy.age_threshold)} leaves G = {chances} windows "
-            f"before expireAfter E = {format_people(lifetime)}, fewer than minRotationChances K = "
+            f"ageThreshold A = {format_human_duration(policy.age_threshold)} leaves G = {chances} windows "
+            f"before expireAfter E = {format_human_duration(lifetime)}, fewer than minRotationChances K = "
             f"{policy.chances}: " + _lower_age_advice(schedule, lifetime, policy.chances),
         )
 
@@ -175,12 +175,12 @@ def _recommended_expire_after(policy: Policy, schedule: Schedule) -> timedelta |
     no change.
     """
     lifetime = schedule.expire_after
-    needed = schedule.window_lead + schedule.t_rot + schedule.period
+    needed = schedule.window_lead + schedule.max_rotation_time + schedule.period
     too_short = policy.age_threshold is None or (lifetime is not None and lifetime < needed)
     return needed if too_short else None
 
 
-def hardly_older(
+def low_age_threshold_warning(
     policy: Policy, age: timedelta, period: timedelta, expire_after: timedelta | None = None
 ) -> Finding:
     """Return the warning that nodes become due at an age shorter than the time between two windows.
@@ -190,17 +190,17 @@ def hardly_older(
     """
     settings = []
     if expire_after is not None:
-        settings.append(f"expireAfter to {format_setting(expire_after)} or more")
+        settings.append(f"expireAfter to {format_manifest_duration(expire_after)} or more")
     if policy.age_threshold is not None:
-        settings.append(f"ageThreshold to {format_setting(period)} or more")
+        settings.append(f"ageThreshold to {format_manifest_duration(period)} or more")
     advice = f"raise {' and '.join(settings)}, or add windows"
     if policy.age_threshold is None and policy.chances > _RECOMMENDED_CHANCES:
         advice += ", or lower minRotationChances"
     return warning(
         Code.A_VERY_AGGRESSIVE,
-        f"ageThreshold A = {format_people(age)} is shorter than the window period P = "
-        f"{format_people(period)}, so each node is renewed within its first "
-        f"{format_people(age + period)}: {advice}",
+        f"ageThreshold A = {format_human_duration(age)} is shorter than the window period P = "
+        f"{format_human_duration(period)}, so each node is renewed within its first "
+        f"{format_human_duration(age + period)}: {advice}",
     )
 
 
@@ -210,8 +210,8 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
     The NodeClaim must live long enough for ``minRotationChances`` windows. With an explicit
     ``ageThreshold``, it must also get one window after reaching that age. Return None if it does.
     """
-    lifetime = known(claim.expire_after)
-    if lifetime is None or not is_short_of_lead(policy, schedule, claim):
+    lifetime = duration_or_none(claim.expire_after)
+    if lifetime is None or not has_short_lead(policy, schedule, claim):
         return None
     formula, needed = "K*P + t_rot", _required_lead_time(policy, schedule, claim)
     consequence = "it is rotated at the first opportunity and may be expired by force"
@@ -225,18 +225,18 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
         consequence, advice = "it is expired by force before it comes due", "lower ageThreshold"
     return warning(
         Code.SHORT_LEAD,
-        f"NodeClaim {claim.name} lives {format_people(lifetime)} (its own expireAfter), but "
-        f"{formula} = {format_people(needed)}: {consequence}; raise expireAfter in the NodePool for its "
-        f"successors, or {advice}",
+        f"NodeClaim {claim.name} lives {format_human_duration(lifetime)} (its own expireAfter), but "
+        f"{formula} = {format_human_duration(needed)}: {consequence}; raise expireAfter in the "
+        f"NodePool for its successors, or {advice}",
     )
 
 
-def is_short_of_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
+def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
     """Return whether the NodeClaim's own ``expireAfter`` leaves it too few maintenance windows.
 
     This is the same check as :func:`short_lead`, but cheaper because it builds no message.
     """
-    lifetime = known(claim.expire_after)
+    lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or claim.deleting or schedule.period <= ZERO:
         return False
     for_one_window = _lifetime_for_one_window(policy, schedule, claim)
@@ -247,7 +247,7 @@ def is_short_of_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
 
 def _required_lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta:
     """Return the time that the NodeClaim needs for ``minRotationChances`` windows plus one rotation."""
-    return schedule.window_lead + t_rot(policy, claim.termination_grace_period)
+    return schedule.window_lead + max_rotation_time(policy, claim.termination_grace_period)
 
 
 def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
@@ -258,7 +258,7 @@ def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -
     """
     if policy.age_threshold is None:
         return None
-    max_duration = t_rot(policy, claim.termination_grace_period)
+    max_duration = max_rotation_time(policy, claim.termination_grace_period)
     return policy.age_threshold + schedule.period + max_duration
 
 
@@ -267,29 +267,31 @@ def _non_positive_age_message(
 ) -> str:
     """Return the message for an ``expireAfter`` that is too short to derive a positive age threshold."""
     period, count = schedule.period, policy.chances
-    needed = format_setting(schedule.window_lead + schedule.t_rot)
+    needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
     advice = [f"raise expireAfter of NodePool {pool.name} above {needed}"]
-    spare = lifetime - schedule.t_rot
+    spare = lifetime - schedule.max_rotation_time
     if spare > ZERO and not schedule.continuous:
-        advice.append(f"add windows until P is below {format_people(spare / count)}")
+        advice.append(f"add windows until P is below {format_human_duration(spare / count)}")
     feasible = -(-spare // period) - 1
     if 1 <= feasible < count:
         advice.append(f"lower minRotationChances to {feasible}")
     return (
-        f"ageThreshold A {format_people(age)} isn't positive: A = E - (K*P + t_rot) = "
-        f"{format_people(lifetime)} - ({count}*{format_people(period)} + "
-        f"{format_people(schedule.t_rot)}), so {count} windows before each deadline can't be "
-        "guaranteed; " + ", or ".join(advice)
+        f"ageThreshold A {format_human_duration(age)} isn't positive: A = E - (K*P + t_rot) = "
+        f"{format_human_duration(lifetime)} - ({count}*{format_human_duration(period)} + "
+        f"{format_human_duration(schedule.max_rotation_time)}), so {count} windows before each "
+        "deadline can't be guaranteed; " + ", or ".join(advice)
     )
 
 
 def _lower_age_advice(schedule: Schedule, lifetime: timedelta, count: int) -> str:
     """Return advice on which setting to change so that each node is guaranteed ``count`` windows."""
-    highest = lifetime - schedule.t_rot - count * schedule.period
+    highest = lifetime - schedule.max_rotation_time - count * schedule.period
     if highest > ZERO:
-        return f"lower ageThreshold to {format_setting(highest)} or less, or set it to auto"
+        return (
+            f"lower ageThreshold to {format_manifest_duration(highest)} or less, or set it to auto"
+        )
     needed = lifetime - highest
-    return f"raise expireAfter above {format_setting(needed)}, or add windows"
+    return f"raise expireAfter above {format_manifest_duration(needed)}, or add windows"
 
 
 def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
@@ -303,19 +305,20 @@ def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
     if pool.expire_after is None:
         return "Never in the NodePool's template"
     total = _lifetime_with_drain(pool.expire_after, pool.termination_grace_period)
-    if total > HARD_CAP:
-        return f"{format_people(total)} in the NodePool's template"
+    if total > AUTO_MODE_MAX_LIFETIME:
+        return f"{format_human_duration(total)} in the NodePool's template"
     too_long = sorted(
         claim.name
         for claim in claims
-        if _lifetime_with_drain(claim.expire_after, claim.termination_grace_period) > HARD_CAP
+        if _lifetime_with_drain(claim.expire_after, claim.termination_grace_period)
+        > AUTO_MODE_MAX_LIFETIME
     )
-    return f"existing NodeClaims {listed(too_long)}" if too_long else ""
+    return f"existing NodeClaims {format_name_list(too_long)}" if too_long else ""
 
 
-def _lifetime_with_drain(expire_after: Span, grace: Span) -> timedelta:
-    lifetime = known(expire_after)
-    return ZERO if lifetime is None else lifetime + (known(grace) or ZERO)
+def _lifetime_with_drain(expire_after: ParsedDuration, grace: ParsedDuration) -> timedelta:
+    lifetime = duration_or_none(expire_after)
+    return ZERO if lifetime is None else lifetime + (duration_or_none(grace) or ZERO)
 
 
 def _exhausted_limits(pool: Pool) -> Iterator[str]:
@@ -329,7 +332,7 @@ def _exhausted_limits(pool: Pool) -> Iterator[str]:
             yield resource
 
 
-def listed(items: list[str], limit: int = 5) -> str:
+def format_name_list(items: list[str], limit: int = 5) -> str:
     """Return the first ``limit`` items as a comma-separated list for a message, as in "a, b and 3 more"."""
     more = f" and {len(items) - limit} more" if len(items) > limit else ""
     return ", ".join(items[:limit]) + more

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from hooks.rotation.model.codes import Finding, place
-from hooks.rotation.model.objects import BrokenPolicy, Claim, Policy, Pool
+from hooks.rotation.model.codes import Finding, finding_sort_key
+from hooks.rotation.model.objects import Claim, InvalidPolicy, Policy, Pool
 from hooks.rotation.policy.exclusions import exclusion_findings
 from hooks.rotation.policy.feasibility import (
-    blockers_of_policy,
-    blockers_of_pool,
-    hardly_older,
+    fatal_findings_of_policy,
+    fatal_findings_of_pool,
+    low_age_threshold_warning,
     short_lead,
     warnings_of_age,
     warnings_of_policy,
@@ -42,7 +42,7 @@ def findings(
         result += warnings_of_age(policy, schedule)
         result += throughput_findings(policy, pool, claims, schedule, now)
         result += exclusion_findings(policy, pool, claims, schedule, now)
-    return tuple(sorted(result, key=place))
+    return tuple(sorted(result, key=finding_sort_key))
 
 
 def fatal_findings(policy: Policy, pool: Pool, schedule: Schedule) -> tuple[Finding, ...]:
@@ -50,17 +50,17 @@ def fatal_findings(policy: Policy, pool: Pool, schedule: Schedule) -> tuple[Find
 
     The NodeClaims are not examined. ``schedule`` must be the one computed for this NodePool.
     """
-    unusable = tuple(blockers_of_policy(policy))
-    return unusable or tuple(blockers_of_pool(policy, pool, schedule))
+    unusable = tuple(fatal_findings_of_policy(policy))
+    return unusable or tuple(fatal_findings_of_pool(policy, pool, schedule))
 
 
-def policy_findings(policy: Policy | BrokenPolicy, now: datetime) -> tuple[Finding, ...]:
+def policy_findings(policy: Policy | InvalidPolicy, now: datetime) -> tuple[Finding, ...]:
     """Return the problems that can be found in a RotationPolicy alone, for one that governs no NodePool."""
-    if isinstance(policy, BrokenPolicy):
+    if isinstance(policy, InvalidPolicy):
         return policy.problems
-    fatal = tuple(blockers_of_policy(policy))
+    fatal = tuple(fatal_findings_of_policy(policy))
     result = [*fatal, *warnings_of_policy(policy)]
     age, period = policy.age_threshold, window_figures(policy.windows, now).period
     if not fatal and age is not None and age < period:
-        result.append(hardly_older(policy, age, period))
-    return tuple(sorted(result, key=place))
+        result.append(low_age_threshold_warning(policy, age, period))
+    return tuple(sorted(result, key=finding_sort_key))

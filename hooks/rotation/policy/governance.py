@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from hooks.rotation.model.codes import Finding
-from hooks.rotation.model.objects import BrokenPolicy, Policy, Selector
+from hooks.rotation.model.objects import InvalidPolicy, Policy, Selector
 from hooks.rotation.model.selectors import matches
 
 
-class Kind(StrEnum):
+class GovernanceKind(StrEnum):
     """Whether a RotationPolicy applies to a NodePool and, if none does, why not."""
 
     GOVERNED = "governed"
@@ -35,20 +35,22 @@ class Governance:
     specific matching policies, of which there are several in a conflict.
     """
 
-    kind: Kind
+    kind: GovernanceKind
     policy: Policy | None = None
     names: tuple[str, ...] = ()
     problems: tuple[Finding, ...] = ()
     """The validation errors of the matching RotationPolicy if it is invalid, and otherwise empty."""
 
 
-def govern(policies: tuple[Policy | BrokenPolicy, ...], labels: Mapping[str, str]) -> Governance:
+def resolve_governance(
+    policies: tuple[Policy | InvalidPolicy, ...], labels: Mapping[str, str]
+) -> Governance:
     """Return which RotationPolicy applies to a NodePool with these labels, or why none does.
 
     The most specific matching selector wins. The order of ``policies`` does not matter.
     """
     best = -1
-    winners: list[Policy | BrokenPolicy] = []
+    winners: list[Policy | InvalidPolicy] = []
     for policy in policies:
         selector = policy.selector
         if selector is None or not matches(selector, labels):
@@ -59,14 +61,14 @@ def govern(policies: tuple[Policy | BrokenPolicy, ...], labels: Mapping[str, str
         if constraints == best:
             winners.append(policy)
     if not winners:
-        return Governance(Kind.NONE)
+        return Governance(GovernanceKind.NONE)
     names = tuple(sorted(policy.name for policy in winners))
     if len(winners) > 1:
-        return Governance(Kind.CONFLICT, names=names)
+        return Governance(GovernanceKind.CONFLICT, names=names)
     winner = winners[0]
-    if isinstance(winner, BrokenPolicy):
-        return Governance(Kind.INVALID, names=names, problems=winner.problems)
-    return Governance(Kind.GOVERNED, winner, names)
+    if isinstance(winner, InvalidPolicy):
+        return Governance(GovernanceKind.INVALID, names=names, problems=winner.problems)
+    return Governance(GovernanceKind.GOVERNED, winner, names)
 
 
 def specificity(selector: Selector) -> int:

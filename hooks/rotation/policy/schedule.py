@@ -11,23 +11,23 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.model.durations import ZERO, shifted
+from hooks.rotation.model.durations import ZERO, add_clamped
 from hooks.rotation.model.objects import (
     Claim,
     Malformed,
+    ParsedDuration,
     Policy,
     Pool,
-    Span,
 )
 from hooks.rotation.policy.windows import window_figures
 
-BUFFER: Final = timedelta(minutes=2)
+SYNC_MARGIN: Final = timedelta(minutes=2)
 """A margin added to the maximum duration of a rotation, for the time spent waiting between syncs."""
-UNSET_GRACE: Final = timedelta(hours=1)
+ASSUMED_GRACE_PERIOD: Final = timedelta(hours=1)
 """The drain duration to assume when ``terminationGracePeriod`` is unset and the drain has no time limit."""
 _DEFAULT_FAILURE_PAUSE: Final = timedelta(minutes=10)
 
-USUAL_PROVISIONING: Final = timedelta(minutes=5)
+DEFAULT_PROVISIONING_ESTIMATE: Final = timedelta(minutes=5)
 _DEFAULT_DRAIN_ESTIMATE: Final = timedelta(minutes=10)
 _MIN_START_INTERVAL: Final = timedelta(seconds=1)
 _MAX_BACKOFF_FACTOR: Final = 8
@@ -52,11 +52,11 @@ class Schedule:
     """Whether the maintenance windows together are open all the time."""
     window_lead: timedelta
     """The time in which ``minRotationChances`` windows are sure to open: that number times ``period``."""
-    t_rot: timedelta
+    max_rotation_time: timedelta
     """The longest that one rotation can take."""
-    t_rot_est: timedelta
+    expected_rotation_time: timedelta
     """The time that one rotation is expected to take."""
-    service: timedelta
+    start_interval: timedelta
     """The expected time from the start of one rotation to the next, including ``cooldownAfter``."""
     expire_after: timedelta | None
     """The ``expireAfter`` of the NodePool's template, or None if it is ``Never``, unset or invalid."""
@@ -77,17 +77,17 @@ class Schedule:
     """The number of rotations that may run concurrently. ``capacity`` is already multiplied by it."""
 
 
-def derive(policy: Policy, pool: Pool, now: datetime) -> Schedule:
+def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
     """Compute the timing of rotations for a NodePool under its RotationPolicy.
 
     The maintenance windows are evaluated from the UTC date of ``now`` onward.
     """
     figures = window_figures(policy.windows, now)
-    max_duration = t_rot(policy, pool.termination_grace_period)
-    expected_duration = t_rot_est(policy, pool.termination_grace_period)
+    max_duration = max_rotation_time(policy, pool.termination_grace_period)
+    expected_duration = expected_rotation_time(policy, pool.termination_grace_period)
     start_interval = max(expected_duration + policy.cooldown_after, _MIN_START_INTERVAL)
-    expire_after = known(pool.expire_after)
-    window_lead = times(policy.chances, figures.period)
+    expire_after = duration_or_none(pool.expire_after)
+    window_lead = multiply_duration(policy.chances, figures.period)
     threshold = policy.age_threshold
     if threshold is None and expire_after is not None:
         threshold = expire_after - (window_lead + max_duration)
@@ -97,9 +97,9 @@ def derive(policy: Policy, pool: Pool, now: datetime) -> Schedule:
         gap=figures.gap,
         continuous=figures.continuous,
         window_lead=window_lead,
-        t_rot=max_duration,
-        t_rot_est=expected_duration,
-        service=start_interval,
+        max_rotation_time=max_duration,
+        expected_rotation_time=expected_duration,
+        start_interval=start_interval,
         expire_after=expire_after,
         age_threshold=threshold,
         chances=_guaranteed_windows(policy, expire_after, threshold, max_duration, figures.period),
@@ -108,16 +108,20 @@ def derive(policy: Policy, pool: Pool, now: datetime) -> Schedule:
     )
 
 
-def t_rot(policy: Policy, grace: Span) -> timedelta:
+def max_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
     """Return the longest that one rotation can take: ``readyTimeout``, plus ``grace``, plus two minutes.
 
     ``grace`` is the node's ``terminationGracePeriod``. It counts as one hour if it is unset or invalid.
     """
-    known_grace = known(grace)
-    return policy.ready_timeout + (UNSET_GRACE if known_grace is None else known_grace) + BUFFER
+    known_grace = duration_or_none(grace)
+    return (
+        policy.ready_timeout
+        + (ASSUMED_GRACE_PERIOD if known_grace is None else known_grace)
+        + SYNC_MARGIN
+    )
 
 
-def t_rot_est(policy: Policy, grace: Span) -> timedelta:
+def expected_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
     """Return how long one rotation is expected to take: the time to provision a node plus the time to drain.
 
     The policy's two estimates default to 5 and 10 minutes. The provisioning estimate is capped at
@@ -125,10 +129,10 @@ def t_rot_est(policy: Policy, grace: Span) -> timedelta:
     """
     provisioning, drain = policy.provisioning_estimate, policy.drain_estimate
     if provisioning is None:
-        provisioning = USUAL_PROVISIONING
+        provisioning = DEFAULT_PROVISIONING_ESTIMATE
     if drain is None:
         drain = _DEFAULT_DRAIN_ESTIMATE
-    limit = known(grace)
+    limit = duration_or_none(grace)
     return min(provisioning, policy.ready_timeout) + (drain if limit is None else min(drain, limit))
 
 
@@ -137,8 +141,8 @@ def deadline(claim: Claim) -> datetime | None:
 
     Return None if its ``expireAfter`` is ``Never``, unset or invalid.
     """
-    lifetime = known(claim.expire_after)
-    return None if lifetime is None else shifted(claim.created, lifetime)
+    lifetime = duration_or_none(claim.expire_after)
+    return None if lifetime is None else add_clamped(claim.created, lifetime)
 
 
 def lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
@@ -148,12 +152,12 @@ def lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | N
     time for ``minRotationChances`` maintenance windows plus the maximum duration of one rotation. The
     NodeClaim's own ``expireAfter`` and ``terminationGracePeriod`` are used, not the NodePool's.
     """
-    lifetime = known(claim.expire_after)
+    lifetime = duration_or_none(claim.expire_after)
     if lifetime is None:
         return None
     if policy.age_threshold is not None:
         return lifetime - policy.age_threshold
-    return schedule.window_lead + t_rot(policy, claim.termination_grace_period)
+    return schedule.window_lead + max_rotation_time(policy, claim.termination_grace_period)
 
 
 def failure_pause(policy: Policy) -> timedelta:
@@ -177,12 +181,12 @@ def backoff(policy: Policy, retry_count: int | Malformed) -> timedelta:
     return policy.retry_backoff * (1 << min(max(retry_count - 1, 0), _MAX_BACKOFF_DOUBLINGS))
 
 
-def known(span: Span) -> timedelta | None:
+def duration_or_none(span: ParsedDuration) -> timedelta | None:
     """Return the value if it is a valid duration, or None if it is unset, ``Never`` or invalid."""
     return span if isinstance(span, timedelta) else None
 
 
-def times(count: int, span: timedelta) -> timedelta:
+def multiply_duration(count: int, span: timedelta) -> timedelta:
     """Return ``count`` times ``span``, limited to between zero and a thousand years to avoid an overflow."""
     return span * max(0, min(count, _MAX_DURATION // span)) if span > ZERO else ZERO
 
@@ -214,7 +218,7 @@ def is_overdue(policy: Policy, started: datetime | Malformed | None, now: dateti
     return isinstance(started, datetime) and now - started > policy.ready_timeout
 
 
-NOT_CREATED_AFTER: Final = timedelta(seconds=30)
+PLACEHOLDER_CREATION_TIMEOUT: Final = timedelta(seconds=30)
 """How long to wait for Metacontroller to create a requested placeholder Pod.
 
 If the Pod still does not exist after this time, the API server is assumed to have rejected it.

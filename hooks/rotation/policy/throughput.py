@@ -16,11 +16,22 @@ from heapq import heapreplace
 from typing import Final
 
 from hooks.rotation.model.codes import Code, Finding, warning
-from hooks.rotation.model.durations import ZERO, format_people, format_stamp, shifted
+from hooks.rotation.model.durations import (
+    ZERO,
+    add_clamped,
+    format_human_duration,
+    format_timestamp,
+)
 from hooks.rotation.model.objects import Claim, Policy, Pool
-from hooks.rotation.policy.chances import ENOUGH, chances
+from hooks.rotation.policy.chances import MIN_OPEN_TIME, usable_windows
 from hooks.rotation.policy.due import order_key
-from hooks.rotation.policy.schedule import Schedule, deadline, lead_time, t_rot, times
+from hooks.rotation.policy.schedule import (
+    Schedule,
+    deadline,
+    lead_time,
+    max_rotation_time,
+    multiply_duration,
+)
 from hooks.rotation.policy.windows import DAY, HORIZON
 
 _MAX_NODES: Final = 10**6
@@ -70,8 +81,8 @@ def _check_average_rate(
     if needed > schedule.capacity:
         yield warning(
             Code.THROUGHPUT_BELOW_ARRIVAL,
-            f"{count} nodes, each due at age A = {format_people(age)}, take up to {needed} starts in "
-            f"each {format_people(period)}, but only C = {schedule.capacity} fit: "
+            f"{count} nodes, each due at age A = {format_human_duration(age)}, take up to {needed} starts in "
+            f"each {format_human_duration(period)}, but only C = {schedule.capacity} fit: "
             + _capacity_advice(schedule, needed),
         )
 
@@ -87,13 +98,13 @@ def _check_burst(
     if schedule.continuous:
         yield from _check_burst_always_open(claim_times, schedule, now)
         return
-    timeline = chances(policy, now, shifted(now, HORIZON))
-    groups = Counter(timeline.before(entry.latest_start) for entry in claim_times)
+    timeline = usable_windows(policy, now, add_clamped(now, HORIZON))
+    groups = Counter(timeline.count_usable_by(entry.latest_start) for entry in claim_times)
     window_count = policy.chances if schedule.chances is None else schedule.chances
     # Whether a group is too large depends on all of its windows. How many of its NodeClaims will be
     # late depends only on the windows that remain.
     starts_left = {
-        last: min(window_count, max(0, last - timeline.gone(now))) * schedule.capacity
+        last: min(window_count, max(0, last - timeline.count_ended_by(now))) * schedule.capacity
         for last, size in groups.items()
         if size > window_count * schedule.capacity
     }
@@ -109,7 +120,8 @@ def _check_burst(
         )
     else:
         text = (
-            f"{subject} the window of {format_stamp(timeline.usable[last - 1] - ENOUGH)} as their last "
+            f"{subject} the window of "
+            f"{format_timestamp(timeline.usable_from[last - 1] - MIN_OPEN_TIME)} as their last "
             f"chance, but only {starts_left[last]} starts fit till then "
             f"({starts_left[last] // schedule.capacity}*C, C = {schedule.capacity}): {count} can't make "
             "it before their deadlines; "
@@ -131,15 +143,15 @@ def _check_burst_always_open(
     lane_free_at, late = [now] * schedule.lanes, 0
     for entry in claim_times:
         start = max(lane_free_at[0], entry.due)
-        if shifted(start, schedule.t_rot_est) > entry.expiry:
+        if add_clamped(start, schedule.expected_rotation_time) > entry.expiry:
             late += 1
         else:
-            heapreplace(lane_free_at, shifted(start, schedule.service))
+            heapreplace(lane_free_at, add_clamped(start, schedule.start_interval))
     if late:
         yield warning(
             Code.THROUGHPUT_BURST_SHORTFALL,
             f"{len(claim_times)} NodeClaims come due so close together, one every "
-            f"{format_people(schedule.service / schedule.lanes)}, that {late} can't make it "
+            f"{format_human_duration(schedule.start_interval / schedule.lanes)}, that {late} can't make it "
             "before their deadlines: set an explicit ageThreshold that is lower, "
             "shorten cooldownAfter, or renew some of them earlier (noderotation rotate)",
         )
@@ -150,13 +162,13 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
 
     The rotation's ``cooldownAfter`` counts as part of its duration.
     """
-    if schedule.continuous or schedule.service <= schedule.gap:
+    if schedule.continuous or schedule.start_interval <= schedule.gap:
         return
     yield warning(
         Code.ROTATION_SPANS_NEXT_WINDOW,
         f"a rotation that starts late in a window (t_rot_est + cooldownAfter = "
-        f"{format_people(schedule.service)}) reaches into the next one, "
-        f"{format_people(schedule.gap)} later, so not each of them gives C = {schedule.capacity} "
+        f"{format_human_duration(schedule.start_interval)}) reaches into the next one, "
+        f"{format_human_duration(schedule.gap)} later, so not each of them gives C = {schedule.capacity} "
         "starts: leave more time between the windows, or join them",
     )
 
@@ -174,9 +186,11 @@ def _upcoming_claim_times(
         expiry, lead = deadline(claim), lead_time(policy, schedule, claim)
         if claim.deleting or expiry is None or lead is None:
             continue
-        latest_start = shifted(expiry, -t_rot(policy, claim.termination_grace_period))
-        if now < latest_start <= shifted(now, HORIZON):
-            claim_times.append(_ClaimTimes(expiry, shifted(expiry, -lead), latest_start))
+        latest_start = add_clamped(
+            expiry, -max_rotation_time(policy, claim.termination_grace_period)
+        )
+        if now < latest_start <= add_clamped(now, HORIZON):
+            claim_times.append(_ClaimTimes(expiry, add_clamped(expiry, -lead), latest_start))
     return claim_times
 
 
@@ -184,11 +198,11 @@ def _capacity_advice(schedule: Schedule, starts: int) -> str:
     """Return advice on which settings to change so that ``starts`` rotations fit in one window."""
     if schedule.continuous:
         return "raise expireAfter, or shorten cooldownAfter"
-    min_length = times((starts - 1) // schedule.lanes, schedule.service)
+    min_length = multiply_duration((starts - 1) // schedule.lanes, schedule.start_interval)
     if min_length >= DAY:
         # A single maintenanceWindows entry cannot be longer than a day, so do not suggest that.
         return "add windows, or shorten cooldownAfter"
     return (
-        f"make each window longer than {format_people(min_length)}, add windows, "
+        f"make each window longer than {format_human_duration(min_length)}, add windows, "
         "or shorten cooldownAfter"
     )

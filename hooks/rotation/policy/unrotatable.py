@@ -12,10 +12,10 @@ from collections.abc import Iterator
 from hooks import names
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.objects import Policy, Pool
-from hooks.rotation.successor.requirements import follows_from
+from hooks.rotation.successor.requirements import is_determined_by
 
 
-def unrotatable(policy: Policy, pool: Pool) -> Iterator[Finding]:
+def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
     """Yield a warning for each setting of the NodePool that keeps the policy from rotating its nodes."""
     if pool.built_in:
         yield warning(
@@ -49,7 +49,7 @@ def unrotatable(policy: Policy, pool: Pool) -> Iterator[Finding]:
         f"{requirement.key} (minValues: {requirement.min_values})"
         for requirement in pool.requirements
         if requirement.min_values > 1
-        and any(follows_from(requirement.key, key) for key in policy.required)
+        and any(is_determined_by(requirement.key, key) for key in policy.required)
     ]
     if conflicting and not pool.static and not policy.recreate:
         yield warning(

@@ -20,7 +20,7 @@ from itertools import pairwise
 from typing import Final, TypeAlias
 
 from hooks.rotation.model.objects import Window
-from hooks.rotation.policy.zones import first_reading, is_known_zone, last_reading, zone
+from hooks.rotation.policy.zones import is_known_zone, load_zone, to_utc_earliest, to_utc_latest
 
 __all__ = [
     "HORIZON",
@@ -33,13 +33,13 @@ __all__ = [
     "next_opening",
     "occurrences",
     "open_occurrence",
-    "turns",
+    "split_long_occurrences",
     "window_figures",
 ]
 
 Windows: TypeAlias = tuple[Window, ...]
 
-DAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+WEEKDAY_NAMES: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 """The weekday names used in a RotationPolicy, indexed by weekday number (Monday is 0)."""
 HORIZON: Final = timedelta(weeks=54)
 """How far ahead maintenance windows are evaluated.
@@ -47,7 +47,7 @@ HORIZON: Final = timedelta(weeks=54)
 This is a little over a year, so that it includes every daylight saving time change.
 """
 NO_TIME: Final = timedelta(0)
-TICK: Final = timedelta(minutes=1)
+ALWAYS_OPEN_PERIOD: Final = timedelta(minutes=1)
 """The value used as the time between two window openings when the maintenance windows never close."""
 DAY: Final = timedelta(days=1)
 
@@ -112,7 +112,7 @@ def occurrences(windows: Windows, after: datetime, until: datetime) -> tuple[Occ
     )
 
 
-def turns(timeline: Iterable[Occurrence]) -> Iterator[Occurrence]:
+def split_long_occurrences(timeline: Iterable[Occurrence]) -> Iterator[Occurrence]:
     """Yield the open periods of the maintenance windows, splitting any longer than eight days into days.
 
     Windows in several time zones can leave a daily gap in one season and no gap in the other. Without
@@ -171,10 +171,13 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
     begin = datetime.fromordinal(day).replace(tzinfo=UTC)
     finish = begin + timedelta(days=min(_HORIZON_DAYS, _LAST_DAY - day))
     if any(occurrence.start <= begin and occurrence.end >= finish for occurrence in timeline):
-        return WindowFigures(TICK, DAY, NO_TIME, continuous=True)
+        return WindowFigures(ALWAYS_OPEN_PERIOD, DAY, NO_TIME, continuous=True)
     upcoming = [occurrence for occurrence in timeline if begin <= occurrence.start <= finish]
     return WindowFigures(
-        period=max((b.start - a.start for a, b in pairwise(turns(upcoming))), default=HORIZON),
+        period=max(
+            (b.start - a.start for a, b in pairwise(split_long_occurrences(upcoming))),
+            default=HORIZON,
+        ),
         shortest=min((occurrence.end - occurrence.start for occurrence in upcoming), default=DAY),
         gap=min((b.start - a.end for a, b in pairwise(upcoming)), default=HORIZON),
     )
@@ -210,12 +213,12 @@ def _occurrence_on_day(window: Window, ordinal: int) -> Occurrence:
     ``ordinal`` is that day's date ordinal. The result is cached because tomorrow's calculation covers
     almost the same days.
     """
-    local_zone = zone(window.timezone)
+    local_zone = load_zone(window.timezone)
     end_minute = window.end if window.end > window.start else window.end + _MINUTES_PER_DAY
     start, end = timedelta(minutes=window.start), timedelta(minutes=end_minute)
     midnight = datetime.fromordinal(ordinal)
-    opens = first_reading(local_zone, midnight + start).replace(tzinfo=UTC)
-    closes = last_reading(local_zone, midnight + end).replace(tzinfo=UTC)
+    opens = to_utc_earliest(local_zone, midnight + start).replace(tzinfo=UTC)
+    closes = to_utc_latest(local_zone, midnight + end).replace(tzinfo=UTC)
     # The hour skipped for daylight saving time can contain the whole window. Keep the window's normal
     # length in that case, so that a weekly window does not miss a week.
     return Occurrence(opens, closes if closes > opens else opens + (end - start))

@@ -38,7 +38,7 @@ def is_known_zone(name: str) -> bool:
 
 
 @lru_cache(maxsize=1024)
-def zone(name: str) -> ZoneInfo:
+def load_zone(name: str) -> ZoneInfo:
     """Return the time zone with this IANA name, or raise :class:`LookupError` if there is none."""
     if not is_known_zone(name):
         raise LookupError(f"unknown time zone {name[:64]!r}")
@@ -46,7 +46,7 @@ def zone(name: str) -> ZoneInfo:
         return ZoneInfo.from_file(data, key=name)
 
 
-def fixed_time(name: str) -> str:
+def fixed_offset_hint(name: str) -> str:
     """Return a hint if the time zone, such as ``EST``, is easily mistaken for one with daylight saving time.
 
     Return an empty string for any other time zone.
@@ -62,7 +62,7 @@ def fixed_time(name: str) -> str:
     return ""
 
 
-def first_reading(local_zone: ZoneInfo, local: datetime) -> datetime:
+def to_utc_earliest(local_zone: ZoneInfo, local: datetime) -> datetime:
     """Convert a local time to UTC, choosing the earlier instant if a clock change repeats that time.
 
     A time that daylight saving time skips moves forward by the length of the gap, because the offset
@@ -72,10 +72,10 @@ def first_reading(local_zone: ZoneInfo, local: datetime) -> datetime:
     return local - _offset(local_zone, local)
 
 
-def last_reading(local_zone: ZoneInfo, local: datetime) -> datetime:
+def to_utc_latest(local_zone: ZoneInfo, local: datetime) -> datetime:
     """Convert a local time to UTC, choosing the later instant if a clock change repeats that time.
 
-    In all other respects, this is the same as :func:`first_reading`.
+    In all other respects, this is the same as :func:`to_utc_earliest`.
     """
     # For a skipped time, fold=1 alone would move the result backward. The smaller offset gives the
     # later instant, which is correct for both skipped and repeated times.

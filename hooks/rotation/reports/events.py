@@ -1,16 +1,16 @@
 """Builds the Kubernetes Events of a rotation: its start, its problems, and its outcome.
 
-The functions return :class:`Announce` values, and :mod:`hooks.cluster.events` creates the Events. Syncs
+The functions return :class:`EmitEvent` values, and :mod:`hooks.cluster.events` creates the Events. Syncs
 repeat, so each Event has a deterministic name (:func:`event_name`). The API server rejects a second
 Event with the same name, which is why an outcome is reported and counted in the metrics only once.
 
 To add an Event:
 
 1. Add its reason to ``EVENTS`` in :mod:`hooks.names`, and to ``NORMAL_EVENTS`` unless it is a Warning.
-2. Build the Event here. :func:`of_attempt` makes one Event for each rotation attempt. Otherwise use
-   :func:`about_pool` or :func:`about_claim`, with a name made from values that are stored in the cluster.
+2. Build the Event here. :func:`attempt_event` makes one Event for each rotation attempt. Otherwise use
+   :func:`pool_event` or :func:`claim_event`, with a name made from values that are stored in the cluster.
    A name made from the current time would produce a new Event in every sync.
-3. Add the Event to the ``announcements`` of the ``Decision`` that the step returns.
+3. Add the Event to the ``events`` of the ``Decision`` that the step returns.
 4. Add a row to the table of Events in ``docs/observability.md``.
 
 Warnings about a NodePool's configuration belong in :mod:`hooks.rotation.reports.pool_warnings`.
@@ -24,12 +24,12 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.context import Rotation, View
-from hooks.rotation.model.durations import elapsed, format_stamp, parse_duration
-from hooks.rotation.model.objects import Claim, Mode, Pool, Stamp
+from hooks.rotation.model.durations import elapsed, format_timestamp, parse_duration
+from hooks.rotation.model.objects import Claim, Mode, ParsedTime, Pool
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
-from hooks.rotation.successor.clamp import Clamp, ClampOutcome, Cut
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
 
 SUCCESS: Final = "success"
 FAILURE: Final = "failure"
@@ -39,7 +39,7 @@ FALLBACK: Final = "fallback"
 
 The end of that rotation is counted separately.
 """
-NOTHING: Final = ""
+NOT_COUNTED: Final = ""
 """The outcome of an Event that is not counted in the metrics."""
 SURGE_WAIT: Final = "surge_wait"
 DRAIN: Final = "drain"
@@ -62,23 +62,23 @@ def _final_event_name(view: View) -> str:
     return event_name(view.pool.uid, view.pool.anchor_uid or view.pool.anchor or "", "terminal")
 
 
-def completed(view: View) -> Announce:
+def completed_event(view: View) -> EmitEvent:
     """Return the RotationCompleted Event, for a NodeClaim that noderotation deleted and that is now gone."""
-    return Announce(
+    return EmitEvent(
         name=_final_event_name(view),
         reason=Reason.ROTATION_COMPLETED,
         outcome=SUCCESS,
         warning=False,
-        kind=names.POOL,
+        kind=names.NODEPOOL_KIND,
         regarding=view.pool.name,
         regarding_uid=view.pool.uid,
         note=f"NodeClaim {view.pool.anchor} was rotated ({view.pool.mode.value})",
         at=view.now,
-        durations=durations(view.pool, view.now),
+        durations=phase_durations(view.pool, view.now),
     )
 
 
-def durations(pool: Pool, now: datetime) -> tuple[tuple[str, timedelta], ...]:
+def phase_durations(pool: Pool, now: datetime) -> tuple[tuple[str, timedelta], ...]:
     """Return how long the rotation that ends ``now`` waited for its successor node and for the drain.
 
     Each entry is a phase and its duration. A phase is left out if its annotation on the NodePool is
@@ -100,18 +100,18 @@ def _parse_optional_duration(text: str | None) -> timedelta | None:
         return None
 
 
-def expired(view: View) -> Announce:
+def expired_event(view: View) -> EmitEvent:
     """Return the RotationExpired Event, for a NodeClaim that something else deleted during its rotation.
 
     The ``vanished`` and ``deleted-by-others`` steps emit this Event.
     """
     uid = view.claim.uid if view.claim is not None else view.pool.anchor_uid
-    return Announce(
+    return EmitEvent(
         name=_final_event_name(view),
         reason=Reason.ROTATION_EXPIRED,
         outcome=EXPIRED,
         warning=True,
-        kind=names.CLAIM,
+        kind=names.NODECLAIM_KIND,
         regarding=view.pool.anchor or "",
         regarding_uid=uid or "",
         note=f"NodeClaim {view.pool.anchor} was deleted by somebody else before its rotation"
@@ -120,18 +120,18 @@ def expired(view: View) -> Announce:
     )
 
 
-def failed(view: View, claim: Claim, retry: int, why: str) -> Announce:
+def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
     """Return the RotationFailed Event for attempt number ``retry`` to rotate the NodeClaim.
 
     The Event's name includes that number. The ``roll-back``, ``retry`` and ``rest`` steps can therefore
     all emit the Event, and each failure is still counted once.
     """
-    return Announce(
+    return EmitEvent(
         name=event_name(view.pool.uid, claim.uid, "failure", str(retry)),
         reason=Reason.ROTATION_FAILED,
         outcome=FAILURE,
         warning=True,
-        kind=names.CLAIM,
+        kind=names.NODECLAIM_KIND,
         regarding=claim.name,
         regarding_uid=claim.uid,
         note=f"attempt {retry} to rotate NodeClaim {claim.name} failed: {why}",
@@ -139,7 +139,7 @@ def failed(view: View, claim: Claim, retry: int, why: str) -> Announce:
     )
 
 
-RECENT: Final = timedelta(minutes=30)
+EVENT_REPEAT_PERIOD: Final = timedelta(minutes=30)
 """How long later syncs keep retrying an Event, and how often the DrainStuck Event is repeated.
 
 The API server keeps an Event for an hour. A retry after that would create the Event a second time.
@@ -158,14 +158,14 @@ _CLAMP_MESSAGES: Final = {
 }
 
 
-def about_pool(pool: Pool, name: str, reason: str, note: str, now: datetime) -> Announce:
+def pool_event(pool: Pool, name: str, reason: str, note: str, now: datetime) -> EmitEvent:
     """Return an Event about the NodePool that is not counted in the metrics."""
-    return Announce(
+    return EmitEvent(
         name=name,
         reason=reason,
-        outcome=NOTHING,
+        outcome=NOT_COUNTED,
         warning=reason not in names.NORMAL_EVENTS,
-        kind=names.POOL,
+        kind=names.NODEPOOL_KIND,
         regarding=pool.name,
         regarding_uid=pool.uid,
         note=note,
@@ -173,14 +173,14 @@ def about_pool(pool: Pool, name: str, reason: str, note: str, now: datetime) -> 
     )
 
 
-def about_claim(claim: Claim, name: str, reason: str, note: str, now: datetime) -> Announce:
+def claim_event(claim: Claim, name: str, reason: str, note: str, now: datetime) -> EmitEvent:
     """Return an Event about the NodeClaim that is not counted in the metrics."""
-    return Announce(
+    return EmitEvent(
         name=name,
         reason=reason,
-        outcome=NOTHING,
+        outcome=NOT_COUNTED,
         warning=reason not in names.NORMAL_EVENTS,
-        kind=names.CLAIM,
+        kind=names.NODECLAIM_KIND,
         regarding=claim.name,
         regarding_uid=claim.uid,
         note=note,
@@ -188,18 +188,18 @@ def about_claim(claim: Claim, name: str, reason: str, note: str, now: datetime) 
     )
 
 
-def started(view: View, claim: Claim, at: datetime) -> Announce:
+def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
     """Return the RotationStarted Event for an attempt to rotate the NodeClaim.
 
     ``at`` is the attempt's ``started-at`` time, which gives each attempt its own Event. The
     ``await-successor`` and ``retry`` steps emit this Event.
     """
-    name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_stamp(at))
+    name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_timestamp(at))
     note = f"the rotation of NodeClaim {claim.name} on Node {claim.node_name or '(none)'} begins"
-    return about_pool(view.pool, name, names.ROTATION_STARTED, note, view.now)
+    return pool_event(view.pool, name, names.ROTATION_STARTED, note, view.now)
 
 
-def fell_back(view: View) -> Announce:
+def deleted_without_successor_event(view: View) -> EmitEvent:
     """Return the Event that reports that the NodeClaim was deleted without a successor node.
 
     The Event is RotationStarted under the Recreate strategy, and a ForcefulFallback warning otherwise.
@@ -211,13 +211,13 @@ def fell_back(view: View) -> Announce:
     if pool.mode is Mode.RECREATE:
         name = event_name(pool.uid, uid or "", pool.mode)
         note = f"NodeClaim {pool.anchor} was deleted, to be made anew (strategy Recreate)"
-        return about_pool(pool, name, names.ROTATION_STARTED, note, view.now)
-    return Announce(
+        return pool_event(pool, name, names.ROTATION_STARTED, note, view.now)
+    return EmitEvent(
         name=event_name(pool.uid, uid or "", reason),
         reason=reason,
         outcome=FALLBACK,
         warning=True,
-        kind=names.POOL,
+        kind=names.NODEPOOL_KIND,
         regarding=pool.name,
         regarding_uid=pool.uid,
         note=f"NodeClaim {pool.anchor} was deleted without a successor: a surge could no longer"
@@ -226,7 +226,7 @@ def fell_back(view: View) -> Announce:
     )
 
 
-def governance_lost(view: View, claim: Claim, why: Reason) -> Announce | None:
+def governance_lost_event(view: View, claim: Claim, why: Reason) -> EmitEvent | None:
     """Return the Event for a rotation that is rolled back because no RotationPolicy governs the NodePool.
 
     Return None if the NodeClaim's annotations show no sign that the rotation had begun.
@@ -237,16 +237,18 @@ def governance_lost(view: View, claim: Claim, why: Reason) -> Announce | None:
     name = event_name(view.pool.uid, claim.uid, Reason.GOVERNANCE_LOST, _timestamp_key(since))
     note = f"the rotation of NodeClaim {claim.name} was rolled back, because no RotationPolicy"
     note += f" governs the NodePool any more ({why.value})"
-    return about_pool(view.pool, name, Reason.GOVERNANCE_LOST, note, view.now)
+    return pool_event(view.pool, name, Reason.GOVERNANCE_LOST, note, view.now)
 
 
-def of_attempt(pool: Pool, claim: Claim, reason: str, note: str, now: datetime) -> Announce:
+def attempt_event(pool: Pool, claim: Claim, reason: str, note: str, now: datetime) -> EmitEvent:
     """Return an Event about the NodeClaim that is created only once per ``reason`` and rotation attempt."""
     name = event_name(pool.uid, claim.uid, reason, _timestamp_key(claim.started_at))
-    return about_claim(claim, name, reason, note, now)
+    return claim_event(claim, name, reason, note, now)
 
 
-def clamped(pool: Pool, claim: Claim, clamp: Clamp, now: datetime) -> tuple[Announce, ...]:
+def clamp_events(
+    pool: Pool, claim: Claim, clamp: ClampResult, now: datetime
+) -> tuple[EmitEvent, ...]:
     """Return an Event if the old node's Pods request more than a new node of the same type offers.
 
     The Event reports whether the placeholder Pod's requests were reduced to fit. The tuple is empty if no
@@ -256,28 +258,30 @@ def clamped(pool: Pool, claim: Claim, clamp: Clamp, now: datetime) -> tuple[Anno
     if reason is None:
         return ()
     cuts = ", ".join(_format_clamped_resource(cut) for cut in clamp.cuts)
-    return (of_attempt(pool, claim, reason, f"{_CLAMP_MESSAGES[clamp.outcome]}: {cuts}", now),)
+    return (attempt_event(pool, claim, reason, f"{_CLAMP_MESSAGES[clamp.outcome]}: {cuts}", now),)
 
 
-def _format_clamped_resource(cut: Cut) -> str:
+def _format_clamped_resource(cut: ClampedResource) -> str:
     wanted, limit = format_quantity(cut.wanted), format_quantity(cut.limit)
     return f"{cut.resource} {limit} of {wanted}"
 
 
-def drain_stuck(rotation: Rotation, since: datetime, blockers: str, progress: str) -> Announce:
+def drain_stuck_event(
+    rotation: Rotation, since: datetime, blockers: str, progress: str
+) -> EmitEvent:
     """Return the DrainStuck Event for a drain that takes too long.
 
     ``since`` is when the NodeClaim was deleted.
     """
     claim = rotation.claim
     # Events expire after an hour. A new name every half hour keeps one visible while the drain is stuck.
-    interval_start = since + (rotation.now - since) // RECENT * RECENT
+    interval_start = since + (rotation.now - since) // EVENT_REPEAT_PERIOD * EVENT_REPEAT_PERIOD
     name = event_name(
-        rotation.pool.uid, claim.uid, Reason.DRAIN_STUCK, format_stamp(interval_start)
+        rotation.pool.uid, claim.uid, Reason.DRAIN_STUCK, format_timestamp(interval_start)
     )
-    note = f"the drain goes on since {format_stamp(since)}: {blockers}; {progress}"
-    return about_claim(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
+    note = f"the drain goes on since {format_timestamp(since)}: {blockers}; {progress}"
+    return claim_event(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
 
 
-def _timestamp_key(stamp: Stamp) -> str:
-    return format_stamp(stamp) if isinstance(stamp, datetime) else ""
+def _timestamp_key(stamp: ParsedTime) -> str:
+    return format_timestamp(stamp) if isinstance(stamp, datetime) else ""

@@ -10,19 +10,19 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from hooks.rotation.context import Governed, View
-from hooks.rotation.model.decision import Decision, Figures
+from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.objects import Claim
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.feasibility import blockers_of_policy, is_short_of_lead
-from hooks.rotation.policy.governance import Kind
+from hooks.rotation.policy.feasibility import fatal_findings_of_policy, has_short_lead
+from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from hooks.rotation.selection.candidates import is_eligible
-from hooks.rotation.state.lanes import in_flight
+from hooks.rotation.state.lanes import active_lanes_of
 
 
-def short_leads(view: View) -> list[Claim]:
+def claims_with_short_lead(view: View) -> list[Claim]:
     """Return the NodeClaims whose own ``expireAfter`` leaves them too few maintenance windows.
 
     The list is empty if no valid RotationPolicy governs the NodePool.
@@ -31,10 +31,10 @@ def short_leads(view: View) -> list[Claim]:
     if governed is None:
         return []
     policy, schedule = governed.policy, governed.schedule
-    return [claim for claim in view.obs.claims if is_short_of_lead(policy, schedule, claim)]
+    return [claim for claim in view.obs.claims if has_short_lead(policy, schedule, claim)]
 
 
-def figures(view: View, decision: Decision, short_lead_claims: list[Claim]) -> Figures:
+def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim]) -> PoolGauges:
     """Return the values of the NodePool's gauges after this sync.
 
     If no valid RotationPolicy governs the NodePool, only the values about its state and its nodes' expiry
@@ -43,9 +43,9 @@ def figures(view: View, decision: Decision, short_lead_claims: list[Claim]) -> F
     pool, claims = view.pool, view.obs.claims
     deadlines = (deadline(claim) for claim in claims if not claim.deleting)
     nearest = min((end for end in deadlines if end is not None), default=None)
-    base_figures = Figures(
-        in_progress=len(in_flight(pool)),
-        conflict=view.governance.kind in {Kind.CONFLICT, Kind.INVALID},
+    base_figures = PoolGauges(
+        in_progress=len(active_lanes_of(pool)),
+        conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if view.frozen else None,
         drain_stuck=decision.reason is Reason.DRAIN_STUCK,
         retry_count=max(
@@ -61,7 +61,7 @@ def figures(view: View, decision: Decision, short_lead_claims: list[Claim]) -> F
     )
 
 
-def of_the_pass(decisions: Sequence[Decision]) -> tuple[Figures, Reason]:
+def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reason]:
     """Return the NodePool's gauge values and the one reason to report, given the decision of each lane.
 
     The reason is ``DRAIN_STUCK`` if any lane's drain is stuck, and otherwise that of the first decision.
@@ -73,8 +73,8 @@ def of_the_pass(decisions: Sequence[Decision]) -> tuple[Figures, Reason]:
 
 
 def _add_policy_figures(
-    governed: Governed, decision: Decision, short_lead_claims: list[Claim], base_figures: Figures
-) -> Figures:
+    governed: Governed, decision: Decision, short_lead_claims: list[Claim], base_figures: PoolGauges
+) -> PoolGauges:
     obs, policy, schedule = governed.obs, governed.policy, governed.schedule
     now = obs.now
     eligible = decision.eligible
@@ -82,14 +82,14 @@ def _add_policy_figures(
         eligible = sum(is_eligible(obs, governed.situation, claim) for claim in obs.claims)
     return replace(
         base_figures,
-        conflict=any(blockers_of_policy(policy)),
+        conflict=any(fatal_findings_of_policy(policy)),
         candidates=eligible,
         window_active=open_occurrence(policy.windows, now) is not None,
         age_threshold=schedule.age_threshold or ZERO,
         chances=schedule.chances or 0,
         capacity=schedule.capacity,
-        t_rot_est=schedule.t_rot_est,
-        t_rot=schedule.t_rot,
+        expected_rotation_time=schedule.expected_rotation_time,
+        max_rotation_time=schedule.max_rotation_time,
         period=schedule.period,
         short_lead=len(short_lead_claims),
         next_window=next_opening(policy.windows, now),

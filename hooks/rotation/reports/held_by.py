@@ -13,9 +13,9 @@ from datetime import datetime
 from typing import Final
 
 from hooks.rotation.checks.start import provisioning_problem
-from hooks.rotation.model.durations import format_stamp
-from hooks.rotation.model.objects import BrokenPolicy, Malformed, Policy, Pool
-from hooks.rotation.policy.due import is_excluded
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.objects import InvalidPolicy, Malformed, Policy, Pool
+from hooks.rotation.policy.due import active_exclusion
 
 SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
 
@@ -33,7 +33,7 @@ class HeldBy:
     until: datetime | None = None
 
 
-def policy_holds(policy: Policy, now: datetime, *, suspended: bool) -> Iterator[HeldBy]:
+def policy_held_by(policy: Policy, now: datetime, *, suspended: bool) -> Iterator[HeldBy]:
     """Yield everything that prevents rotations from starting in all NodePools of the RotationPolicy.
 
     ``suspended`` is the hook server's ``NODEROTATION_SUSPEND`` setting.
@@ -44,13 +44,13 @@ def policy_holds(policy: Policy, now: datetime, *, suspended: bool) -> Iterator[
         yield HeldBy("suspend", f"{policy.name} is suspended")
     if policy.dry_run:
         yield HeldBy("dryRun", f"{policy.name} is a dry run")
-    exclusion = is_excluded(policy, now)
+    exclusion = active_exclusion(policy, now)
     if exclusion is not None:
-        why = f"{policy.name} has an exclusion until {format_stamp(exclusion.end)}"
+        why = f"{policy.name} has an exclusion until {format_timestamp(exclusion.end)}"
         yield HeldBy("exclusion", why, exclusion.end)
 
 
-def pool_holds(pool: Pool, policy: Policy | BrokenPolicy, now: datetime) -> Iterator[HeldBy]:
+def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> Iterator[HeldBy]:
     """Yield each problem or setting of the NodePool itself that prevents rotations from starting.
 
     These are its deletion, a freeze, an invalid timestamp annotation, and being unable to provision
@@ -59,7 +59,7 @@ def pool_holds(pool: Pool, policy: Policy | BrokenPolicy, now: datetime) -> Iter
     if pool.deleting:
         yield HeldBy("deletion", "it is being deleted")
     if isinstance(pool.freeze, datetime) and now < pool.freeze:
-        yield HeldBy("freeze", f"it is frozen until {format_stamp(pool.freeze)}", pool.freeze)
+        yield HeldBy("freeze", f"it is frozen until {format_timestamp(pool.freeze)}", pool.freeze)
     for key, stamp in (
         ("freeze", pool.freeze),
         ("last-rotation-at", pool.last_rotation_at),

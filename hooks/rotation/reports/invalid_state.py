@@ -10,26 +10,28 @@ from collections.abc import Iterator
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.decision import Report, Value
+from hooks.rotation.model.decision import LogLine, LogValue
 from hooks.rotation.model.objects import Claim, Malformed, Observation, Pool
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
-from hooks.rotation.reports.events import about_claim, about_pool, event_name
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.reports.events import claim_event, event_name, pool_event
 from hooks.rotation.state.lanes import lanes_of
 
-LONGEST_QUOTE: Final = 64
+MAX_QUOTE_LENGTH: Final = 64
 """The maximum number of characters of an invalid value to quote in a log line or an Event."""
 
 
-def malformed(obs: Observation) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
+def report_invalid_annotations(
+    obs: Observation,
+) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return a log line and an Event for each invalid annotation of the NodePool and of its NodeClaims."""
-    lines: list[Report] = []
-    events: list[Announce] = []
+    lines: list[LogLine] = []
+    events: list[EmitEvent] = []
     pool, now = obs.pool, obs.now
     for key, text in _invalid_pool_annotations(pool):
         lines.append(_log_line(f"NodePool {pool.name}", key, text))
         events.append(
-            about_pool(
+            pool_event(
                 pool, _event_name_for(pool, pool.uid, key, text), *_reason_and_note(key, text), now
             )
         )
@@ -37,7 +39,7 @@ def malformed(obs: Observation) -> tuple[tuple[Report, ...], tuple[Announce, ...
         for key, text in _invalid_claim_annotations(claim):
             lines.append(_log_line(f"NodeClaim {claim.name}", key, text, ("nodeclaim", claim.name)))
             name = _event_name_for(pool, claim.uid, key, text)
-            events.append(about_claim(claim, name, *_reason_and_note(key, text), now))
+            events.append(claim_event(claim, name, *_reason_and_note(key, text), now))
     return tuple(lines), tuple(events)
 
 
@@ -47,19 +49,19 @@ def _event_name_for(pool: Pool, uid: str, key: str, text: str) -> str:
 
 
 def _reason_and_note(key: str, text: str) -> tuple[str, str]:
-    quoted = repr(text[:LONGEST_QUOTE])
+    quoted = repr(text[:MAX_QUOTE_LENGTH])
     return Reason.MALFORMED_STATE, f"annotation {key} is unreadable: {quoted}; mend or remove it"
 
 
-def _log_line(subject: str, key: str, text: str, *extra_fields: tuple[str, Value]) -> Report:
+def _log_line(subject: str, key: str, text: str, *extra_fields: tuple[str, LogValue]) -> LogLine:
     fields = (
         *extra_fields,
         ("reason", Reason.MALFORMED_STATE.value),
         ("annotation", key),
-        ("value", text[:LONGEST_QUOTE]),
+        ("value", text[:MAX_QUOTE_LENGTH]),
     )
     about = f"{key} of {subject}"
-    return Report("malformed state", fields, on_change=True, about=about, warning=True)
+    return LogLine("malformed state", fields, on_change=True, about=about, warning=True)
 
 
 def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:

@@ -14,25 +14,25 @@ from hooks.rotation.model.codes import Code
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.objects import Claim, Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
+from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.findings import short_lead
-from hooks.rotation.policy.governance import Kind
-from hooks.rotation.reports.events import about_claim, about_pool, event_name
+from hooks.rotation.policy.governance import GovernanceKind
+from hooks.rotation.reports.events import claim_event, event_name, pool_event
 
-MOST_SHORT: Final = 100
+MAX_SHORT_LEAD_EVENTS: Final = 100
 """The maximum number of NodeClaims that get a ShortLead Event at a time. The gauge counts all of them."""
 
 
-def conditions(
+def pool_warning_events(
     view: View, decision: Decision, short_lead_claims: list[Claim]
-) -> tuple[Announce, ...]:
+) -> tuple[EmitEvent, ...]:
     """Return the Warning Events about the NodePool's configuration, followed by those about its NodeClaims.
 
     ``short_lead_claims`` are the NodeClaims whose ``expireAfter`` leaves them too few maintenance
     windows.
     """
-    if view.governance.kind is Kind.CONFLICT:
+    if view.governance.kind is GovernanceKind.CONFLICT:
         return (_policy_conflict_event(view),)
     governed = view.governed
     if governed is None:
@@ -43,17 +43,17 @@ def conditions(
     )
 
 
-def _policy_conflict_event(view: View) -> Announce:
+def _policy_conflict_event(view: View) -> EmitEvent:
     tied = view.governance.names
     policies = [policy for policy in view.obs.policies if policy.name in tied]
     policy_versions = sorted(f"{policy.uid}/{policy.generation}" for policy in policies)
     name = event_name(view.pool.uid, Reason.POLICY_CONFLICT, *policy_versions)
     note = f"nothing is rotated: RotationPolicies {', '.join(tied)} claim this NodePool with"
     note += " selectors of equally many constraints; make one of them more specific"
-    return about_pool(view.pool, name, Reason.POLICY_CONFLICT, note, view.now)
+    return pool_event(view.pool, name, Reason.POLICY_CONFLICT, note, view.now)
 
 
-def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[Announce]:
+def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[EmitEvent]:
     notes = {finding.code: finding.message for finding in decision.findings
             if finding.severity == "warning"}  # fmt: skip
     if decision.reason is Reason.NO_HEADROOM:
@@ -67,17 +67,17 @@ def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[Ann
         )
     for reason, note in notes.items():
         name = _event_name_for(view, policy, reason)
-        yield about_pool(view.pool, name, reason, note, view.now)
+        yield pool_event(view.pool, name, reason, note, view.now)
 
 
 def _short_lead_events(
     view: View, governed: Governed, short_lead_claims: list[Claim]
-) -> tuple[Announce, ...]:
-    reported = sorted(short_lead_claims, key=order_key)[:MOST_SHORT]
+) -> tuple[EmitEvent, ...]:
+    reported = sorted(short_lead_claims, key=order_key)[:MAX_SHORT_LEAD_EVENTS]
     policy = governed.policy
     claim_findings = ((claim, short_lead(policy, governed.schedule, claim)) for claim in reported)
     return tuple(
-        about_claim(
+        claim_event(
             claim,
             _event_name_for(view, policy, finding.code, claim.uid),
             finding.code,

@@ -15,19 +15,19 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from hooks.rotation.model.durations import format_stamp
-from hooks.rotation.model.objects import BrokenPolicy, Policy, Pool
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool
 from hooks.rotation.model.selectors import matches
-from hooks.rotation.policy.due import is_excluded
-from hooks.rotation.policy.feasibility import listed
+from hooks.rotation.policy.due import active_exclusion
+from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.findings import fatal_findings, policy_findings
-from hooks.rotation.policy.governance import govern
-from hooks.rotation.policy.schedule import derive
-from hooks.rotation.reports.held_by import SUSPEND_SETTING, pool_holds
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.reports.held_by import SUSPEND_SETTING, pool_held_by
 
-HOLDS: Final = "True"
-HOLDS_NOT: Final = "False"
-LONGEST_MESSAGE: Final = 4096
+CONDITION_TRUE: Final = "True"
+CONDITION_FALSE: Final = "False"
+MAX_MESSAGE_LENGTH: Final = 4096
 """The maximum length of the condition's message. The CRD allows more, but a longer text is hard to read."""
 _MAX_PROBLEMS: Final = 5
 
@@ -41,7 +41,7 @@ class ReadyReason(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Shown:
+class PreviousCondition:
     """The Ready condition that the RotationPolicy's status had before this sync.
 
     ``status`` is ``True``, ``False`` or ``Unknown``, and ``since`` is the ``lastTransitionTime``.
@@ -52,7 +52,7 @@ class Shown:
 
 
 @dataclass(frozen=True, slots=True)
-class Ready:
+class ReadyCondition:
     """The Ready condition to write to a RotationPolicy's status. ``since`` is its ``lastTransitionTime``."""
 
     reason: ReadyReason
@@ -62,18 +62,18 @@ class Ready:
     @property
     def status(self) -> str:
         """The condition's status: "True" if the RotationPolicy is accepted, and otherwise "False"."""
-        return HOLDS if self.reason is ReadyReason.ACCEPTED else HOLDS_NOT
+        return CONDITION_TRUE if self.reason is ReadyReason.ACCEPTED else CONDITION_FALSE
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class SelectedPools:
     """The NodePools that a RotationPolicy selects, grouped by whether the policy governs them.
 
     If several policies select a NodePool, the one with the most specific selector governs it. The
     NodePools are sorted by name.
     """
 
-    policy: Policy | BrokenPolicy
+    policy: Policy | InvalidPolicy
     governed: tuple[Pool, ...] = ()
     """The NodePools that this policy governs."""
     contested: tuple[tuple[Pool, tuple[str, ...]], ...] = ()
@@ -82,36 +82,40 @@ class Standing:
     """The number of selected NodePools that a policy with a more specific selector also selects."""
 
 
-def standing(
-    policy: Policy | BrokenPolicy,
-    policies: tuple[Policy | BrokenPolicy, ...],
+def group_selected_pools(
+    policy: Policy | InvalidPolicy,
+    policies: tuple[Policy | InvalidPolicy, ...],
     pools: tuple[Pool, ...],
-) -> Standing:
+) -> SelectedPools:
     """Return which of the selected NodePools ``policy`` governs, ties for, or loses to another policy.
 
     ``policies`` are all RotationPolicies, including ``policy``.
     """
     if policy.selector is None:
-        return Standing(policy)
+        return SelectedPools(policy)
     governed: list[Pool] = []
     contested: list[tuple[Pool, tuple[str, ...]]] = []
     outranked = 0
     for pool in sorted(pools, key=lambda pool: pool.name):
         if not matches(policy.selector, pool.labels):
             continue
-        winners = govern(policies, pool.labels).names
+        winners = resolve_governance(policies, pool.labels).names
         if winners == (policy.name,):
             governed.append(pool)
         elif policy.name in winners:
             contested.append((pool, tuple(name for name in winners if name != policy.name)))
         else:
             outranked += 1
-    return Standing(policy, tuple(governed), tuple(contested), outranked)
+    return SelectedPools(policy, tuple(governed), tuple(contested), outranked)
 
 
-def ready(
-    standing: Standing, shown: Shown | None, now: datetime, *, suspended: bool = False
-) -> Ready:
+def compute_ready_condition(
+    standing: SelectedPools,
+    shown: PreviousCondition | None,
+    now: datetime,
+    *,
+    suspended: bool = False,
+) -> ReadyCondition:
     """Return the Ready condition of the RotationPolicy in ``standing``.
 
     ``shown`` is the previous condition, if any. Its ``lastTransitionTime`` is kept unless the status
@@ -119,15 +123,15 @@ def ready(
     """
     reason, message = _reason_and_message(standing, now)
     message = "; ".join([message, *_external_blockers(standing, now, suspended=suspended)])
-    condition = Ready(reason, message[:LONGEST_MESSAGE], now)
+    condition = ReadyCondition(reason, message[:MAX_MESSAGE_LENGTH], now)
     if shown is not None and shown.status == condition.status:
         return replace(condition, since=shown.since)
     return condition
 
 
-def _reason_and_message(standing: Standing, now: datetime) -> tuple[ReadyReason, str]:
+def _reason_and_message(standing: SelectedPools, now: datetime) -> tuple[ReadyReason, str]:
     policy = standing.policy
-    if isinstance(policy, BrokenPolicy):
+    if isinstance(policy, InvalidPolicy):
         return ReadyReason.INVALID, _join_problems(
             tuple(finding.message for finding in policy.problems)
         )
@@ -140,7 +144,7 @@ def _reason_and_message(standing: Standing, now: datetime) -> tuple[ReadyReason,
     return ReadyReason.ACCEPTED, "; ".join(["valid and uncontested", *notes])
 
 
-def _fatal_problems(policy: Policy, standing: Standing, now: datetime) -> Iterator[str]:
+def _fatal_problems(policy: Policy, standing: SelectedPools, now: datetime) -> Iterator[str]:
     """Yield a message for each fatal finding of the policy or, if it has none, of its NodePools.
 
     A fatal finding prevents all rotations. NodePools for which the policy ties with another policy are
@@ -154,7 +158,7 @@ def _fatal_problems(policy: Policy, standing: Standing, now: datetime) -> Iterat
         return
     contested = (pool for pool, _ in standing.contested)
     for pool in sorted((*standing.governed, *contested), key=lambda pool: pool.name):
-        for finding in fatal_findings(policy, pool, derive(policy, pool, now)):
+        for finding in fatal_findings(policy, pool, compute_schedule(policy, pool, now)):
             yield f"NodePool {pool.name}: {finding.message}"
 
 
@@ -164,8 +168,8 @@ def _join_problems(problems: tuple[str, ...]) -> str:
     return "; ".join([*problems[:_MAX_PROBLEMS], *rest])
 
 
-def _conflict_message(standing: Standing) -> str:
-    pools = listed(
+def _conflict_message(standing: SelectedPools) -> str:
+    pools = format_name_list(
         [f"{pool.name} (also by {' and '.join(rivals)})" for pool, rivals in standing.contested]
     )
     one = len(standing.contested) == 1
@@ -177,7 +181,7 @@ def _conflict_message(standing: Standing) -> str:
     )
 
 
-def _policy_notes(policy: Policy, standing: Standing, now: datetime) -> Iterator[str]:
+def _policy_notes(policy: Policy, standing: SelectedPools, now: datetime) -> Iterator[str]:
     """Yield the reasons why a valid RotationPolicy starts no rotation, such as being suspended."""
     if not standing.governed:
         yield (
@@ -190,13 +194,13 @@ def _policy_notes(policy: Policy, standing: Standing, now: datetime) -> Iterator
         yield "suspended (spec.suspend), so nothing starts"
     if policy.dry_run:
         yield "a dry run (spec.dryRun), so nothing starts"
-    exclusion = is_excluded(policy, now)
+    exclusion = active_exclusion(policy, now)
     if exclusion is not None:
         why = f" ({exclusion.reason})" if exclusion.reason else ""
-        yield f"nothing starts until {format_stamp(exclusion.end)}, by spec.exclusions{why}"
+        yield f"nothing starts until {format_timestamp(exclusion.end)}, by spec.exclusions{why}"
 
 
-def _external_blockers(standing: Standing, now: datetime, *, suspended: bool) -> Iterator[str]:
+def _external_blockers(standing: SelectedPools, now: datetime, *, suspended: bool) -> Iterator[str]:
     """Yield a message about each obstacle to rotation that is not part of the policy, such as a freeze.
 
     The messages are appended to the Ready condition whether or not the policy is valid.
@@ -206,7 +210,7 @@ def _external_blockers(standing: Standing, now: datetime, *, suspended: bool) ->
     messages = tuple(
         f"NodePool {pool.name}: {hold.why}, so nothing starts there"
         for pool in standing.governed
-        for hold in pool_holds(pool, standing.policy, now)
+        for hold in pool_held_by(pool, standing.policy, now)
     )
     if messages:
         yield _join_problems(messages)

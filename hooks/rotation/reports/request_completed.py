@@ -13,13 +13,13 @@ from datetime import datetime
 
 from hooks import names
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.durations import format_stamp
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import Observation
-from hooks.rotation.reports.events import about_pool, event_name
+from hooks.rotation.reports.events import event_name, pool_event
 from hooks.rotation.state.lanes import lanes_of
 
 
-def with_renewal(obs: Observation, decision: Decision) -> Decision:
+def with_request_completed_event(obs: Observation, decision: Decision) -> Decision:
     """Return ``decision``, with an Event added if the NodePool's ``due-before`` request just completed.
 
     The request is complete when no NodeClaim created before that time is left. The returned decision then
@@ -28,7 +28,7 @@ def with_renewal(obs: Observation, decision: Decision) -> Decision:
     pool, due_before = obs.pool, obs.pool.due_before
     if not isinstance(due_before, datetime):
         return decision
-    stamp = format_stamp(due_before)
+    stamp = format_timestamp(due_before)
     rotation_ends = (lane.last_rotation_at for lane in lanes_of(pool))
     idle_after_rotation = decision.step is Step.IDLE and any(
         isinstance(at, datetime) and at >= due_before for at in rotation_ends
@@ -42,6 +42,6 @@ def with_renewal(obs: Observation, decision: Decision) -> Decision:
     note = f"all that was asked for is renewed: no node created before {stamp} is left"
     return replace(
         decision,
-        writes=(*decision.writes, about_pool(pool, name, names.RENEWAL_COMPLETED, note, obs.now)),
+        writes=(*decision.writes, pool_event(pool, name, names.RENEWAL_COMPLETED, note, obs.now)),
         annotations={**decision.annotations, names.RENEWED_BEFORE: stamp},
     )

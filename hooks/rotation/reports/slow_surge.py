@@ -12,14 +12,17 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.context import GovernedRotation
-from hooks.rotation.model.decision import Report
-from hooks.rotation.model.durations import format_go, format_stamp, shifted
+from hooks.rotation.model.decision import LogLine
+from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
 from hooks.rotation.model.objects import Pod
-from hooks.rotation.model.reader import Unanswered
+from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
-from hooks.rotation.policy.schedule import NOT_CREATED_AFTER, USUAL_PROVISIONING
-from hooks.rotation.reports.events import of_attempt
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.policy.schedule import (
+    DEFAULT_PROVISIONING_ESTIMATE,
+    PLACEHOLDER_CREATION_TIMEOUT,
+)
+from hooks.rotation.reports.events import attempt_event
 
 _NORMAL_AT_FIRST: Final = frozenset({Reason.SURGE_UNSCHEDULABLE, Reason.POD_DOES_NOT_FIT})
 """The reasons for waiting that are normal early in a rotation.
@@ -29,7 +32,7 @@ Every new node needs time to be provisioned and to lose its startup taints.
 _NOT_CREATED_HINT: Final = "see the SyncError Events of the NodePool (quota, LimitRange, admission)"
 
 
-def unusual_from(rotation: GovernedRotation, why: Reason, began: datetime) -> datetime:
+def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) -> datetime:
     """Return the time from which a rotation that waits for the reason ``why`` deserves a Warning Event.
 
     For most reasons that is ``began``, the start of the attempt. A wait that is normal at first is
@@ -39,44 +42,45 @@ def unusual_from(rotation: GovernedRotation, why: Reason, began: datetime) -> da
     awaits_handover = why is Reason.DRAIN_CANNOT_END and rotation.awaits_handover
     if why not in _NORMAL_AT_FIRST and not awaits_handover:
         return began
-    usual = rotation.policy.provisioning_estimate or USUAL_PROVISIONING
-    return shifted(began, min(usual, rotation.policy.ready_timeout / 2))
+    usual = rotation.policy.provisioning_estimate or DEFAULT_PROVISIONING_ESTIMATE
+    return add_clamped(began, min(usual, rotation.policy.ready_timeout / 2))
 
 
-def delays(
+def report_surge_wait(
     rotation: GovernedRotation, why: Reason, detail: str, began: datetime
-) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
+) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return the log lines and Events that explain why the rotation is still waiting for its successor node.
 
     The line is logged when the cause changes. A Warning Event is emitted once for each reason and
     attempt, and only after the wait has become unusual. ``began`` is the start of the attempt.
     """
     claim, now, pod = replace(rotation.claim, started_at=began), rotation.now, rotation.view.pod
-    warning = why in names.EVENTS and now >= unusual_from(rotation, why, began)
+    warning = why in names.EVENTS and now >= warning_starts_at(rotation, why, began)
     if why is Reason.SURGE_NOT_CREATED:
-        line = Report("placeholder not created", (("hint", _NOT_CREATED_HINT),), warning=True)
-        detail = f"no placeholder {format_go(NOT_CREATED_AFTER)} after it was asked for: {_NOT_CREATED_HINT}"
+        line = LogLine("placeholder not created", (("hint", _NOT_CREATED_HINT),), warning=True)
+        timeout = format_go_duration(PLACEHOLDER_CREATION_TIMEOUT)
+        detail = f"no placeholder {timeout} after it was asked for: {_NOT_CREATED_HINT}"
     elif why is Reason.SURGE_UNSCHEDULABLE and pod is not None:
         warning = warning and _is_still_unscheduled(rotation, pod)
         message = next((m for kind, _, m in pod.conditions if kind == "PodScheduled"), "")
-        line = Report(
+        line = LogLine(
             "placeholder unschedulable",
             (("message", message),),
-            level=str(warning),
+            change_key=str(warning),
             warning=warning,
         )
         detail = message or "no node has room for it"
     elif detail or why is Reason.FROZEN:
         detail = detail or f"{names.FREEZE} on the NodePool"
-        line = Report(
-            "surge held", (("detail", detail),), level=f"{detail} {warning}", warning=warning
+        line = LogLine(
+            "surge held", (("detail", detail),), change_key=f"{detail} {warning}", warning=warning
         )
     else:
         return (), ()
     # Log the line again for each attempt, just as each attempt gets its own Event.
-    attempt = f"{claim.uid} {format_stamp(began)}"
+    attempt = f"{claim.uid} {format_timestamp(began)}"
     line = replace(line, on_change=True, about=attempt)
-    return (line,), (of_attempt(rotation.pool, claim, why, detail, now),) if warning else ()
+    return (line,), (attempt_event(rotation.pool, claim, why, detail, now),) if warning else ()
 
 
 def _is_still_unscheduled(rotation: GovernedRotation, pod: Pod) -> bool:
@@ -86,6 +90,6 @@ def _is_still_unscheduled(rotation: GovernedRotation, pod: Pod) -> bool:
     server does not respond, the Pod from the request is used.
     """
     current_pod: Pod | None = pod
-    with suppress(Unanswered):
+    with suppress(ReadError):
         current_pod = rotation.reader.briefly().placeholder(pod.name)
     return current_pod is not None and current_pod.uid == pod.uid and not current_pod.node_name

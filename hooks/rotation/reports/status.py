@@ -12,19 +12,25 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from hooks.rotation.model.objects import BrokenPolicy, Policy, Pool
-from hooks.rotation.policy.due import next_gate_edge
+from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool
+from hooks.rotation.policy.due import next_schedule_boundary
 from hooks.rotation.policy.findings import findings
-from hooks.rotation.policy.schedule import derive
-from hooks.rotation.policy.unrotatable import unrotatable
+from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.unrotatable import unrotatable_findings
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from hooks.rotation.reports.held_by import policy_holds, pool_holds
-from hooks.rotation.reports.ready_condition import Ready, Shown, Standing, ready, standing
-from hooks.rotation.state.lanes import in_flight, lanes_of
+from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
+from hooks.rotation.reports.ready_condition import (
+    PreviousCondition,
+    ReadyCondition,
+    SelectedPools,
+    compute_ready_condition,
+    group_selected_pools,
+)
+from hooks.rotation.state.lanes import active_lanes_of, lanes_of
 
-MOST_POOLS: Final = 50
+MAX_POOLS_IN_STATUS: Final = 50
 """The maximum number of NodePools listed in the status. The counts in the status include all NodePools."""
-LONGEST_WAIT: Final = timedelta(hours=1)
+MAX_RESYNC_DELAY: Final = timedelta(hours=1)
 """The maximum delay before the status is computed again.
 
 Metacontroller stores the delay as 64-bit nanoseconds. A delay of centuries would overflow and cause an
@@ -78,17 +84,17 @@ class PolicyStatus:
     """Whether a maintenance window is open now, or None if the policy is invalid."""
     next_window: datetime | None
     pools: tuple[PoolStatus, ...]
-    ready: Ready
-    look_again: timedelta
+    ready: ReadyCondition
+    resync_after: timedelta
     held_by: tuple[str, ...] = ()
     """A label, such as "freeze", for each thing that blocks rotations in any of the policy's NodePools."""
 
 
 def status_of(
-    policy: Policy | BrokenPolicy,
-    policies: tuple[Policy | BrokenPolicy, ...],
+    policy: Policy | InvalidPolicy,
+    policies: tuple[Policy | InvalidPolicy, ...],
     pools: tuple[Pool, ...],
-    shown: Shown | None,
+    shown: PreviousCondition | None,
     now: datetime,
     *,
     suspended: bool = False,
@@ -99,25 +105,27 @@ def status_of(
     condition, if any. ``pools`` can be in any order, and may omit NodePools that the policy does not
     select.
     """
-    policy_standing = standing(policy, policies, pools)
+    policy_standing = group_selected_pools(policy, policies, pools)
     window_open, next_window, next_change = None, None, None
-    holds = [hold for pool in policy_standing.governed for hold in pool_holds(pool, policy, now)]
+    holds = [hold for pool in policy_standing.governed for hold in pool_held_by(pool, policy, now)]
     if isinstance(policy, Policy):
         window_open = open_occurrence(policy.windows, now) is not None
         next_window = next_opening(policy.windows, now)
-        next_change = next_gate_edge(policy, now)
-        holds += policy_holds(policy, now, suspended=suspended)
+        next_change = next_schedule_boundary(policy, now)
+        holds += policy_held_by(policy, now, suspended=suspended)
     next_change = min(filter(None, (next_change, *(hold.until for hold in holds))), default=None)
     return PolicyStatus(
         generation=policy.generation,
         matched=len(policy_standing.governed),
-        rotating=sum(bool(in_flight(pool)) for pool in policy_standing.governed),
+        rotating=sum(bool(active_lanes_of(pool)) for pool in policy_standing.governed),
         window_open=window_open,
         next_window=next_window,
         pools=_pool_statuses(policy_standing, now),
-        ready=ready(policy_standing, shown, now, suspended=suspended),
+        ready=compute_ready_condition(policy_standing, shown, now, suspended=suspended),
         held_by=tuple(sorted({hold.word for hold in holds})),
-        look_again=LONGEST_WAIT if next_change is None else min(next_change - now, LONGEST_WAIT),
+        resync_after=MAX_RESYNC_DELAY
+        if next_change is None
+        else min(next_change - now, MAX_RESYNC_DELAY),
     )
 
 
@@ -131,10 +139,10 @@ def phase_of(pool: Pool) -> Phase:
     return Phase.DRAINING if pool.delete_decided else Phase.SURGING
 
 
-def _pool_statuses(policy_standing: Standing, now: datetime) -> tuple[PoolStatus, ...]:
-    governed = policy_standing.governed[:MOST_POOLS]
+def _pool_statuses(policy_standing: SelectedPools, now: datetime) -> tuple[PoolStatus, ...]:
+    governed = policy_standing.governed[:MAX_POOLS_IN_STATUS]
     policy = policy_standing.policy
-    if isinstance(policy, BrokenPolicy):
+    if isinstance(policy, InvalidPolicy):
         return tuple(_basic_pool_status(pool) for pool in governed)
     return tuple(_full_pool_status(policy, pool, now) for pool in governed)
 
@@ -159,8 +167,11 @@ def _basic_pool_status(pool: Pool) -> PoolStatus:
 
 
 def _full_pool_status(policy: Policy, pool: Pool, now: datetime) -> PoolStatus:
-    schedule = derive(policy, pool, now)
-    pool_findings = (*findings(policy, pool, (), schedule, now), *unrotatable(policy, pool))
+    schedule = compute_schedule(policy, pool, now)
+    pool_findings = (
+        *findings(policy, pool, (), schedule, now),
+        *unrotatable_findings(policy, pool),
+    )
     return replace(
         _basic_pool_status(pool),
         age_threshold=schedule.age_threshold,

@@ -11,25 +11,29 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Final, TypeVar
 
-from hooks.rotation.checks.drain_blockers import beyond_pods, listed, never_evicted
-from hooks.rotation.checks.drain_blockers import blockers as blocking
-from hooks.rotation.checks.drain_blockers import progress as progress_of
+from hooks.rotation.checks.drain_blockers import (
+    blocker_after_drain,
+    describe_unevictable_pods,
+    join_first_ten,
+)
+from hooks.rotation.checks.drain_blockers import describe_blocking_pods as blocking
+from hooks.rotation.checks.drain_blockers import termination_progress as progress_of
 from hooks.rotation.context import Rotation
-from hooks.rotation.model.decision import Report
-from hooks.rotation.model.durations import format_stamp
-from hooks.rotation.model.reader import Reader, Unanswered
+from hooks.rotation.model.decision import LogLine
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
-from hooks.rotation.reports.events import drain_stuck, of_attempt
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.reports.events import attempt_event, drain_stuck_event
 
 T = TypeVar("T")
 
-UNREAD: Final = "could not be read"
+READ_FAILED_TEXT: Final = "could not be read"
 
 
-def told_of_drain(
+def report_drain_problems(
     rotation: Rotation, since: datetime, *, stuck: bool
-) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
+) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return the log lines and Events for a drain that is stuck or can never finish.
 
     Both tuples are empty for a normal drain. ``since`` is when the NodeClaim was deleted, and ``stuck``
@@ -46,28 +50,28 @@ def told_of_drain(
 
 def _report_stuck_drain(
     rotation: Rotation, since: datetime
-) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
+) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     reader, claim = rotation.reader.briefly(), rotation.claim
     blockers = _describe_blockers(reader, claim.node_name, rotation.now)
     try:
         current_claim = reader.claim(claim.name)
-    except Unanswered:
-        progress = UNREAD
+    except ReadError:
+        progress = READ_FAILED_TEXT
     else:
         if current_claim is None or current_claim.uid != claim.uid:
             # The NodeClaim is gone, so the hook request is stale. It may be a repeat from long ago.
             return (), ()
         progress = progress_of(current_claim.conditions)
-        blockers = beyond_pods(current_claim.conditions) or blockers
+        blockers = blocker_after_drain(current_claim.conditions) or blockers
     # The line is logged whenever a field changes, so no field may change merely because time passes.
-    fields = (("since", format_stamp(since)), ("blockers", blockers), ("progress", progress))
-    line = Report("drain stuck", fields, on_change=True, warning=True)
-    return (line,), (drain_stuck(rotation, since, blockers, progress),)
+    fields = (("since", format_timestamp(since)), ("blockers", blockers), ("progress", progress))
+    line = LogLine("drain stuck", fields, on_change=True, warning=True)
+    return (line,), (drain_stuck_event(rotation, since, blockers, progress),)
 
 
 def _report_endless_drain(
     rotation: Rotation, since: datetime
-) -> tuple[tuple[Report, ...], tuple[Announce, ...]]:
+) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return a log line and an Event if the draining Node has Pods that can never be evicted.
 
     The checks before the delete look for such Pods, so the cause must have appeared after the delete.
@@ -75,29 +79,29 @@ def _report_endless_drain(
     reader, claim = rotation.reader.briefly(), rotation.claim
     pods = _read_or_none(lambda: reader.pods_on(claim.node_name)) or ()
     budgets = (_read_or_none(reader.budgets) or ()) if pods else ()
-    blocked_pods = listed(
-        _read_or_none(lambda: never_evicted(pods, budgets, reader.is_rolled)) or ()
+    blocked_pods = join_first_ten(
+        _read_or_none(lambda: describe_unevictable_pods(pods, budgets, reader.is_rolled)) or ()
     )
     if not blocked_pods:
         return (), ()
-    fields = (("since", format_stamp(since)), ("blockers", blocked_pods))
+    fields = (("since", format_timestamp(since)), ("blockers", blocked_pods))
     note = f"nothing will ever evict {blocked_pods}: change that, or delete the Pod"
-    event = of_attempt(rotation.pool, claim, Reason.DRAIN_CANNOT_END, note, rotation.now)
-    return (Report("drain can't end", fields, on_change=True, warning=True),), (event,)
+    event = attempt_event(rotation.pool, claim, Reason.DRAIN_CANNOT_END, note, rotation.now)
+    return (LogLine("drain can't end", fields, on_change=True, warning=True),), (event,)
 
 
 def _describe_blockers(reader: Reader, node: str, now: datetime) -> str:
     pods = _read_or_none(lambda: reader.pods_on(node))
     if pods is None:
-        return f"the Pods {UNREAD}"
+        return f"the Pods {READ_FAILED_TEXT}"
     budgets = _read_or_none(reader.budgets)
-    blocked_pods = listed(blocking(pods, budgets or (), now))
-    pdb_error = f"the budgets {UNREAD}" if budgets is None else ""
+    blocked_pods = join_first_ten(blocking(pods, budgets or (), now))
+    pdb_error = f"the budgets {READ_FAILED_TEXT}" if budgets is None else ""
     return "; ".join(part for part in (blocked_pods, pdb_error) if part) or "no Pod is held"
 
 
 def _read_or_none(read: Callable[[], T]) -> T | None:
     try:
         return read()
-    except Unanswered:
+    except ReadError:
         return None

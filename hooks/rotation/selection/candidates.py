@@ -8,7 +8,7 @@ from datetime import datetime
 from hooks.rotation.checks.start import Situation, claim_blocker
 from hooks.rotation.model.objects import Claim, Observation
 from hooks.rotation.model.reasons import SkipReason
-from hooks.rotation.policy.due import due_at, has_only_drifted, is_due, order_key
+from hooks.rotation.policy.due import due_at, is_due, is_due_only_to_drift, order_key
 
 
 def is_eligible(obs: Observation, situation: Situation, claim: Claim) -> bool:
@@ -41,13 +41,13 @@ def rotation_queue(
         until = due_at(policy, pool, claim, schedule, now) if young else blocker.until
         if until is not None and until > now:
             times.append(until)
-    queue.sort(key=lambda c: (has_only_drifted(policy, pool, c, schedule, now), order_key(c)))
+    queue.sort(key=lambda c: (is_due_only_to_drift(policy, pool, c, schedule, now), order_key(c)))
     return queue, skipped, min(times, default=None)
 
 
 def _known_as_opted_out(obs: Observation, claim: Claim) -> bool:
     known = obs.examined.get(claim.uid)
-    return known is not None and known.opted_out
+    return known is not None and known.is_opted_out
 
 
 def near_deadline_hosts(obs: Observation, situation: Situation, candidate: str) -> tuple[str, ...]:

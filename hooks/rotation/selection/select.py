@@ -21,13 +21,13 @@ from hooks.rotation.checks.start import (
     Situation,
     candidate_blocker,
 )
-from hooks.rotation.model.decision import SOON, Census
-from hooks.rotation.model.objects import Claim, Examined, Observation, StartBlocker
-from hooks.rotation.model.reader import Reader, Unanswered
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, SkipCounts
+from hooks.rotation.model.objects import Claim, NodeCheckResult, Observation, StartBlocker
+from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import mode_for
 from hooks.rotation.selection.candidates import rotation_queue
-from hooks.rotation.state.workloads import holder
+from hooks.rotation.state.workloads import find_overlapping_reservation
 
 MEMORY: Final = timedelta(seconds=60)
 """How long a NodeClaim is skipped without reading its Node again."""
@@ -41,10 +41,10 @@ class Selection:
 
     claim: Claim | None = None
     workloads: frozenset[str] = frozenset()
-    census: Census = ()
+    census: SkipCounts = ()
     eligible: int | None = None
     """The number of NodeClaims in the queue, or None if no selection took place."""
-    examined: Mapping[str, Examined] = field(default_factory=dict)
+    examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
     """The results to remember for the next syncs, by the UID of the NodeClaim."""
     blocked: tuple[tuple[Claim, StartBlocker], ...] = ()
     """The NodeClaims earlier in the queue that are blocked for a reason that users should see."""
@@ -69,7 +69,7 @@ def select(
     for claim in (claim for claim in queue if not ignore(claim)):
         examined = search.examine(claim)
         if examined is None:
-            found = Selection(next_change=obs.now + SOON, partial=True)
+            found = Selection(next_change=obs.now + SHORT_RESYNC_DELAY, partial=True)
             break
         blocker = search.blocker(claim, examined)
         if blocker is None:
@@ -91,11 +91,11 @@ def select(
     else:
         lasting = {claim.uid for claim, _ in blocked}
         results = search.results.items()
-        remembered = {uid: each for uid, each in results if uid in lasting or each.opted_out}
+        remembered = {uid: each for uid, each in results if uid in lasting or each.is_opted_out}
     return replace(
         found,
         census=tuple(sorted(census.items())),
-        eligible=len(queue) - sum(result.opted_out for result in search.results.values()),
+        eligible=len(queue) - sum(result.is_opted_out for result in search.results.values()),
         examined=remembered,
         blocked=tuple(blocked),
         awaited=search.awaited,
@@ -110,15 +110,15 @@ class _Search:
         self._situation = situation
         self._reader = reader
         self._reservations = Reservations(obs, reader)
-        self._first_waiting: Examined | None = None
+        self._first_waiting: NodeCheckResult | None = None
         self.awaited: tuple[Claim, frozenset[str]] | None = None
-        self.results: dict[str, Examined] = {}
+        self.results: dict[str, NodeCheckResult] = {}
 
     @lazy
     def _brief_reader(self) -> Reader:
         return self._reader.briefly()
 
-    def examine(self, claim: Claim) -> Examined | None:
+    def examine(self, claim: Claim) -> NodeCheckResult | None:
         """Return the result of the NodeClaim's Node checks, or None if this sync has read enough."""
         known = self._obs.examined.get(claim.uid)
         if known is not None and self.blocker(claim, known) is not None:
@@ -127,14 +127,18 @@ class _Search:
             # The first read may use all the time of the sync, so each sync progresses or fails visibly.
             self.results[claim.uid] = self._read(claim, self._reader)
         elif len(self.results) < MAX_NODE_READS:
-            with suppress(Unanswered):
+            with suppress(ReadError):
                 self.results[claim.uid] = self._read(claim, self._brief_reader)
         return self.results.get(claim.uid)
 
-    def _read(self, claim: Claim, reader: Reader) -> Examined:
+    def _read(self, claim: Claim, reader: Reader) -> NodeCheckResult:
         candidate = self._candidate(claim, reader)
         blocker = candidate_blocker(candidate, NODE_CHECKS)
-        return Examined(workloads=candidate.workloads) if blocker is None else Examined(blocker)
+        return (
+            NodeCheckResult(workloads=candidate.workloads)
+            if blocker is None
+            else NodeCheckResult(blocker)
+        )
 
     def _candidate(
         self, claim: Claim, reader: Reader, workloads: frozenset[str] | None = None
@@ -143,7 +147,7 @@ class _Search:
         mode = mode_for(situation.policy, claim, obs.now)
         return Candidate(obs, situation, reader, self._reservations, claim, mode, workloads)
 
-    def reserve(self, claim: Claim, examined: Examined) -> None:
+    def reserve(self, claim: Claim, examined: NodeCheckResult) -> None:
         """Keep later NodeClaims away from the workloads of the first NodeClaim that has to wait.
 
         Without this, that NodeClaim could wait forever. If every waiting NodeClaim reserved its workloads,
@@ -154,13 +158,13 @@ class _Search:
         self._first_waiting = examined
         # The `awaited` annotation stays once it is set. Otherwise this NodePool's lanes and the other
         # NodePool could take turns, and the NodeClaim would never start.
-        for_another_pool = self._obs.pool.awaited or not holder(
+        for_another_pool = self._obs.pool.awaited or not find_overlapping_reservation(
             self._reservations.in_pool, examined.workloads
         )
         if for_another_pool and not self._situation.policy.dry_run:
             self.awaited = (claim, examined.workloads)
 
-    def blocker(self, claim: Claim, examined: Examined) -> StartBlocker | None:
+    def blocker(self, claim: Claim, examined: NodeCheckResult) -> StartBlocker | None:
         """Return the blocker from the Node checks, or else from the workload checks, or None."""
         if examined.blocker is not None:
             return examined.blocker

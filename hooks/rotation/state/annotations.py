@@ -11,22 +11,22 @@ from datetime import datetime
 from typing import Final, TypeAlias
 
 from hooks import names
-from hooks.rotation.model.durations import elapsed, format_go, format_stamp
+from hooks.rotation.model.durations import elapsed, format_go_duration, format_timestamp
 from hooks.rotation.model.objects import Claim, ClaimState, Mode, Policy, Pool
-from hooks.rotation.state.workloads import held_until
+from hooks.rotation.state.workloads import reserved_until
 
 Changes: TypeAlias = dict[str, str | None]
 
 _DELETE_DECISION_KEYS: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, names.SURGE_WAIT)
 
 
-def anchor(pool: Pool, claim: Claim, mode: Mode, now: datetime) -> Changes:
+def record_rotation_start(pool: Pool, claim: Claim, mode: Mode, now: datetime) -> Changes:
     """Return the NodePool annotations that record the start of the rotation of ``claim``.
 
     If ``mode`` does not wait for a replacement node, the annotations also record the decision to delete
     the NodeClaim.
     """
-    changes = clear(pool) | {
+    changes = clear_rotation(pool) | {
         names.ACTIVE_ROTATION: claim.name,
         names.ACTIVE_ROTATION_UID: claim.uid,
     }
@@ -34,12 +34,12 @@ def anchor(pool: Pool, claim: Claim, mode: Mode, now: datetime) -> Changes:
         changes |= {
             names.ROTATION_MODE: mode.value,
             names.ACTIVE_ROTATION_STATE: names.DRAINING,
-            names.DRAINING_AT: format_stamp(now),
+            names.DRAINING_AT: format_timestamp(now),
         }
     return changes
 
 
-def holding(pool: Pool, workloads: frozenset[str]) -> Changes:
+def reserve_workloads(pool: Pool, workloads: frozenset[str]) -> Changes:
     """Return the NodePool annotation change that reserves ``workloads`` for the current rotation.
 
     Other rotations do not disrupt a reserved workload. The result is empty if all the workloads are
@@ -51,14 +51,14 @@ def holding(pool: Pool, workloads: frozenset[str]) -> Changes:
     )
 
 
-def cooling(pool: Pool, policy: Policy | None, now: datetime) -> Changes:
+def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) -> Changes:
     """Return the NodePool annotations to write after a successful rotation.
 
     They clear the rotation's state and record the time, which starts the cooldown. The rotation's
     workloads are kept in ``last-workloads`` only if later start checks need them: if the policy has a
     cooldown, or may delete a node before its replacement is ready.
     """
-    changes = clear(pool) | {names.LAST_ROTATION_AT: format_stamp(now)}
+    changes = clear_rotation(pool) | {names.LAST_ROTATION_AT: format_timestamp(now)}
     still_needed = policy is not None and (
         policy.may_forgo_successor or bool(policy.cooldown_after)
     )
@@ -68,7 +68,7 @@ def cooling(pool: Pool, policy: Policy | None, now: datetime) -> Changes:
     return changes
 
 
-def rested(lanes: Sequence[Pool], policy: Policy | None, now: datetime) -> Changes:
+def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime) -> Changes:
     """Return the NodePool annotation changes that remove state which finished rotations no longer need.
 
     Only idle lanes (slots for concurrent rotations) are cleaned up. The returned keys already have each
@@ -78,26 +78,26 @@ def rested(lanes: Sequence[Pool], policy: Policy | None, now: datetime) -> Chang
     changes: Changes = {}
     end_times = []
     for lane in (other for other in lanes if other.anchor is None):
-        removals = clear(lane)
+        removals = clear_rotation(lane)
         still_needed = (
             policy is not None and policy.may_forgo_successor and lane.lane <= policy.parallelism
         )
-        if not still_needed and held_until(lane, policy, now) is None:
+        if not still_needed and reserved_until(lane, policy, now) is None:
             removals |= {names.LAST_WORKLOADS: None} if lane.last_workloads else {}
             if lane.lane > 1 and isinstance(lane.last_rotation_at, datetime):
                 removals[names.LAST_ROTATION_AT] = None
                 end_times.append(lane.last_rotation_at)
-        changes |= keyed(lane, removals)
+        changes |= with_lane_keys(lane, removals)
     first_lane_end = lanes[0].last_rotation_at
     if end_times and (
         first_lane_end is None
         or (isinstance(first_lane_end, datetime) and first_lane_end < max(end_times))
     ):
-        changes[names.LAST_ROTATION_AT] = format_stamp(max(end_times))
+        changes[names.LAST_ROTATION_AT] = format_timestamp(max(end_times))
     return changes
 
 
-def keyed(lane: Pool, changes: Mapping[str, str | None]) -> Changes:
+def with_lane_keys(lane: Pool, changes: Mapping[str, str | None]) -> Changes:
     """Return ``changes`` with each annotation key replaced by the key that this lane uses on the NodePool.
 
     A lane is one of a NodePool's concurrent rotations. Lane N, from 2 on, stores its state under the
@@ -106,7 +106,7 @@ def keyed(lane: Pool, changes: Mapping[str, str | None]) -> Changes:
     return {names.lane_key(lane.lane, key): value for key, value in changes.items()}
 
 
-def merged(updates: Iterable[Mapping[str, str | None]]) -> Changes:
+def merge_lane_changes(updates: Iterable[Mapping[str, str | None]]) -> Changes:
     """Combine the annotation changes of a NodePool's concurrent rotations into one mapping.
 
     The only keys that the rotations share are timestamps. For those, the latest value wins.
@@ -118,7 +118,7 @@ def merged(updates: Iterable[Mapping[str, str | None]]) -> Changes:
     return changes
 
 
-def decide_delete(pool: Pool, started: datetime | None, now: datetime) -> Changes:
+def record_delete_decision(pool: Pool, started: datetime | None, now: datetime) -> Changes:
     """Return the NodePool annotations that record the decision to delete the NodeClaim being rotated.
 
     This also restores the record if it was lost. Times that are already recorded are kept. ``started`` is
@@ -127,13 +127,13 @@ def decide_delete(pool: Pool, started: datetime | None, now: datetime) -> Change
     """
     changes: Changes = {names.ACTIVE_ROTATION_STATE: names.DRAINING}
     if names.DRAINING_AT not in pool.leftovers:
-        changes[names.DRAINING_AT] = format_stamp(now)
+        changes[names.DRAINING_AT] = format_timestamp(now)
     if pool.mode is Mode.SURGE and started is not None and names.SURGE_WAIT not in pool.leftovers:
-        changes[names.SURGE_WAIT] = format_go(elapsed(started, now))
+        changes[names.SURGE_WAIT] = format_go_duration(elapsed(started, now))
     return changes
 
 
-def undecide(pool: Pool) -> Changes:
+def clear_delete_decision(pool: Pool) -> Changes:
     """Return the NodePool annotation changes that cancel the decision to delete the old NodeClaim.
 
     The ``active-rotation`` annotation is kept, so the rotation continues.
@@ -141,17 +141,17 @@ def undecide(pool: Pool) -> Changes:
     return {key: None for key in _DELETE_DECISION_KEYS if key in pool.leftovers}
 
 
-def clear(pool: Pool) -> Changes:
+def clear_rotation(pool: Pool) -> Changes:
     """Return the NodePool annotation changes that end a rotation by removing all of its annotations."""
-    return {key: None for key in names.CLEARED_AT_THE_END if key in pool.leftovers}
+    return {key: None for key in names.ACTIVE_ROTATION_KEYS if key in pool.leftovers}
 
 
-def attempt_over(state: ClaimState | None, now: datetime) -> Changes:
+def record_attempt_end(state: ClaimState | None, now: datetime) -> Changes:
     """Return the NodeClaim annotation changes that end a rotation attempt and leave it in ``state``.
 
     A ``state`` of None removes the ``state`` annotation.
     """
     changes: Changes = {names.STATE: state}
     if state is ClaimState.FAILED:
-        changes[names.FAILED_AT] = format_stamp(now)
+        changes[names.FAILED_AT] = format_timestamp(now)
     return changes | dict.fromkeys((names.STARTED_AT, names.SURGE_CLAIM, names.FROZEN_ATTEMPT))

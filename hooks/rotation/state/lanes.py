@@ -18,9 +18,9 @@ from hooks.rotation.model.objects import (
     Observation,
     Pool,
 )
-from hooks.rotation.model.writes import DeleteCandidate
-from hooks.rotation.policy.governance import govern
-from hooks.rotation.successor.placeholder import name_of
+from hooks.rotation.model.writes import DeleteRotatedClaim
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.successor.placeholder import placeholder_name_for
 
 _LANE_FIELDS: Final = (
     "anchor",
@@ -48,7 +48,7 @@ def lanes_of(pool: Pool) -> tuple[Pool, ...]:
     return tuple(sorted((replace(pool, siblings=()), *pool.siblings), key=lambda lane: lane.lane))
 
 
-def in_flight(pool: Pool) -> tuple[Pool, ...]:
+def active_lanes_of(pool: Pool) -> tuple[Pool, ...]:
     """Return one view of the NodePool for each of its rotations that is in progress."""
     return tuple(lane for lane in lanes_of(pool) if lane.anchor is not None)
 
@@ -75,53 +75,55 @@ def lane_of(pool: Pool | None, claim: str) -> Pool | None:
     return next((in_lane(pool, lane.lane) for lane in lanes_of(pool) if lane.anchor == claim), pool)
 
 
-def other_anchors(pool: Pool) -> frozenset[str]:
+def other_rotating_claims(pool: Pool) -> frozenset[str]:
     """Return the names of the NodeClaims that the NodePool's other concurrent rotations are replacing."""
     return frozenset(lane.anchor for lane in pool.siblings if lane.anchor) - {pool.anchor}
 
 
-def is_anothers(pool: Pool, node: Node) -> bool:
+def belongs_to_other_lane(pool: Pool, node: Node) -> bool:
     """Return whether the Node is the old node or the new node of another rotation in the same NodePool.
 
     A node may take part in only one rotation at a time.
     """
-    others = other_anchors(pool)
+    others = other_rotating_claims(pool)
     return node.owner_claim in others or (node.surge_for in others and not node.avoided)
 
 
-def seeking(obs: Observation) -> list[Claim]:
+def other_claims_awaiting_successor(obs: Observation) -> list[Claim]:
     """Return the old NodeClaims of the NodePool's other rotations that still need a replacement node."""
     waiting = {lane.anchor for lane in obs.pool.siblings if lane.anchor and not lane.delete_decided}
     return [c for c in obs.claims if c.name in waiting and not c.surge_claim] if waiting else []
 
 
-def turns(obs: Observation) -> list[Observation]:
+def lanes_to_sync(obs: Observation) -> list[Observation]:
     """Return one observation for each lane (concurrent rotation) that this sync processes, in order.
 
     The lanes with a rotation in progress come first, beginning with those that are about to delete their
     old node. If the policy allows another rotation, the free lane that has been idle longest comes last.
     """
     pool = obs.pool
-    policy = govern(obs.policies, pool.labels).policy
+    policy = resolve_governance(obs.policies, pool.labels).policy
     max_lanes = 1 if policy is None else policy.parallelism
     numbers = [
         lane.lane
-        for lane in sorted(in_flight(pool), key=lambda view: not _is_ready_to_delete(obs, view))
+        for lane in sorted(
+            active_lanes_of(pool), key=lambda view: not _is_ready_to_delete(obs, view)
+        )
     ]
     if len(numbers) < max_lanes:
         last_ended = {lane.lane: lane.last_rotation_at for lane in lanes_of(pool)}
         free = (number for number in range(1, max_lanes + 1) if number not in numbers)
-        numbers.append(min(free, key=lambda number: rested_since(last_ended.get(number))))
+        numbers.append(min(free, key=lambda number: idle_lane_sort_key(last_ended.get(number))))
     return [replace(obs, pool=in_lane(pool, n), last_turn=n == numbers[-1]) for n in numbers]
 
 
 def _is_ready_to_delete(obs: Observation, lane: Pool) -> bool:
     """Return whether a rotation has decided to delete its old node and still has its placeholder Pod."""
-    name = name_of(lane.anchor or "")
+    name = placeholder_name_for(lane.anchor or "")
     return lane.delete_decided and any(p.name == name and not p.deleting for p in obs.placeholders)
 
 
-def ends_the_pass(turn: Observation, decision: Decision) -> bool:
+def must_end_sync(turn: Observation, decision: Decision) -> bool:
     """Return whether the sync must end after this decision, leaving other rotations to the next sync.
 
     That is the case if the decision deletes the old node while the placeholder Pod still reserves
@@ -130,11 +132,11 @@ def ends_the_pass(turn: Observation, decision: Decision) -> bool:
     rotation, and make Karpenter provision an extra node.
     """
     return _is_ready_to_delete(turn, turn.pool) and any(
-        isinstance(write, DeleteCandidate) for write in decision.writes
+        isinstance(write, DeleteRotatedClaim) for write in decision.writes
     )
 
 
-def rested_since(since: object) -> float:
+def idle_lane_sort_key(since: object) -> float:
     """Return a sort key that puts the longest-idle lane (slot for a concurrent rotation) first.
 
     ``since`` is the time at which the lane's last rotation ended. None sorts first, and an invalid time
@@ -145,7 +147,7 @@ def rested_since(since: object) -> float:
     return float("-inf" if since is None else "inf")
 
 
-def names_claim(pool: Pool, claim: str, uid: str) -> bool:
+def is_rotating_claim(pool: Pool, claim: str, uid: str) -> bool:
     """Return whether the NodePool's ``active-rotation`` annotation refers to this NodeClaim.
 
     If a UID is recorded, the UID must match too, which rules out another NodeClaim with the same name.

@@ -19,14 +19,14 @@ from datetime import datetime
 from hashlib import sha256
 from typing import Final
 
-from hooks.rotation.model.durations import format_stamp, parse_stamp, shifted
-from hooks.rotation.model.objects import BrokenPolicy, Budget, Claim, Pod, Policy, Pool
+from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
+from hooks.rotation.model.objects import Budget, Claim, InvalidPolicy, Pod, Policy, Pool
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.selectors import covers
-from hooks.rotation.policy.governance import govern
+from hooks.rotation.model.selectors import pdb_selects_pod
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.lanes import lanes_of
-from hooks.rotation.successor.effective import Skipped, why_skipped
+from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
 
 _HASH_LENGTH: Final = 8
 """The number of hex digits in a workload's hash. A collision only makes one rotation wait for another."""
@@ -45,7 +45,7 @@ class WorkloadReservation:
     workloads: frozenset[str]
     until: datetime | None = None
 
-    def keeps_from_deleting(self, other: Pool) -> bool:
+    def blocks_deletion_by(self, other: Pool) -> bool:
         """Return whether this reservation stops the rotation in ``other`` from deleting its old node.
 
         It does if the reserving rotation is in its cooldown or has decided to delete its node, because
@@ -61,7 +61,7 @@ class WorkloadReservation:
         )
 
     @property
-    def worded(self) -> str:
+    def message(self) -> str:
         """A message that explains why another node has to wait for this reservation."""
         whose = f"NodeClaim {self.pool.anchor}" if self.until is None else "the node last rotated"
         return f"it shares a workload with {whose} in NodePool {self.pool.name}"
@@ -71,8 +71,10 @@ def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[st
     """Return short hashes of the controllers and PDBs that would lose a Pod if ``pods`` were evicted."""
     workloads: set[str] = set()
     for pod in pods:
-        if why_skipped(pod) in {None, Skipped.NODE_PINNED}:
-            workloads |= {f"{pod.namespace}/budget/{b.name}" for b in budgets if covers(b, pod)}
+        if pod_skip_reason(pod) in {None, PodSkipReason.NODE_PINNED}:
+            workloads |= {
+                f"{pod.namespace}/budget/{b.name}" for b in budgets if pdb_selects_pod(b, pod)
+            }
             workloads |= {_controller(pod)} if pod.controller_kind else set()
     return frozenset(sha256(name.encode()).hexdigest()[:_HASH_LENGTH] for name in workloads)
 
@@ -98,8 +100,8 @@ def other_pools(reader: Reader, own: Pool) -> list[Pool]:
     return sorted(pools, key=lambda pool: pool.name)
 
 
-def holds_of_others(
-    reader: Reader, own: Pool, policies: tuple[Policy | BrokenPolicy, ...], now: datetime
+def reservations_of_others(
+    reader: Reader, own: Pool, policies: tuple[Policy | InvalidPolicy, ...], now: datetime
 ) -> tuple[WorkloadReservation, ...]:
     """Return the workloads that are reserved by all rotations in the cluster except the one in ``own``.
 
@@ -107,13 +109,13 @@ def holds_of_others(
     are read from the API server.
     """
     lanes = (lane for pool in other_pools(reader, own) for lane in lanes_of(pool))
-    return holds_of(reader, (*own.siblings, *lanes), policies, now)
+    return reservations_of(reader, (*own.siblings, *lanes), policies, now)
 
 
-def holds_of(
+def reservations_of(
     reader: Reader,
     lanes: Iterable[Pool],
-    policies: tuple[Policy | BrokenPolicy, ...],
+    policies: tuple[Policy | InvalidPolicy, ...],
     now: datetime,
 ) -> tuple[WorkloadReservation, ...]:
     """Return the workload reservation of each rotation in ``lanes`` that is in progress or in cooldown."""
@@ -126,7 +128,7 @@ def holds_of(
                 )
             )
         elif pool.last_workloads:
-            until = held_until(pool, govern(policies, pool.labels).policy, now)
+            until = reserved_until(pool, resolve_governance(policies, pool.labels).policy, now)
             reservations += (
                 [] if until is None else [WorkloadReservation(pool, pool.last_workloads, until)]
             )
@@ -143,15 +145,15 @@ def _read_claim_workloads(reader: Reader, anchor: str) -> frozenset[str]:
     return frozenset() if claim is None else workloads_on(reader, claim.node_name)
 
 
-def held_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime | None:
+def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime | None:
     """Return the end of the cooldown after the last rotation, or None if no cooldown is in effect."""
     if policy is None or not isinstance(pool.last_rotation_at, datetime):
         return None
-    until = shifted(pool.last_rotation_at, policy.cooldown_after)
+    until = add_clamped(pool.last_rotation_at, policy.cooldown_after)
     return until if now < until else None
 
 
-def holder(
+def find_overlapping_reservation(
     reservations: Iterable[WorkloadReservation], workloads: frozenset[str]
 ) -> WorkloadReservation | None:
     """Return the first reservation that includes any of ``workloads``, or None if there is none."""
@@ -160,17 +162,17 @@ def holder(
     )
 
 
-def awaiting(claim: Claim, workloads: frozenset[str]) -> str | None:
+def awaited_annotation_for(claim: Claim, workloads: frozenset[str]) -> str | None:
     """Return the ``awaited`` annotation value, which asks other NodePools to let this NodeClaim go first.
 
     The value has the NodeClaim's expiry time and the hashes of its workloads. Return None if the
     NodeClaim never expires, because it can wait indefinitely.
     """
     expiry = deadline(claim)
-    return None if expiry is None else f"{format_stamp(expiry)} {','.join(sorted(workloads))}"
+    return None if expiry is None else f"{format_timestamp(expiry)} {','.join(sorted(workloads))}"
 
 
-def comes_first(
+def find_pool_with_priority(
     others: Iterable[Pool], claim: Claim, workloads: frozenset[str], now: datetime
 ) -> Pool | None:
     """Return a NodePool whose node has priority over ``claim`` for one of ``workloads``, or None.
@@ -181,7 +183,7 @@ def comes_first(
     own_expiry = deadline(claim)
     for pool in others:
         stamp, _, hashes = (pool.awaited or "").partition(" ")
-        other_expiry = parse_stamp(stamp)
+        other_expiry = parse_timestamp(stamp)
         # The annotation's timestamp is in whole seconds, so the comparison ignores microseconds.
         earlier = (
             isinstance(other_expiry, datetime)

@@ -12,28 +12,37 @@ from typing import Final
 from hooks import names
 from hooks.rotation.context import GovernedRotation, Rotation
 from hooks.rotation.model.decision import (
-    RESYNC,
-    SOON,
+    DEFAULT_RESYNC_DELAY,
+    SHORT_RESYNC_DELAY,
     Decision,
-    Report,
+    LogLine,
+    LogValue,
     Step,
-    Value,
-    look_again,
+    delay_until_next_sync,
 )
-from hooks.rotation.model.durations import shifted
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import ClaimState, Mode
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write
-from hooks.rotation.policy.schedule import BUFFER, UNSET_GRACE
-from hooks.rotation.reports.events import RECENT, fell_back, of_attempt
-from hooks.rotation.reports.stuck_drain import told_of_drain
-from hooks.rotation.state.annotations import Changes, clear, decide_delete, undecide
-from hooks.rotation.steps.placeholder import listed
-from hooks.rotation.steps.protect import protect, protect_host, unprotect
-from hooks.rotation.steps.wait import selected
-from hooks.rotation.successor.caveats import pinned
+from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, SYNC_MARGIN
+from hooks.rotation.reports.events import (
+    EVENT_REPEAT_PERIOD,
+    attempt_event,
+    deleted_without_successor_event,
+)
+from hooks.rotation.reports.stuck_drain import report_drain_problems
+from hooks.rotation.state.annotations import (
+    Changes,
+    clear_delete_decision,
+    clear_rotation,
+    record_delete_decision,
+)
+from hooks.rotation.steps.placeholder import desired_placeholder
+from hooks.rotation.steps.protect import protect, protect_successor, unprotect
+from hooks.rotation.steps.wait import candidate_selected_line
+from hooks.rotation.successor.scheduling_warnings import pinned_pod_warning
 
-TAKEN: Final[Changes] = {names.STATE: ClaimState.DRAINING}
+MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
 """The annotation change that marks a NodeClaim ``draining`` just before noderotation deletes it."""
 
 
@@ -48,7 +57,7 @@ def delete(rotation: GovernedRotation) -> Decision:
         Step.DELETE,
         Reason.DRAIN_STARTED,
         claim=rotation.claim.name,
-        writes=(*protect_host(rotation), rotation.patch(TAKEN), rotation.deletion()),
+        writes=(*protect_successor(rotation), rotation.patch(MARK_DRAINING), rotation.deletion()),
         reports=_drain_started_lines(rotation),
     )
 
@@ -60,18 +69,20 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
     server just before they are sent.
     """
     claim = rotation.claim
-    selected_line = selected(rotation, claim, rotation.pool.mode)
-    risk = pinned(rotation.reader.pods_on(claim.node_name))
+    selected_line = candidate_selected_line(rotation, claim, rotation.pool.mode)
+    risk = pinned_pod_warning(rotation.reader.pods_on(claim.node_name))
     warnings = (
-        (of_attempt(rotation.pool, claim, names.PODS_MAY_WAIT, risk, rotation.now),) if risk else ()
+        (attempt_event(rotation.pool, claim, names.PODS_MAY_WAIT, risk, rotation.now),)
+        if risk
+        else ()
     )
     return Decision(
         Step.DELETE_WITHOUT_SUCCESSOR,
         Reason.FORCEFUL_FALLBACK if rotation.pool.mode is Mode.FALLBACK else Reason.DRAIN_STARTED,
         claim=claim.name,
-        writes=(rotation.patch(TAKEN), rotation.deletion()),
+        writes=(rotation.patch(MARK_DRAINING), rotation.deletion()),
         reports=(selected_line, *_drain_started_lines(rotation)),
-        announcements=(fell_back(rotation.view), *warnings),
+        events=(deleted_without_successor_event(rotation.view), *warnings),
     )
 
 
@@ -86,17 +97,17 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
             Step.RESUME_DELETE,
             Reason.DRAIN_STARTED,
             claim=rotation.claim.name,
-            writes=(*protect_host(rotation), rotation.deletion()),
+            writes=(*protect_successor(rotation), rotation.deletion()),
             reports=_drain_started_lines(rotation),
-            announcements=() if rotation.surging else (fell_back(rotation.view),),
+            events=() if rotation.is_surge else (deleted_without_successor_event(rotation.view),),
         )
     return Decision(
         Step.RESUME_DELETE,
         Reason.DECISION_RESTORED,
         claim=rotation.claim.name,
-        annotations=decide_delete(rotation.pool, rotation.started_at, rotation.now),
-        placeholder=rotation.view.kept,
-        look_again=SOON,
+        annotations=record_delete_decision(rotation.pool, rotation.started_at, rotation.now),
+        placeholder=rotation.view.kept_placeholder,
+        resync_after=SHORT_RESYNC_DELAY,
     )
 
 
@@ -107,12 +118,12 @@ def step_back(rotation: GovernedRotation) -> Decision:
     """
     return Decision(
         Step.STEP_BACK,
-        rotation.refusal or Reason.STATE_CHANGED,
+        rotation.delete_refusal or Reason.STATE_CHANGED,
         claim=rotation.claim.name,
         writes=(rotation.patch({names.STATE: ClaimState.PENDING}),),
-        annotations=undecide(rotation.pool),
-        placeholder=listed(rotation, settled=False).placeholder,
-        look_again=SOON,
+        annotations=clear_delete_decision(rotation.pool),
+        placeholder=desired_placeholder(rotation, settled=False).placeholder,
+        resync_after=SHORT_RESYNC_DELAY,
     )
 
 
@@ -122,14 +133,14 @@ def withdraw_fallback(rotation: GovernedRotation) -> Decision:
     reset: Write = (
         rotation.patch({names.STATE: None}) if marked_draining else rotation.claim_precondition()
     )
-    refusal = rotation.refusal if marked_draining else None
+    refusal = rotation.delete_refusal if marked_draining else None
     return Decision(
         Step.WITHDRAW_FALLBACK,
         Reason.FALLBACK_WITHDRAWN,
         detail=refusal.value if refusal is not None else "",
         claim=rotation.claim.name,
         writes=(reset, *unprotect(rotation.view)),
-        annotations=clear(rotation.pool),
+        annotations=clear_rotation(rotation.pool),
     )
 
 
@@ -141,21 +152,23 @@ def draining(rotation: Rotation) -> Decision:
     claim, pool, now = rotation.claim, rotation.pool, rotation.now
     since = claim.deleting_since or now
     grace = claim.termination_grace_period
-    max_drain_time = (grace if isinstance(grace, timedelta) else UNSET_GRACE) + BUFFER
+    max_drain_time = (grace if isinstance(grace, timedelta) else ASSUMED_GRACE_PERIOD) + SYNC_MARGIN
     stuck = now - since > max_drain_time
-    lines, events = told_of_drain(rotation, since, stuck=stuck)
-    if not rotation.surging and now - since <= RECENT:
+    lines, events = report_drain_problems(rotation, since, stuck=stuck)
+    if not rotation.is_surge and now - since <= EVENT_REPEAT_PERIOD:
         # The sync that deleted the NodeClaim may have crashed before it emitted this Event.
-        events = (fell_back(rotation.view), *events)
+        events = (deleted_without_successor_event(rotation.view), *events)
     return Decision(
         Step.DRAINING,
         Reason.DRAIN_STUCK if stuck else Reason.DRAINING,
         claim=claim.name,
         writes=_label_successor(rotation),
-        annotations={} if pool.delete_decided else decide_delete(pool, None, since),
-        look_again=RESYNC if stuck else look_again(now, shifted(since, max_drain_time)),
+        annotations={} if pool.delete_decided else record_delete_decision(pool, None, since),
+        resync_after=DEFAULT_RESYNC_DELAY
+        if stuck
+        else delay_until_next_sync(now, add_clamped(since, max_drain_time)),
         reports=lines,
-        announcements=events,
+        events=events,
     )
 
 
@@ -165,19 +178,19 @@ def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
     A rotation that the original Go controller started has no ``surge-for`` label on its Nodes. Once the old
     NodeClaim is gone, that label is the only way to find the successor node and remove its protection.
     """
-    successor = rotation.view.seen(rotation.claim.surge_claim)
+    successor = rotation.view.claim_named(rotation.claim.surge_claim)
     return protect(rotation, successor.node_name) if successor is not None else ()
 
 
-def _drain_started_lines(rotation: GovernedRotation) -> tuple[Report, ...]:
+def _drain_started_lines(rotation: GovernedRotation) -> tuple[LogLine, ...]:
     """Return the log lines to write after the old NodeClaim has been deleted."""
-    mode: tuple[str, Value] = ("mode", rotation.pool.mode.value)
-    node: tuple[str, Value] = ("node", rotation.claim.node_name)
-    started = Report("drain started", (node, mode))
-    if not rotation.surging:
+    mode: tuple[str, LogValue] = ("mode", rotation.pool.mode.value)
+    node: tuple[str, LogValue] = ("node", rotation.claim.node_name)
+    started = LogLine("drain started", (node, mode))
+    if not rotation.is_surge:
         return (started,)
     host = rotation.host
-    fields: list[tuple[str, Value]] = [("node", host.name)] if host is not None else []
+    fields: list[tuple[str, LogValue]] = [("node", host.name)] if host is not None else []
     if rotation.pool.surge_wait:
         fields.append(("wait", rotation.pool.surge_wait))
-    return (Report("surge node ready", tuple(fields)), started)
+    return (LogLine("surge node ready", tuple(fields)), started)

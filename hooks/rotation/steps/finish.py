@@ -9,18 +9,23 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from hooks.rotation.checks.pre_delete import came_for
-from hooks.rotation.cleanup.unused_nodes import reaps
+from hooks.rotation.checks.pre_delete import created_during_attempt
+from hooks.rotation.cleanup.unused_nodes import unused_node_deletions
 from hooks.rotation.context import Rotation, View
-from hooks.rotation.model.decision import SOON, Decision, Report, Step, Value
-from hooks.rotation.model.durations import ZERO, format_go
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
+from hooks.rotation.model.durations import ZERO, format_go_duration
 from hooks.rotation.model.objects import ClaimState, Mode, Pool
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
+from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports import events
-from hooks.rotation.state.annotations import attempt_over, clear, cooling, undecide
+from hooks.rotation.state.annotations import (
+    clear_delete_decision,
+    clear_rotation,
+    record_attempt_end,
+    record_rotation_success,
+)
 from hooks.rotation.state.lanes import in_lane
-from hooks.rotation.steps.protect import name_successor, unprotect
+from hooks.rotation.steps.protect import record_successor, unprotect
 from hooks.rotation.steps.start import NOT_GOVERNED
 
 
@@ -38,16 +43,16 @@ def completed(view: View) -> Decision:
     changed = _outcome_changed(view)
     if changed is not None:
         return view.stop(changed)
-    announce = events.completed(view)
-    report = Report("rotation complete", _duration_fields(view, announce), once=announce.name)
+    announce = events.completed_event(view)
+    report = LogLine("rotation complete", _duration_fields(view, announce), once=announce.name)
     return Decision(
         Step.COMPLETED,
         Reason.ROTATION_COMPLETED,
         claim=view.pool.anchor,
         writes=(*unprotect(view), announce),
-        annotations=cooling(view.pool, view.governance.policy, view.now),
+        annotations=record_rotation_success(view.pool, view.governance.policy, view.now),
         reports=(report,),
-        announcements=_fallback_events(view),
+        events=_fallback_events(view),
     )
 
 
@@ -56,14 +61,14 @@ def vanished(view: View) -> Decision:
     changed = _outcome_changed(view)
     if changed is not None:
         return view.stop(changed)
-    announce = events.expired(view)
+    announce = events.expired_event(view)
     return Decision(
         Step.VANISHED,
         Reason.ROTATION_EXPIRED,
         claim=view.pool.anchor,
         writes=(*unprotect(view), announce),
-        annotations=clear(view.pool),
-        reports=(Report("rotation expired", once=announce.name, warning=True),),
+        annotations=clear_rotation(view.pool),
+        reports=(LogLine("rotation expired", once=announce.name, warning=True),),
     )
 
 
@@ -73,15 +78,15 @@ def deleted_by_others(rotation: Rotation) -> Decision:
     The Event that counts the outcome is created before the NodeClaim is marked ``expired``, so that a crash
     between the two writes cannot lose the Event.
     """
-    announce = events.expired(rotation.view)
-    end_attempt = rotation.patch(attempt_over(ClaimState.EXPIRED, rotation.now))
+    announce = events.expired_event(rotation.view)
+    end_attempt = rotation.patch(record_attempt_end(ClaimState.EXPIRED, rotation.now))
     return Decision(
         Step.DELETED_BY_OTHERS,
         Reason.ROTATION_EXPIRED,
         claim=rotation.claim.name,
         writes=(rotation.claim_precondition(), *unprotect(rotation.view), announce, end_attempt),
-        annotations=clear(rotation.pool),
-        reports=(Report("rotation expired", once=announce.name, warning=True),),
+        annotations=clear_rotation(rotation.pool),
+        reports=(LogLine("rotation expired", once=announce.name, warning=True),),
     )
 
 
@@ -95,7 +100,7 @@ def expired(rotation: Rotation) -> Decision:
         Reason.ROTATION_EXPIRED,
         claim=rotation.claim.name,
         writes=unprotect(rotation.view),
-        annotations=clear(rotation.pool),
+        annotations=clear_rotation(rotation.pool),
     )
 
 
@@ -105,29 +110,31 @@ def governance_lost(rotation: Rotation) -> Decision:
     A NodeClaim whose previous attempt failed keeps its backoff.
     """
     claim, view = rotation.claim, rotation.view
-    has_new_node = any(came_for(other, claim) and not other.deleting for other in view.obs.claims)
-    needs_cleanup = has_new_node and rotation.surging and claim.state is ClaimState.PENDING
-    if needs_cleanup and (view.kept is not None or view.pool.delete_decided):
+    has_new_node = any(
+        created_during_attempt(other, claim) and not other.deleting for other in view.obs.claims
+    )
+    needs_cleanup = has_new_node and rotation.is_surge and claim.state is ClaimState.PENDING
+    if needs_cleanup and (view.kept_placeholder is not None or view.pool.delete_decided):
         # As in a rollback, the new node may be deleted only after a hook response has removed the
         # placeholder Pod.
         return Decision(
             Step.GOVERNANCE_LOST,
             Reason.WITHDRAWING,
             claim=claim.name,
-            writes=(rotation.patch(name_successor(rotation)),),
-            annotations=undecide(view.pool),
-            look_again=SOON,
+            writes=(rotation.patch(record_successor(rotation)),),
+            annotations=clear_delete_decision(view.pool),
+            resync_after=SHORT_RESYNC_DELAY,
         )
-    cleanup = reaps(view.obs, claim, None) if needs_cleanup else ()
+    cleanup = unused_node_deletions(view.obs, claim, None) if needs_cleanup else ()
     has_leftovers = claim.started_at is not None or claim.surge_claim is not None
     in_flight = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
     needs_reset = in_flight or (claim.state is None and has_leftovers)
-    end_attempt = rotation.patch(attempt_over(None, rotation.now)) if needs_reset else None
+    end_attempt = rotation.patch(record_attempt_end(None, rotation.now)) if needs_reset else None
     reason = NOT_GOVERNED[view.governance.kind]
-    event = events.governance_lost(view, claim, reason)
+    event = events.governance_lost_event(view, claim, reason)
     # Create the Event first, because the patch removes the timestamp that the Event's name is based on.
     final_writes = tuple(write for write in (event, end_attempt) if write is not None)
-    report = Report(
+    report = LogLine(
         "governance lost",
         (("why", reason.value),),
         once=None if event is None else event.name,
@@ -140,7 +147,7 @@ def governance_lost(rotation: Rotation) -> Decision:
         detail=reason.value,
         claim=claim.name,
         writes=(rotation.claim_precondition(), *cleanup, *unprotect(view), *final_writes),
-        annotations=clear(rotation.pool),
+        annotations=clear_rotation(rotation.pool),
         reports=(report,),
     )
 
@@ -165,7 +172,7 @@ def _rotation_state(pool: Pool) -> tuple[str | None, str | None, bool, Mode]:
     return pool.anchor, pool.anchor_uid, pool.delete_decided, pool.mode
 
 
-def _fallback_events(view: View) -> tuple[Announce, ...]:
+def _fallback_events(view: View) -> tuple[EmitEvent, ...]:
     """Return the Event for a recent deletion without a successor node, or nothing if there was none.
 
     The sync that deleted the NodeClaim may have crashed before it emitted this Event, and the NodeClaim may
@@ -173,15 +180,15 @@ def _fallback_events(view: View) -> tuple[Announce, ...]:
     """
     pool = view.pool
     since = pool.draining_at
-    recent = isinstance(since, datetime) and view.now - since <= events.RECENT
+    recent = isinstance(since, datetime) and view.now - since <= events.EVENT_REPEAT_PERIOD
     fallback = pool.mode is not Mode.SURGE and pool.anchor_uid is not None
-    return (events.fell_back(view),) if fallback and recent else ()
+    return (events.deleted_without_successor_event(view),) if fallback and recent else ()
 
 
-def _duration_fields(view: View, announce: Announce) -> tuple[tuple[str, Value], ...]:
-    fields: list[tuple[str, Value]] = [("mode", view.pool.mode.value)]
-    fields += [(phase, format_go(span)) for phase, span in announce.durations]
+def _duration_fields(view: View, announce: EmitEvent) -> tuple[tuple[str, LogValue], ...]:
+    fields: list[tuple[str, LogValue]] = [("mode", view.pool.mode.value)]
+    fields += [(phase, format_go_duration(span)) for phase, span in announce.durations]
     if events.DRAIN in dict(announce.durations):
         total = sum((span for _, span in announce.durations), ZERO)
-        fields.append(("total", format_go(total)))
+        fields.append(("total", format_go_duration(total)))
     return tuple(fields)

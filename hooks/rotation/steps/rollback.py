@@ -7,29 +7,29 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.pre_delete import in_the_way
-from hooks.rotation.cleanup.unused_nodes import is_contested, reaps
+from hooks.rotation.checks.pre_delete import blocking_reservation
+from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_node_deletions
 from hooks.rotation.context import GovernedRotation
-from hooks.rotation.model.decision import SOON, Decision, Report, Step, Value
-from hooks.rotation.model.durations import format_go, format_stamp, shifted
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
+from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
 from hooks.rotation.model.objects import ClaimState, Malformed, Mode, StartBlocker
-from hooks.rotation.model.reader import Unanswered
+from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce, Write
+from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import backoff
 from hooks.rotation.reports import events
-from hooks.rotation.reports.events import RECENT, of_attempt, started
-from hooks.rotation.state.annotations import Changes, attempt_over, clear
+from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, attempt_event, started_event
+from hooks.rotation.state.annotations import Changes, clear_rotation, record_attempt_end
 from hooks.rotation.state.workloads import WorkloadReservation
-from hooks.rotation.steps.placeholder import refused_from
-from hooks.rotation.steps.protect import name_successor, note_freeze, unprotect
-from hooks.rotation.steps.wait import selected
-from hooks.rotation.successor.headroom import short_of
+from hooks.rotation.steps.placeholder import placeholder_creation_deadline
+from hooks.rotation.steps.protect import record_freeze, record_successor, unprotect
+from hooks.rotation.steps.wait import candidate_selected_line
+from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 
 ABORTED: Final = "aborted by an operator"
-UNREADABLE_COUNT: Final = 4
+ASSUMED_RETRY_COUNT: Final = 4
 """The value assumed for an invalid ``retry-count`` annotation. It gives the longest backoff (8 times)."""
-HIGHEST_COUNT: Final = 999_999
+MAX_RETRY_COUNT: Final = 999_999
 """The highest value written to the ``retry-count`` annotation. The backoff stops growing long before."""
 
 
@@ -43,18 +43,18 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     claim = rotation.claim
     timeout_reason = Reason.FROZEN if _was_frozen(rotation) else Reason.ROTATION_FAILED
     reason = Reason.ABORTED if rotation.aborted else timeout_reason
-    if rotation.view.kept is not None or (
-        not rotation.aborted and is_contested(rotation.view.obs, claim)
+    if rotation.view.kept_placeholder is not None or (
+        not rotation.aborted and is_new_node_ambiguous(rotation.view.obs, claim)
     ):
-        change = name_successor(rotation) if claim.surge_claim is None else {}
-        change |= note_freeze(rotation)
+        change = record_successor(rotation) if claim.surge_claim is None else {}
+        change |= record_freeze(rotation)
         return Decision(
             Step.ROLL_BACK,
             Reason.WITHDRAWING,
             reason.value,
             claim.name,
             writes=(rotation.patch(change),) if change else (),
-            look_again=SOON,
+            resync_after=SHORT_RESYNC_DELAY,
         )
     if reason is Reason.FROZEN:
         text = f"{names.FREEZE} held the surge beyond readyTimeout; it begins anew after the freeze"
@@ -63,12 +63,18 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         _blocking_reservation(rotation) if claim.surge_claim and not rotation.aborted else None
     )
     if reservation is not None:
-        text = f"{reservation.worded}, beyond readyTimeout; the surge begins anew when that is free"
+        text = (
+            f"{reservation.message}, beyond readyTimeout; the surge begins anew when that is free"
+        )
         return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, text)
-    waited = format_go(rotation.policy.ready_timeout)
+    waited = format_go_duration(rotation.policy.ready_timeout)
     text = ABORTED if rotation.aborted else f"no successor was ready within {waited}"
     return _fail_attempt(
-        rotation, Step.ROLL_BACK, reason, text, reaps(rotation.view.obs, claim, rotation.policy)
+        rotation,
+        Step.ROLL_BACK,
+        reason,
+        text,
+        unused_node_deletions(rotation.view.obs, claim, rotation.policy),
     )
 
 
@@ -86,18 +92,21 @@ def retry(rotation: GovernedRotation) -> Decision:
     unreported = _unreported_failure(rotation) or ()
     changes: Changes = {
         names.STATE: ClaimState.PENDING,
-        names.STARTED_AT: format_stamp(rotation.now),
+        names.STARTED_AT: format_timestamp(rotation.now),
     }
-    start_event = started(rotation.view, rotation.claim, rotation.now)
+    start_event = started_event(rotation.view, rotation.claim, rotation.now)
     return Decision(
         Step.RETRY,
         Reason.RETRYING,
         claim=rotation.claim.name,
         writes=(rotation.claim_precondition(), *unreported[:1], rotation.patch(changes)),
-        placeholder=rotation.view.kept,
-        look_again=SOON,
-        reports=(*unreported[1:], selected(rotation, rotation.claim, Mode.SURGE, start_event)),
-        announcements=(start_event,),
+        placeholder=rotation.view.kept_placeholder,
+        resync_after=SHORT_RESYNC_DELAY,
+        reports=(
+            *unreported[1:],
+            candidate_selected_line(rotation, rotation.claim, Mode.SURGE, start_event),
+        ),
+        events=(start_event,),
     )
 
 
@@ -109,14 +118,14 @@ def rest(rotation: GovernedRotation) -> Decision:
     """
     claim, last = rotation.claim, rotation.pool.last_failure_at
     unreported = _unreported_failure(rotation) or ()
-    annotations = clear(rotation.pool)
+    annotations = clear_rotation(rotation.pool)
     failed_at = claim.failed_at
     if isinstance(failed_at, datetime) and not isinstance(last, Malformed):
         # A failed-at in the future must not block every rotation in the NodePool.
         past = min(failed_at, rotation.now)
         latest = past if last is None else max(past, last)
         if latest != last:
-            annotations[names.LAST_FAILURE_AT] = format_stamp(latest)
+            annotations[names.LAST_FAILURE_AT] = format_timestamp(latest)
     blocker = rotation.retry_blocker or StartBlocker(Reason.BACKING_OFF)
     return Decision(
         Step.REST,
@@ -141,13 +150,15 @@ def _fail_attempt(
     that delete unused new nodes.
     """
     claim = rotation.claim
-    count = claim.retry_count if isinstance(claim.retry_count, int) else UNREADABLE_COUNT
-    retry_count = min(count + 1, HIGHEST_COUNT)
-    event = events.failed(rotation.view, claim, retry_count, text)
-    changes = attempt_over(ClaimState.FAILED, rotation.now) | {names.RETRY_COUNT: str(retry_count)}
+    count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
+    retry_count = min(count + 1, MAX_RETRY_COUNT)
+    event = events.failed_event(rotation.view, claim, retry_count, text)
+    changes = record_attempt_end(ClaimState.FAILED, rotation.now) | {
+        names.RETRY_COUNT: str(retry_count)
+    }
     if not _failed_for_capacity(rotation):
         changes[names.OTHER_FAILURES] = str(min(claim.other_failures + 1, retry_count))
-    failed_at = {names.LAST_FAILURE_AT: format_stamp(rotation.now)}
+    failed_at = {names.LAST_FAILURE_AT: format_timestamp(rotation.now)}
     return Decision(
         step,
         reason,
@@ -159,7 +170,7 @@ def _fail_attempt(
             rotation.patch(changes),
             event,
         ),
-        annotations=clear(rotation.pool) | failed_at,
+        annotations=clear_rotation(rotation.pool) | failed_at,
         reports=(_failure_line(rotation, event, text, retry_count, rotation.now),),
     )
 
@@ -170,11 +181,15 @@ def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> 
     A successor node that was already provisioned is normally kept for the next attempt.
     """
     claim = rotation.claim
-    event = of_attempt(rotation.pool, claim, names.ROTATION_POSTPONED, text, rotation.now)
+    event = attempt_event(rotation.pool, claim, names.ROTATION_POSTPONED, text, rotation.now)
     # Do not keep a successor that uses up the NodePool's limits, or the next attempt could not start.
-    keep_successor = claim.surge_claim and not short_of(rotation.view.obs, rotation.reader, claim)
-    cleanup = () if keep_successor else reaps(rotation.view.obs, claim, rotation.policy)
-    end_attempt = rotation.patch(attempt_over(None, rotation.now))
+    keep_successor = claim.surge_claim and not limits_blocking_successor(
+        rotation.view.obs, rotation.reader, claim
+    )
+    cleanup = (
+        () if keep_successor else unused_node_deletions(rotation.view.obs, claim, rotation.policy)
+    )
+    end_attempt = rotation.patch(record_attempt_end(None, rotation.now))
     return Decision(
         Step.ROLL_BACK,
         reason,
@@ -186,8 +201,8 @@ def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> 
             event,
             end_attempt,
         ),
-        annotations=clear(rotation.pool),
-        reports=(Report("attempt postponed", (("why", text),), once=event.name),),
+        annotations=clear_rotation(rotation.pool),
+        reports=(LogLine("attempt postponed", (("why", text),), once=event.name),),
     )
 
 
@@ -197,8 +212,8 @@ def _blocking_reservation(rotation: GovernedRotation) -> WorkloadReservation | N
     The result is also None if the API server does not respond quickly, so that the rollback is not delayed.
     """
     reservation, policies = None, rotation.view.obs.policies
-    with suppress(Unanswered):
-        reservation = in_the_way(
+    with suppress(ReadError):
+        reservation = blocking_reservation(
             rotation.reader.briefly(), rotation.pool, rotation.claim, policies, rotation.now
         )
     return reservation
@@ -217,23 +232,23 @@ def _failed_for_capacity(rotation: GovernedRotation) -> bool:
     The result is False if the user aborted the attempt, or if the placeholder Pod could not be created.
     """
     remembered = rotation.view.obs.none_missing_at is not None and rotation.view.pod is None
-    never_created = remembered and rotation.now > refused_from(rotation)
+    never_created = remembered and rotation.now > placeholder_creation_deadline(rotation)
     return not (rotation.aborted or rotation.claim.surge_claim or never_created)
 
 
 def _failure_line(
-    rotation: GovernedRotation, announce: Announce, why: str, count: int, at: datetime
-) -> Report:
-    until = shifted(at, backoff(rotation.policy, count))
-    fields: tuple[tuple[str, Value], ...] = (
+    rotation: GovernedRotation, announce: EmitEvent, why: str, count: int, at: datetime
+) -> LogLine:
+    until = add_clamped(at, backoff(rotation.policy, count))
+    fields: tuple[tuple[str, LogValue], ...] = (
         ("why", why),
         ("retry", count),
-        ("backoff_until", format_stamp(until)),
+        ("backoff_until", format_timestamp(until)),
     )
-    return Report("attempt failed", fields, once=announce.name, warning=True)
+    return LogLine("attempt failed", fields, once=announce.name, warning=True)
 
 
-def _unreported_failure(rotation: GovernedRotation) -> tuple[Announce, Report] | None:
+def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine] | None:
     """Return the Event and the log line for a failure that may not have been reported yet, or None.
 
     A sync can mark the NodeClaim ``failed`` and then crash before it emits the Event that counts the
@@ -245,13 +260,13 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[Announce, Report] |
         return None
     # Another lane may have written last-failure-at. In that case, try the Event again for a while: its
     # fixed name prevents the failure from being counted twice.
-    in_doubt = rotation.policy.parallelism > 1 and rotation.now - failed_at <= RECENT
+    in_doubt = rotation.policy.parallelism > 1 and rotation.now - failed_at <= EVENT_REPEAT_PERIOD
     if last is not None and last >= failed_at and not in_doubt:
         return None
-    count = claim.retry_count if isinstance(claim.retry_count, int) else UNREADABLE_COUNT
+    count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
     if count < 1:
         # The cleanup of orphaned annotations marked the NodeClaim failed, which is not a failed attempt.
         return None
     why = "the attempt was rolled back"
-    announce = events.failed(rotation.view, claim, count, why)
+    announce = events.failed_event(rotation.view, claim, count, why)
     return announce, _failure_line(rotation, announce, why, count, failed_at)

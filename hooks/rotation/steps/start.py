@@ -7,32 +7,36 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.pods_ready import is_to_be_confirmed, unreplaced
+from hooks.rotation.checks.pods_ready import replacement_blocker, should_verify_replacement
 from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
 from hooks.rotation.context import Governed, GovernedRotation, View
 from hooks.rotation.model.codes import Code, Finding
-from hooks.rotation.model.decision import Decision, Report, Step, Value, look_again
-from hooks.rotation.model.durations import format_stamp
+from hooks.rotation.model.decision import Decision, LogLine, LogValue, Step, delay_until_next_sync
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import Claim, ClaimState, Mode, StartBlocker
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
-from hooks.rotation.policy.due import mode_for, next_gate_edge
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.policy.due import mode_for, next_schedule_boundary
 from hooks.rotation.policy.findings import findings
-from hooks.rotation.policy.governance import Governance, Kind
+from hooks.rotation.policy.governance import Governance, GovernanceKind
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reports.events import about_claim, about_pool, event_name
+from hooks.rotation.reports.events import claim_event, event_name, pool_event
 from hooks.rotation.selection.select import Selection, select
-from hooks.rotation.state.annotations import anchor, clear, holding
-from hooks.rotation.state.lanes import in_flight
-from hooks.rotation.state.workloads import WorkloadReservation, awaiting
+from hooks.rotation.state.annotations import (
+    clear_rotation,
+    record_rotation_start,
+    reserve_workloads,
+)
+from hooks.rotation.state.lanes import active_lanes_of
+from hooks.rotation.state.workloads import WorkloadReservation, awaited_annotation_for
 from hooks.rotation.steps.protect import unprotect
 
 NOT_GOVERNED: Final = {
-    Kind.NONE: Reason.NO_POLICY,
-    Kind.CONFLICT: Reason.POLICY_CONFLICT,
-    Kind.INVALID: Reason.POLICY_INVALID,
+    GovernanceKind.NONE: Reason.NO_POLICY,
+    GovernanceKind.CONFLICT: Reason.POLICY_CONFLICT,
+    GovernanceKind.INVALID: Reason.POLICY_INVALID,
 }
-MENDABLE: Final = frozenset(
+NEEDS_USER_ACTION: Final = frozenset(
     {
         Reason.POLICY_CONFLICT,
         Reason.POLICY_INVALID,
@@ -130,10 +134,10 @@ def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decisi
         Step.START_FALLBACK if is_fallback else Step.START,
         Reason.FORCEFUL_FALLBACK if is_fallback else Reason.ROTATION_STARTED,
         claim=claim.name,
-        annotations=anchor(view.pool, claim, mode, view.now)
-        | holding(view.pool, selection.workloads),
+        annotations=record_rotation_start(view.pool, claim, mode, view.now)
+        | reserve_workloads(view.pool, selection.workloads),
         reports=_skipped_node_lines(selection),
-        announcements=_skipped_node_events(view, selection),
+        events=_skipped_node_events(view, selection),
         census=selection.census,
         examined=selection.examined,
         eligible=selection.eligible,
@@ -148,16 +152,16 @@ def give_way(rotation: GovernedRotation) -> Decision:
     same moment, and neither continues while it sees the other. The NodePool whose name sorts first keeps
     its ``active-rotation`` annotation, and waits for the other NodePool to cancel.
     """
-    rivals = () if rotation.view.frozen else rotation.rivals
+    rivals = () if rotation.view.frozen else rotation.conflicting_reservations
     if rivals and all(_will_give_way(rotation, rival) for rival in rivals):
         return rotation.view.stop(Reason.WORKLOAD_BUSY)
     return Decision(
         Step.GIVE_WAY,
         Reason.WORKLOAD_BUSY if rivals else Reason.FROZEN,
-        detail=rivals[0].worded if rivals else "",
+        detail=rivals[0].message if rivals else "",
         claim=rotation.claim.name,
         writes=(rotation.claim_precondition(), *unprotect(rotation.view)),
-        annotations=clear(rotation.pool),
+        annotations=clear_rotation(rotation.pool),
     )
 
 
@@ -180,9 +184,9 @@ def _selection_blocker(selection: Selection) -> StartBlocker:
     return replace(blocker, until=until, detail=f"NodeClaim {claim.name}: {blocker.detail}")
 
 
-def _skipped_node_lines(selection: Selection) -> tuple[Report, ...]:
+def _skipped_node_lines(selection: Selection) -> tuple[LogLine, ...]:
     return tuple(
-        Report(
+        LogLine(
             "node passed over",
             (
                 ("nodeclaim", claim.name),
@@ -194,11 +198,11 @@ def _skipped_node_lines(selection: Selection) -> tuple[Report, ...]:
             warning=True,
         )
         for claim, blocker in selection.blocked
-        if blocker.reason in MENDABLE
+        if blocker.reason in NEEDS_USER_ACTION
     )
 
 
-def _skipped_node_events(view: View, selection: Selection) -> tuple[Announce, ...]:
+def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, ...]:
     """Return a warning Event for each NodeClaim that cannot be rotated until the user fixes something.
 
     Such a NodeClaim will expire unless the user acts. The Event is emitted once a day for each NodeClaim
@@ -206,7 +210,7 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[Announce, ..
     """
     day = view.now.date().isoformat()
     return tuple(
-        about_claim(
+        claim_event(
             claim,
             event_name(claim.uid, blocker.reason, day),
             blocker.reason,
@@ -214,7 +218,7 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[Announce, ..
             view.now,
         )
         for claim, blocker in selection.blocked
-        if blocker.reason in MENDABLE
+        if blocker.reason in NEEDS_USER_ACTION
     )
 
 
@@ -227,10 +231,14 @@ def _awaited_annotation(view: View, selection: Selection) -> str | None:
     if selection.awaited is None or view.governed is None:
         return None
     claim, workloads = selection.awaited
-    return None if _capacity_blocker(view, view.governed, claim) else awaiting(claim, workloads)
+    return (
+        None
+        if _capacity_blocker(view, view.governed, claim)
+        else awaited_annotation_for(claim, workloads)
+    )
 
 
-def _overdue_event(view: View, blocker: StartBlocker) -> Announce:
+def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
     """Return the Event that warns that replacement Pods or nodes are not ready after ``readyTimeout``.
 
     The Event is emitted once a day for each rotation whose replacement is overdue.
@@ -240,7 +248,7 @@ def _overdue_event(view: View, blocker: StartBlocker) -> Announce:
     note = (
         f"{blocker.detail}, for longer than readyTimeout; no further node goes without a successor"
     )
-    return about_pool(pool, name, blocker.reason, note, view.now)
+    return pool_event(pool, name, blocker.reason, note, view.now)
 
 
 def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
@@ -248,25 +256,25 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
     resync_times: list[datetime | None] = [selection.next_change, blocker.until]
     missing, replaced = None, False
     if view.governed is not None:
-        resync_times.append(next_gate_edge(view.governed.policy, view.now))
-        if is_to_be_confirmed(view.pool, view.governed.policy, view.now):
-            missing = unreplaced(view.obs, view.governed.policy, view.reader)
+        resync_times.append(next_schedule_boundary(view.governed.policy, view.now))
+        if should_verify_replacement(view.pool, view.governed.policy, view.now):
+            missing = replacement_blocker(view.obs, view.governed.policy, view.reader)
             replaced = missing is None
     overdue_events = [
         _overdue_event(view, cause)
         for cause in (blocker, missing)
         if cause is not None and cause.overdue
     ]
-    fields: list[tuple[str, Value]] = [("why", blocker.reason.value)]
+    fields: list[tuple[str, LogValue]] = [("why", blocker.reason.value)]
     if blocker.detail:
         fields.append(("detail", blocker.detail))
     if selection.census:
         fields.append(("passed_over", dict(selection.census)))
     # Include the end of the last attempt, so that the same reason is logged again after each attempt.
     level = repr((fields, view.pool.last_rotation_at, view.pool.last_failure_at, blocker.overdue))
-    needs_attention = blocker.reason in MENDABLE or blocker.overdue
-    line = Report(
-        "no candidate", tuple(fields), on_change=True, level=level, warning=needs_attention
+    needs_attention = blocker.reason in NEEDS_USER_ACTION or blocker.overdue
+    line = LogLine(
+        "no candidate", tuple(fields), on_change=True, change_key=level, warning=needs_attention
     )
     return Decision(
         Step.IDLE,
@@ -274,10 +282,10 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
         detail=blocker.detail,
         claim=selection.claim.name if selection.claim is not None else None,
         annotations={names.LAST_WORKLOADS: None} if replaced else {},
-        look_again=look_again(view.now, *resync_times),
+        resync_after=delay_until_next_sync(view.now, *resync_times),
         # Partial counts would differ at every sync, so only the sync that completes them logs the line.
         reports=_skipped_node_lines(selection) + (() if selection.partial else (line,)),
-        announcements=(*_skipped_node_events(view, selection), *overdue_events[:1]),
+        events=(*_skipped_node_events(view, selection), *overdue_events[:1]),
         awaited=_awaited_annotation(view, selection),
         census=selection.census,
         examined=selection.examined,
@@ -294,9 +302,11 @@ def _describe_policies(governance: Governance) -> str:
 
 def _dry_run_message(claim: Claim, mode: Mode) -> str:
     due = deadline(claim)
-    by = f", deadline {format_stamp(due)}" if due is not None else ""
+    by = f", deadline {format_timestamp(due)}" if due is not None else ""
     # The text is logged whenever it changes, so it must not depend on the current time.
-    return f"would rotate {claim.name} ({mode.value}), created {format_stamp(claim.created)}{by}"
+    return (
+        f"would rotate {claim.name} ({mode.value}), created {format_timestamp(claim.created)}{by}"
+    )
 
 
 def _findings(view: View) -> tuple[Finding, ...]:
@@ -306,5 +316,7 @@ def _findings(view: View) -> tuple[Finding, ...]:
     found = findings(governed.policy, view.pool, view.obs.claims, governed.schedule, view.now)
     # The user has nothing to fix if noderotation's own successor nodes use up the NodePool's limits.
     return tuple(
-        finding for finding in found if finding.code != Code.NO_HEADROOM or not in_flight(view.pool)
+        finding
+        for finding in found
+        if finding.code != Code.NO_HEADROOM or not active_lanes_of(view.pool)
     )

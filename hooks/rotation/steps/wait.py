@@ -6,25 +6,42 @@ from datetime import datetime, timedelta
 
 from hooks import names
 from hooks.rotation.context import GovernedRotation
-from hooks.rotation.model.decision import POLL, SOON, Decision, Report, Step, Value, look_again
-from hooks.rotation.model.durations import elapsed, format_go, format_stamp, shifted
+from hooks.rotation.model.decision import (
+    POLL_DELAY,
+    SHORT_RESYNC_DELAY,
+    Decision,
+    LogLine,
+    LogValue,
+    Step,
+    delay_until_next_sync,
+)
+from hooks.rotation.model.durations import (
+    add_clamped,
+    elapsed,
+    format_go_duration,
+    format_timestamp,
+)
 from hooks.rotation.model.objects import Claim, ClaimState, Mode
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce, Write
+from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reports.events import RECENT, started
-from hooks.rotation.reports.slow_surge import delays, unusual_from
-from hooks.rotation.state.annotations import decide_delete, holding, undecide
-from hooks.rotation.state.workloads import workloads_on
-from hooks.rotation.steps.placeholder import listed, refused_from
-from hooks.rotation.steps.protect import (
-    name_successor,
-    note_freeze,
-    protect,
-    protect_host,
-    ruled_out,
+from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, started_event
+from hooks.rotation.reports.slow_surge import report_surge_wait, warning_starts_at
+from hooks.rotation.state.annotations import (
+    clear_delete_decision,
+    record_delete_decision,
+    reserve_workloads,
 )
-from hooks.rotation.successor.fit import Cause
+from hooks.rotation.state.workloads import workloads_on
+from hooks.rotation.steps.placeholder import desired_placeholder, placeholder_creation_deadline
+from hooks.rotation.steps.protect import (
+    protect,
+    protect_successor,
+    record_freeze,
+    record_successor,
+    reject_unsuitable_successor,
+)
+from hooks.rotation.successor.node_fit import AvoidReason
 
 
 def await_successor(rotation: GovernedRotation) -> Decision:
@@ -35,14 +52,14 @@ def await_successor(rotation: GovernedRotation) -> Decision:
     """
     claim, now, view = rotation.claim, rotation.now, rotation.view
     started_at = rotation.started_at or now
-    rejection = ruled_out(rotation)
+    rejection = reject_unsuitable_successor(rotation)
     writes = _update_claim(rotation, has_host=rejection is None) + _protect_old_node(rotation)
-    writes += protect_host(rotation) if rejection is None else (rejection,)
-    placeholder = listed(rotation, settled=not writes and not view.strays.writes)
+    writes += protect_successor(rotation) if rejection is None else (rejection,)
+    placeholder = desired_placeholder(rotation, settled=not writes and not view.strays.writes)
     if placeholder.refused:
         return view.stop(placeholder.reason)
     reason, detail = placeholder.reason, placeholder.detail
-    if view.frozen and rotation.runs:
+    if view.frozen and rotation.placeholder_is_running:
         # The placeholder Pod is running, so only the freeze blocks the drain.
         reason = Reason.FROZEN
     elif placeholder.placeholder is not None and rotation.objection is not None:
@@ -50,13 +67,13 @@ def await_successor(rotation: GovernedRotation) -> Decision:
     frozen_until = view.pool.freeze if isinstance(view.pool.freeze, datetime) else None
     resync_times = (
         _after_timeout(rotation, started_at),
-        refused_from(rotation),
+        placeholder_creation_deadline(rotation),
         frozen_until,
-        now + POLL if detail else None,
-        unusual_from(rotation, reason, started_at),
+        now + POLL_DELAY if detail else None,
+        warning_starts_at(rotation, reason, started_at),
     )
     start_events, lines = _report_start(rotation, started_at)
-    delay_lines, warnings = delays(rotation, reason, detail, started_at)
+    delay_lines, warnings = report_surge_wait(rotation, reason, detail, started_at)
     creation_pending = (
         view.pod is None and placeholder.placeholder is None and not view.frozen and not detail
     )
@@ -67,9 +84,11 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         claim=claim.name,
         writes=writes,
         placeholder=placeholder.placeholder,
-        look_again=SOON if creation_pending else look_again(now, *resync_times),
+        resync_after=SHORT_RESYNC_DELAY
+        if creation_pending
+        else delay_until_next_sync(now, *resync_times),
         reports=(*lines, *delay_lines, *placeholder.reports),
-        announcements=(*placeholder.announcements, *start_events, *warnings),
+        events=(*placeholder.announcements, *start_events, *warnings),
     )
 
 
@@ -82,9 +101,13 @@ def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
     claim = rotation.claim
     if rotation.policy.cordon_at_once:
         return protect(rotation, claim.node_name, cordon=True)
-    ready = rotation.runs and not rotation.view.frozen and rotation.unready is None
+    ready = (
+        rotation.placeholder_is_running
+        and not rotation.view.frozen
+        and rotation.not_ready_reason is None
+    )
     cordon = ready or rotation.awaits_handover
-    return protect(rotation, claim.node_name, cordon=cordon, avoid=Cause.CANDIDATE.value)
+    return protect(rotation, claim.node_name, cordon=cordon, avoid=AvoidReason.CANDIDATE.value)
 
 
 def decide_to_delete(rotation: GovernedRotation) -> Decision:
@@ -93,9 +116,11 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
     A later sync deletes the NodeClaim, once its request shows that this decision has been persisted.
     """
     started_at = rotation.started_at
-    change = name_successor(rotation)
+    change = record_successor(rotation)
     # Reserve the workloads again, because Pods may have arrived between the start and the cordon.
-    reserved = holding(rotation.pool, workloads_on(rotation.reader, rotation.claim.node_name))
+    reserved = reserve_workloads(
+        rotation.pool, workloads_on(rotation.reader, rotation.claim.node_name)
+    )
     start_events, lines = (
         _report_start(rotation, started_at) if started_at is not None else ((), ())
     )
@@ -103,11 +128,11 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         Step.DECIDE_DELETE,
         Reason.SURGE_READY,
         claim=rotation.claim.name,
-        writes=((rotation.patch(change),) if change else ()) + protect_host(rotation),
-        annotations=decide_delete(rotation.pool, started_at, rotation.now) | reserved,
-        placeholder=rotation.view.kept,
+        writes=((rotation.patch(change),) if change else ()) + protect_successor(rotation),
+        annotations=record_delete_decision(rotation.pool, started_at, rotation.now) | reserved,
+        placeholder=rotation.view.kept_placeholder,
         reports=lines,
-        announcements=start_events,
+        events=start_events,
     )
 
 
@@ -146,9 +171,9 @@ def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reas
         step,
         reason,
         claim=claim.name,
-        annotations=undecide(rotation.pool),
-        placeholder=listed(rotation, settled=False).placeholder,
-        look_again=SOON,
+        annotations=clear_delete_decision(rotation.pool),
+        placeholder=desired_placeholder(rotation, settled=False).placeholder,
+        resync_after=SHORT_RESYNC_DELAY,
     )
 
 
@@ -157,7 +182,7 @@ def _cancel_reason(rotation: GovernedRotation) -> Reason:
         return Reason.FROZEN
     if rotation.aborted:
         return Reason.ABORTED
-    return rotation.unready or Reason.STATE_CHANGED
+    return rotation.not_ready_reason or Reason.STATE_CHANGED
 
 
 def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...]:
@@ -169,41 +194,41 @@ def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write,
     claim = rotation.claim
     # A freeze delays the attempt only if there is no placeholder Pod. Karpenter provisions a node for an
     # existing Pod even during a freeze.
-    changes = note_freeze(rotation) if rotation.view.pod is None else {}
+    changes = record_freeze(rotation) if rotation.view.pod is None else {}
     if claim.state is None:
         changes[names.STATE] = ClaimState.PENDING
     if rotation.started_at is None:
-        changes[names.STARTED_AT] = format_stamp(rotation.now)
+        changes[names.STARTED_AT] = format_timestamp(rotation.now)
     if not has_host:
         changes |= {names.SURGE_CLAIM: None} if claim.surge_claim else {}
     elif claim.state is not None:
         # An attempt that inherits a placeholder Pod records its successor one sync after reporting its
         # start.
-        changes |= name_successor(rotation)
+        changes |= record_successor(rotation)
     return (rotation.patch(changes),) if changes else ()
 
 
-def selected(
-    rotation: GovernedRotation, claim: Claim, mode: Mode, start_event: Announce | None = None
-) -> Report:
+def candidate_selected_line(
+    rotation: GovernedRotation, claim: Claim, mode: Mode, start_event: EmitEvent | None = None
+) -> LogLine:
     """Return the "candidate selected" log line, which reports the NodeClaim chosen for rotation.
 
     If ``start_event`` is given, the line is logged only by the sync that creates that Event.
     """
     due = deadline(claim)
-    fields: list[tuple[str, Value]] = [
+    fields: list[tuple[str, LogValue]] = [
         ("mode", mode.value),
-        ("age", format_go(elapsed(claim.created, rotation.now))),
+        ("age", format_go_duration(elapsed(claim.created, rotation.now))),
     ]
     if due is not None:
-        fields.append(("deadline", format_stamp(due)))
+        fields.append(("deadline", format_timestamp(due)))
     once = None if start_event is None else start_event.name
-    return Report("candidate selected", tuple(fields), once=once)
+    return LogLine("candidate selected", tuple(fields), once=once)
 
 
 def _report_start(
     rotation: GovernedRotation, at: datetime
-) -> tuple[tuple[Announce, ...], tuple[Report, ...]]:
+) -> tuple[tuple[EmitEvent, ...], tuple[LogLine, ...]]:
     """Return the Event and the log line that report the start of the attempt, or two empty tuples.
 
     An earlier sync may have crashed before it emitted the Event. Syncs therefore try again for a limited
@@ -212,12 +237,12 @@ def _report_start(
     claim = rotation.claim
     started_earlier = rotation.started_at is None and rotation.view.pod is not None
     under_way = claim.state is not None and (claim.surge_claim is not None or started_earlier)
-    if under_way or rotation.now - at > RECENT:
+    if under_way or rotation.now - at > EVENT_REPEAT_PERIOD:
         return (), ()
-    start_event = started(rotation.view, claim, at)
-    return (start_event,), (selected(rotation, claim, Mode.SURGE, start_event),)
+    start_event = started_event(rotation.view, claim, at)
+    return (start_event,), (candidate_selected_line(rotation, claim, Mode.SURGE, start_event),)
 
 
 def _after_timeout(rotation: GovernedRotation, started_at: datetime) -> datetime:
     # An attempt times out only when it is strictly older than readyTimeout, so add one second.
-    return shifted(started_at, rotation.policy.ready_timeout + timedelta(seconds=1))
+    return add_clamped(started_at, rotation.policy.ready_timeout + timedelta(seconds=1))

@@ -9,11 +9,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from dataclasses import dataclass
 from itertools import islice
 from typing import Any, Final, TypeAlias
 
 from hooks import names
-from hooks.rotation.model.objects import PodTerm, Requirement, Selector
+from hooks.rotation.model.objects import Claim, Node, PodTerm, Policy, Pool, Requirement, Selector
+from hooks.rotation.successor.pod_constraints import LabelRequirements
+from hooks.rotation.successor.requirements import (
+    intersect_requirements,
+    requirements_matching_node,
+    unmatchable_keys,
+)
 
 Manifest: TypeAlias = dict[str, Any]
 """A Kubernetes manifest, or part of one, as plain JSON data with its keys in a fixed order."""
@@ -128,3 +135,88 @@ def _label_selector(selector: Selector) -> Manifest:
         **({"matchLabels": dict(selector.match_labels)} if selector.match_labels else {}),
         **(_match_expressions(selector.match_expressions) if selector.match_expressions else {}),
     }
+
+
+_PLATFORM_LABELS: Final = frozenset({names.ARCH_LABEL, names.OS_LABEL})
+"""The architecture and OS labels. A Pod's images depend on them even if its spec does not say so."""
+
+
+@dataclass(frozen=True, slots=True)
+class NodeAffinityRules:
+    """The placeholder Pod's node affinity, and the policy's label keys that the affinity does not enforce."""
+
+    required: tuple[Requirement, ...]
+    preferred: tuple[Requirement, ...]
+    dropped_keys: tuple[str, ...]
+    """The label keys dropped because no new node of the NodePool can have the old node's value."""
+    relaxed_keys: tuple[str, ...]
+    """The label keys that the policy requires but that are waived because such a node may be unavailable."""
+
+
+def choose_node_affinity(
+    pool: Pool, policy: Policy, claim: Claim, node: Node, pod_requirements: LabelRequirements
+) -> NodeAffinityRules:
+    """Return the placeholder Pod's node affinity: ``matchNodeRequirements`` plus what the Pods require.
+
+    ``pod_requirements`` holds the label requirements of the old node's Pods. They are always enforced,
+    whereas the policy's keys are relaxed after attempts that got no node.
+    """
+    sources = (claim, node.labels, pool.requirements)
+    reserved = _reservation_keys(policy, node)
+    relaxed = _keys_to_relax(pool, [key for key in policy.required if key not in reserved], claim)
+    kept = [key for key in policy.required if key not in (*reserved, *relaxed)]
+    required: list[Requirement] = []
+    for key in dict.fromkeys((*kept, *pod_requirements)):
+        from_policy, from_pods = (
+            requirements_matching_node((key,) if key in kept else (), *sources),
+            pod_requirements.get(key, ()),
+        )
+        required += (
+            (intersect_requirements((*from_policy, *from_pods), ()) or from_pods)
+            if from_pods
+            else from_policy
+        )
+    preferred_keys = (key for key in (*policy.preferred, *relaxed) if key not in kept)
+    dropped = unmatchable_keys((*policy.required, *policy.preferred), *sources)
+    return NodeAffinityRules(
+        tuple(required),
+        requirements_matching_node(preferred_keys, *sources),
+        dropped,
+        (*reserved, *relaxed),
+    )
+
+
+def _reservation_keys(policy: Policy, node: Node) -> list[str]:
+    """Return the required label keys to waive because the old node runs in a capacity reservation.
+
+    The old node may occupy the reservation's only slot. If a slot is free, Karpenter uses it without
+    being asked.
+    """
+    if node.labels.get(names.CAPACITY_TYPE_LABEL) != "reserved":
+        return []
+    return [
+        k for k in policy.required if k == names.CAPACITY_TYPE_LABEL or "capacity-reservation" in k
+    ]
+
+
+def count_capacity_failures(claim: Claim) -> int:
+    """Return the number of attempts to rotate the NodeClaim that failed because no new node was available."""
+    return claim.retry_count - claim.other_failures if isinstance(claim.retry_count, int) else 0
+
+
+def _keys_to_relax(pool: Pool, keys: list[str], claim: Claim) -> list[str]:
+    """Return those of the required label ``keys`` to relax after attempts in which no new node was available.
+
+    After one such attempt, only the capacity type is relaxed. After two, or if relaxing the capacity
+    type would change nothing, all keys except the architecture and OS are relaxed.
+    """
+    failures = count_capacity_failures(claim)
+    if failures < 1:
+        return []
+    capacity_key = names.CAPACITY_TYPE_LABEL
+    single_type = any(
+        (r.key, r.operator, len(r.values)) == (capacity_key, "In", 1) for r in pool.requirements
+    )
+    if failures == 1 and capacity_key in keys and not single_type:
+        return [capacity_key]
+    return [key for key in keys if key not in _PLATFORM_LABELS]

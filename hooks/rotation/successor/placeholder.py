@@ -1,8 +1,9 @@
 """Builds the placeholder Pod, which reserves capacity for the Pods of the node being rotated.
 
 This module produces the name and the manifest of the placeholder Pod.
-:mod:`hooks.rotation.successor.size` computes its requests, :mod:`hooks.rotation.successor.likeness`
-chooses its node affinity, and :mod:`hooks.rotation.steps.placeholder` decides when the Pod exists.
+:mod:`hooks.rotation.successor.placeholder_size` computes its requests,
+:mod:`hooks.rotation.successor.affinity` chooses its node affinity, and
+:mod:`hooks.rotation.steps.placeholder` decides when the Pod exists.
 """
 
 from __future__ import annotations
@@ -28,21 +29,31 @@ from hooks.rotation.model.objects import (
     Toleration,
 )
 from hooks.rotation.model.quantity import format_quantity
-from hooks.rotation.successor.affinity import Manifest, anti_affinity, node_affinity
-from hooks.rotation.successor.clamp import Clamp, ClampOutcome
-from hooks.rotation.successor.demands import demands
-from hooks.rotation.successor.effective import (
-    Census,
-    is_extended,
-    larger,
-    reschedulable,
+from hooks.rotation.successor.affinity import (
+    Manifest,
+    anti_affinity,
+    choose_node_affinity,
+    count_capacity_failures,
+    node_affinity,
 )
-from hooks.rotation.successor.fit import Cause, by_host, selects
-from hooks.rotation.successor.headroom import headroom, instance
-from hooks.rotation.successor.likeness import fruitless, likeness
-from hooks.rotation.successor.requirements import holds, same_type
-from hooks.rotation.successor.size import Size, size, unplanned
-from hooks.rotation.successor.taints import tolerated
+from hooks.rotation.successor.node_fit import AvoidReason, hostname_terms, term_matches_pod
+from hooks.rotation.successor.nodepool_limits import exceeded_limits, instance_capacity
+from hooks.rotation.successor.placeholder_size import (
+    ClampOutcome,
+    ClampResult,
+    PlaceholderSize,
+    compute_placeholder_size,
+    unlisted_extended_resources,
+)
+from hooks.rotation.successor.pod_constraints import combine_pod_constraints
+from hooks.rotation.successor.pod_requests import (
+    PodCounts,
+    is_extended,
+    max_resources,
+    reschedulable_pods,
+)
+from hooks.rotation.successor.requirements import labels_satisfy, require_same_instance_type
+from hooks.rotation.successor.taints import placeholder_tolerations
 
 _MAX_NAME_LENGTH: Final = 253
 _MAX_LABEL_LENGTH: Final = 63
@@ -61,31 +72,31 @@ _PAUSE_USER_ID: Final = 65535
 class Placeholder:
     """The manifest of a placeholder Pod to create, with details for logs and Events on how it was built.
 
-    ``given_up`` lists the keys of ``matchNodeRequirements`` for which no new node can have the old
-    node's value. ``relaxed`` lists the required keys that are waived because such a node may be
+    ``dropped_keys`` lists the keys of ``matchNodeRequirements`` for which no new node can have the old
+    node's value. ``relaxed_keys`` lists the required keys that are waived because such a node may be
     unavailable.
     """
 
     manifest: Manifest
     requests: Resources
-    clamped: Clamp = field(default_factory=Clamp)
-    census: Census = field(default_factory=Census)
-    given_up: tuple[str, ...] = ()
-    relaxed: tuple[str, ...] = ()
+    clamped: ClampResult = field(default_factory=ClampResult)
+    census: PodCounts = field(default_factory=PodCounts)
+    dropped_keys: tuple[str, ...] = ()
+    relaxed_keys: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
-class Surroundings:
+class PlaceholderContext:
     """The cluster state, apart from the old node itself, that is needed to build a placeholder Pod."""
 
     due_hosts: tuple[str, ...] = ()
     """The hostnames of nodes that the placeholder Pod should avoid, the most important first."""
     daemon_sets: tuple[Pod, ...] = ()
     avoided: frozenset[str] = frozenset()
-    """The reasons (:class:`Cause` values) for which this rotation attempt has rejected Nodes so far."""
+    """The reasons (:class:`AvoidReason` values) for which this rotation attempt has rejected Nodes so far."""
 
 
-def name_of(claim_name: str) -> str:
+def placeholder_name_for(claim_name: str) -> str:
     """Return the name of the placeholder Pod for a NodeClaim.
 
     A name longer than the 253 characters allowed for a DNS subdomain is truncated and ends in a hash.
@@ -113,13 +124,13 @@ def _hash(text: str) -> str:
     return sha256(text.encode()).hexdigest()[:_HASH_DIGITS]
 
 
-def build(
+def build_placeholder(
     pool: Pool,
     policy: Policy,
     claim: Claim,
     node: Node,
     pods: tuple[Pod, ...],
-    context: Surroundings,
+    context: PlaceholderContext,
     *,
     namespace: str,
     image: str,
@@ -129,25 +140,29 @@ def build(
     If no new node of the NodePool could run those Pods, return a message that says why. ``claim`` and
     ``node`` must have been read from the API server, and ``pods`` are all Pods on that Node.
     """
-    moving_pods = reschedulable(pods)
-    label_requirements = demands(pool, node, moving_pods, turn=fruitless(claim))
+    moving_pods = reschedulable_pods(pods)
+    label_requirements = combine_pod_constraints(
+        pool, node, moving_pods, turn=count_capacity_failures(claim)
+    )
     if isinstance(label_requirements, str):
         return label_requirements
-    sizing = size(pool, claim, node, pods, context.daemon_sets)
+    sizing = compute_placeholder_size(pool, claim, node, pods, context.daemon_sets)
     requests = sizing.requests
     if _should_force_new_node(pool, claim, node, context.avoided):
-        requests = larger(requests, _requests_forcing_new_node(claim, sizing))
+        requests = max_resources(requests, _requests_forcing_new_node(claim, sizing))
     # Karpenter provisions no node for a resource that it does not know. After an attempt that got no
     # node, ask for the old instance type instead, which may have the resource.
-    unknown = unplanned(claim, requests) if fruitless(claim) > 0 else ()
-    if unknown and (old_type := same_type(node.labels, pool.requirements)):
+    unknown = (
+        unlisted_extended_resources(claim, requests) if count_capacity_failures(claim) > 0 else ()
+    )
+    if unknown and (old_type := require_same_instance_type(node.labels, pool.requirements)):
         requests = {name: amount for name, amount in requests.items() if name not in unknown}
         label_requirements = {**label_requirements, names.INSTANCE_TYPE_LABEL: old_type}
-    if Cause.SMALL in context.avoided and sizing.clamped.outcome is not ClampOutcome.REFUSED:
+    if AvoidReason.SMALL in context.avoided and sizing.clamped.outcome is not ClampOutcome.REFUSED:
         policy = replace(policy, required=(*policy.required, names.INSTANCE_TYPE_LABEL))
     elif _is_limited_by_pod_count(claim, sizing):
         policy = replace(policy, preferred=(*policy.preferred, names.INSTANCE_TYPE_LABEL))
-    node_rules = likeness(pool, policy, claim, node, label_requirements)
+    node_rules = choose_node_affinity(pool, policy, claim, node, label_requirements)
     hosts = (node.labels.get(names.HOSTNAME_LABEL, node.name), *context.due_hosts)
     not_rejected = (Requirement(names.AVOID, "DoesNotExist"),) if context.avoided else ()
     only_rotation = policy.parallelism == 1 and not any(sibling.anchor for sibling in pool.siblings)
@@ -170,7 +185,7 @@ def build(
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {
-            "name": name_of(claim.name),
+            "name": placeholder_name_for(claim.name),
             "namespace": namespace,
             "labels": {names.SURGE_FOR: label_value(claim.name)},
             "annotations": {
@@ -179,11 +194,19 @@ def build(
             },
         },
         "spec": _spec(
-            pool, affinity, tolerated(pool, node, moving_pods), _container(image, requests)
+            pool,
+            affinity,
+            placeholder_tolerations(pool, node, moving_pods),
+            _container(image, requests),
         ),
     }
     return Placeholder(
-        manifest, requests, sizing.clamped, sizing.census, node_rules.given_up, node_rules.relaxed
+        manifest,
+        requests,
+        sizing.clamped,
+        sizing.census,
+        node_rules.dropped_keys,
+        node_rules.relaxed_keys,
     )
 
 
@@ -203,13 +226,15 @@ def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozen
     That is the case when this attempt has rejected a node other than the old one, and a node as large
     as the old one is likely to be available.
     """
-    if not avoided - {Cause.CANDIDATE} or headroom(pool, instance(claim)):
+    if not avoided - {AvoidReason.CANDIDATE} or exceeded_limits(pool, instance_capacity(claim)):
         return False
-    allowed = all(holds(rule, node.labels) for rule in pool.requirements if rule.key in node.labels)
-    return Cause.SMALL in avoided or (allowed and fruitless(claim) < 1)
+    allowed = all(
+        labels_satisfy(rule, node.labels) for rule in pool.requirements if rule.key in node.labels
+    )
+    return AvoidReason.SMALL in avoided or (allowed and count_capacity_failures(claim) < 1)
 
 
-def _requests_forcing_new_node(claim: Claim, sizing: Size) -> Resources:
+def _requests_forcing_new_node(claim: Claim, sizing: PlaceholderSize) -> Resources:
     """Return a CPU request for 90% of what the old node offers after its DaemonSets, or {} if that is zero.
 
     A Pod cannot ask Karpenter for a new node explicitly. It can only request more than the nodes in use
@@ -219,7 +244,7 @@ def _requests_forcing_new_node(claim: Claim, sizing: Size) -> Resources:
     return {"cpu": Fraction(floor(free * _NEW_NODE_CPU_SHARE * 1000), 1000)} if free > 0 else {}
 
 
-def _is_limited_by_pod_count(claim: Claim, sizing: Size) -> bool:
+def _is_limited_by_pod_count(claim: Claim, sizing: PlaceholderSize) -> bool:
     """Return whether the old node's Pods use a larger share of its Pod limit than of its CPU or memory.
 
     The result is always False for eight Pods or fewer.
@@ -242,8 +267,14 @@ def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Ite
     omitted, because DaemonSets run on every node.
     """
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
-    terms = (term for pod in moving_pods for term in by_host((*pod.anti_affinity, *pod.spread)))
-    return (replace(t, max_skew=1) for t in terms if not any(selects(t, pod) for pod in daemons))
+    terms = (
+        term for pod in moving_pods for term in hostname_terms((*pod.anti_affinity, *pod.spread))
+    )
+    return (
+        replace(t, max_skew=1)
+        for t in terms
+        if not any(term_matches_pod(t, pod) for pod in daemons)
+    )
 
 
 def _spec(

@@ -109,7 +109,7 @@ def _parse_int64(text: str) -> int | None:
     return number if number is not None and abs(number) <= _MAX_INT64 else None
 
 
-def holds(requirement: Requirement, labels: Mapping[str, str]) -> bool:
+def labels_satisfy(requirement: Requirement, labels: Mapping[str, str]) -> bool:
     """Return whether a node with these labels meets the requirement."""
     value = labels.get(requirement.key)
     if value is None:
@@ -117,7 +117,7 @@ def holds(requirement: Requirement, labels: Mapping[str, str]) -> bool:
     return bool(_AllowedValues((value,)).narrowed(requirement).as_requirements(requirement.key))
 
 
-def bounds(requirements: Iterable[Requirement]) -> tuple[int | None, int | None]:
+def integer_bounds(requirements: Iterable[Requirement]) -> tuple[int | None, int | None]:
     """Return the smallest and the largest integer label value that meet all the requirements.
 
     Either is None if the requirements set no such bound.
@@ -128,19 +128,19 @@ def bounds(requirements: Iterable[Requirement]) -> tuple[int | None, int | None]
     return min(numbers, default=allowed.low), max(numbers, default=allowed.high)
 
 
-def is_of_a_provider(key: str) -> bool:
+def is_provider_label(key: str) -> bool:
     """Return whether the label key is in the domain of a Karpenter cloud provider, such as ``k8s.aws``."""
     return any(part in key.rpartition("/")[0] for part in _PROVIDER_DOMAIN_PARTS)
 
 
-def follows_from(key: str, given: str) -> bool:
+def is_determined_by(key: str, given: str) -> bool:
     """Return whether a node's value for the label ``given`` determines its value for the label ``key``.
 
     For example, the instance type determines the architecture, and the zone determines the zone ID.
     """
     name = key.rpartition("/")[2]
     if given == names.INSTANCE_TYPE_LABEL:
-        describes_type = is_of_a_provider(key) and name.startswith(("instance-", "sku-"))
+        describes_type = is_provider_label(key) and name.startswith(("instance-", "sku-"))
         return (
             key == names.ARCH_LABEL or key.endswith("kubernetes.io/instance-type") or describes_type
         )
@@ -149,7 +149,7 @@ def follows_from(key: str, given: str) -> bool:
     )
 
 
-def ruling_out(
+def conflicting_requirement(
     key: str, labels: Mapping[str, str], pool_requirements: Iterable[Requirement]
 ) -> Requirement | None:
     """Return the NodePool requirement that forbids new nodes with the same value of ``key`` as in ``labels``.
@@ -158,10 +158,13 @@ def ruling_out(
     out an instance type. Return None if no requirement does.
     """
     relevant = (rule for rule in pool_requirements if key in labels and rule.key in labels)
-    return next((e for e in relevant if follows_from(e.key, key) and not holds(e, labels)), None)
+    return next(
+        (e for e in relevant if is_determined_by(e.key, key) and not labels_satisfy(e, labels)),
+        None,
+    )
 
 
-def same_type(
+def require_same_instance_type(
     labels: Mapping[str, str], pool_requirements: Iterable[Requirement]
 ) -> tuple[Requirement, ...]:
     """Return a requirement for the instance type in a node's ``labels``, as a tuple of one.
@@ -170,17 +173,17 @@ def same_type(
     """
     key = names.INSTANCE_TYPE_LABEL
     allowed = key in labels and all(
-        holds(e, labels) for e in pool_requirements if follows_from(e.key, key)
+        labels_satisfy(e, labels) for e in pool_requirements if is_determined_by(e.key, key)
     )
     return (Requirement(key, "In", (labels[key],)),) if allowed else ()
 
 
-def needs_the_label(requirement: Requirement) -> bool:
+def requires_label(requirement: Requirement) -> bool:
     """Return whether a node must have the requirement's label in order to meet the requirement."""
     return requirement.operator not in _OPERATORS_MET_WITHOUT_LABEL
 
 
-def intersection(
+def intersect_requirements(
     wanted: Sequence[Requirement], pool_requirements: Iterable[Requirement]
 ) -> tuple[Requirement, ...] | None:
     """Return requirements for the label values that both ``wanted`` and the NodePool allow.
@@ -190,7 +193,7 @@ def intersection(
     """
     key = wanted[0].key
     combined = [*wanted, *(rule for rule in pool_requirements if rule.key == key)]
-    if not any(map(needs_the_label, combined)):
+    if not any(map(requires_label, combined)):
         return tuple(dict.fromkeys(wanted))
     allowed = reduce(_AllowedValues.narrowed, combined, _AllowedValues())
     if (allowed.listed, allowed.low, allowed.high) == (None, None, None):
@@ -198,7 +201,7 @@ def intersection(
     return allowed.as_requirements(key) or None
 
 
-def resolve(
+def requirements_matching_node(
     keys: Iterable[str],
     claim: Claim,
     node_labels: Mapping[str, str],
@@ -210,7 +213,7 @@ def resolve(
     NodeClaim's ``In`` values and numeric bounds are used. A key that neither has is skipped.
 
     The values are narrowed to what the NodePool currently allows. If none remains, the key is omitted,
-    because no successor could meet it. The omitted keys are returned by :func:`given_up`.
+    because no successor could meet it. The omitted keys are returned by :func:`unmatchable_keys`.
 
     Numeric bounds are written with ``Gt`` and ``Lt``, the only comparisons that Pods support, and are
     never loosened.
@@ -220,7 +223,7 @@ def resolve(
     return tuple(requirement for requirements in per_key for requirement in requirements or ())
 
 
-def given_up(
+def unmatchable_keys(
     keys: Iterable[str],
     claim: Claim,
     node_labels: Mapping[str, str],
@@ -249,7 +252,7 @@ def _requirements_for_key(
     allowed = _old_node_values(key, claim, node_labels)
     if allowed is None:
         return None
-    if not is_replicable(key) or ruling_out(key, node_labels, pool):
+    if not can_pod_require(key) or conflicting_requirement(key, node_labels, pool):
         return ()
     for requirement in pool:
         if requirement.key == key:
@@ -272,7 +275,7 @@ def _old_node_values(
     return allowed if is_known else None
 
 
-def is_replicable(key: str) -> bool:
+def can_pod_require(key: str) -> bool:
     """Return whether Karpenter provisions a node for a Pod that requires this label key.
 
     Karpenter refuses the hostname label, which no new node shares, and most labels in the

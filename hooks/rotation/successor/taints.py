@@ -18,7 +18,7 @@ Such a node cannot replace the old node, even if the Pods tolerate the taint.
 """
 
 
-def keeping_off(pod: Pod, taints: Iterable[Taint]) -> str | None:
+def first_untolerated_taint(pod: Pod, taints: Iterable[Taint]) -> str | None:
     """Return the first taint that would keep the Pod off a node or evict it, or None if there is none.
 
     The taint is formatted as in kubectl: ``key=value:Effect``.
@@ -30,7 +30,7 @@ def keeping_off(pod: Pod, taints: Iterable[Taint]) -> str | None:
     return None
 
 
-def tolerated(pool: Pool, node: Node, pods: Sequence[Pod]) -> tuple[Toleration, ...]:
+def placeholder_tolerations(pool: Pool, node: Node, pods: Sequence[Pod]) -> tuple[Toleration, ...]:
     """Return the tolerations for the placeholder Pod.
 
     The placeholder Pod tolerates the taints in the NodePool's template, and any other taint that all of

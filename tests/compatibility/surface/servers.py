@@ -17,7 +17,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.settings import Only, read_settings
-from hooks.wiring import build, build_eviction
+from hooks.wiring import build_eviction_app, build_hook_app
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.cluster.standin import StandIn
 from tests.compatibility.clusters import Cluster, merged
@@ -55,8 +55,8 @@ def _servers(now: datetime) -> Iterator[tuple[FlaskClient, FlaskClient]]:
         }
         config = kubeconfig(Path(folder), server.url, {"token": "mine"})
         connection = connect(find_access(config))
-        hooks = build(read_settings(files), connection, lambda: now)
-        eviction = build_eviction(
+        hooks = build_hook_app(read_settings(files), connection, lambda: now)
+        eviction = build_eviction_app(
             read_settings(files, Only.EVICTION), connection, not_after=lambda: 0.0
         )
         assert isinstance(hooks, Flask)

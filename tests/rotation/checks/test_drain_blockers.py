@@ -8,12 +8,12 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from hooks.rotation.checks.drain_blockers import (
-    STAGES,
-    beyond_pods,
-    blockers,
-    listed,
-    never_evicted,
-    progress,
+    TERMINATION_CONDITIONS,
+    blocker_after_drain,
+    describe_blocking_pods,
+    describe_unevictable_pods,
+    join_first_ten,
+    termination_progress,
 )
 from hooks.rotation.model.objects import Budget, Malformed, Pod, Requirement, Selector
 
@@ -54,7 +54,7 @@ def _expression(operator: str, *values: str) -> Selector:
     ],
 )
 def test_a_budget(budget: Budget, held: tuple[str, ...]) -> None:
-    assert blockers((WEB,), (budget,), NOW) == held
+    assert describe_blocking_pods((WEB,), (budget,), NOW) == held
 
 
 @pytest.mark.parametrize("conditions", [(), (("Ready", "False", ""), ("PodScheduled", "True", ""))])
@@ -62,26 +62,26 @@ def test_a_budget_over_a_pod_that_is_not_ready(
     conditions: tuple[tuple[str, str, str], ...],
 ) -> None:
     pod = replace(WEB, conditions=conditions)
-    assert blockers((pod,), (HELD,), NOW) == BY_WEB
-    assert blockers((pod,), (replace(HELD, enough_healthy=True),), NOW) == ()
-    assert blockers((pod,), (replace(HELD, always_evicts_unhealthy=True),), NOW) == ()
+    assert describe_blocking_pods((pod,), (HELD,), NOW) == BY_WEB
+    assert describe_blocking_pods((pod,), (replace(HELD, enough_healthy=True),), NOW) == ()
+    assert describe_blocking_pods((pod,), (replace(HELD, always_evicts_unhealthy=True),), NOW) == ()
 
 
 def test_no_budget_is_asked_about_a_pod_that_has_not_begun() -> None:
     pod = replace(WEB, phase="Pending", conditions=())
-    assert blockers((pod,), (HELD, replace(HELD, name="all")), NOW) == ()
+    assert describe_blocking_pods((pod,), (HELD, replace(HELD, name="all")), NOW) == ()
 
 
 def test_a_pod_with_several_budgets_can_not_be_evicted_whatever_they_allow() -> None:
     free = [replace(HELD, name=name, allowed=5) for name in ("d", "c", "b", "a")]
-    assert blockers((WEB,), free[2:], NOW) == (
+    assert describe_blocking_pods((WEB,), free[2:], NOW) == (
         "shop/web-1 (2 budgets at once, a and b: no Pod of several can be evicted)",
     )
-    assert blockers((WEB,), free, NOW) == (
+    assert describe_blocking_pods((WEB,), free, NOW) == (
         "shop/web-1 (4 budgets at once, a and b and c: no Pod of several can be evicted)",
     )
     elsewhere = replace(HELD, namespace="bank")
-    assert blockers((WEB,), (replace(HELD, allowed=1), elsewhere), NOW) == ()
+    assert describe_blocking_pods((WEB,), (replace(HELD, allowed=1), elsewhere), NOW) == ()
 
 
 @pytest.mark.parametrize(
@@ -109,12 +109,12 @@ def test_a_pod_with_several_budgets_can_not_be_evicted_whatever_they_allow() -> 
 )
 def test_do_not_disrupt(text: str | None, started: datetime | None, hold: str) -> None:
     pod = replace(WEB, do_not_disrupt=text, started=started)
-    assert blockers((pod,), (), NOW) == ((f"shop/web-1 ({hold})",) if hold else ())
+    assert describe_blocking_pods((pod,), (), NOW) == ((f"shop/web-1 ({hold})",) if hold else ())
 
 
 def test_all_that_holds_a_pod_is_told() -> None:
     pod = replace(WEB, do_not_disrupt="true")
-    assert blockers((pod,), (HELD,), NOW) == (f"shop/web-1 ({KEPT}, budget web)",)
+    assert describe_blocking_pods((pod,), (HELD,), NOW) == (f"shop/web-1 ({KEPT}, budget web)",)
 
 
 @pytest.mark.parametrize(
@@ -132,7 +132,7 @@ def test_a_terminating_pod_is_held_by_nothing_but_itself(
     ends_by: datetime | None, held: tuple[str, ...]
 ) -> None:
     pod = replace(WEB, deleting=True, ends_by=ends_by, do_not_disrupt="true")
-    assert blockers((pod,), (HELD,), NOW) == held
+    assert describe_blocking_pods((pod,), (HELD,), NOW) == held
 
 
 PASSED_OVER = [
@@ -145,14 +145,17 @@ PASSED_OVER = [
 
 @pytest.mark.parametrize("pod", PASSED_OVER)
 def test_a_drain_does_not_wait_for_these(pod: Pod) -> None:
-    assert blockers((replace(pod, do_not_disrupt="true"),), (HELD,), NOW) == ()
-    assert never_evicted((replace(pod, do_not_disrupt="true"),), (), lambda *_: False) == []
+    assert describe_blocking_pods((replace(pod, do_not_disrupt="true"),), (HELD,), NOW) == ()
+    assert (
+        describe_unevictable_pods((replace(pod, do_not_disrupt="true"),), (), lambda *_: False)
+        == []
+    )
 
 
 def test_karpenter_drains_daemons_too_unless_they_tolerate_its_taint() -> None:
     pod = replace(WEB, controller_kind="DaemonSet", do_not_disrupt="true")
-    assert blockers((pod,), (), NOW) == (f"shop/web-1 ({KEPT})",)
-    assert blockers((replace(pod, outlives_drain=True),), (), NOW) == ()
+    assert describe_blocking_pods((pod,), (), NOW) == (f"shop/web-1 ({KEPT})",)
+    assert describe_blocking_pods((replace(pod, outlives_drain=True),), (), NOW) == ()
 
 
 def test_the_order_is_by_namespace_and_name() -> None:
@@ -160,8 +163,8 @@ def test_the_order_is_by_namespace_and_name() -> None:
         ("b", "shop"), ("a", "shop"), ("c", "bank"))]  # fmt: skip
     budgets = [replace(HELD, name="all", namespace=where) for where in ("shop", "bank")]
     expected = ("bank/c (budget all)", "shop/a (budget all)", "shop/b (budget all)")
-    assert blockers(pods, budgets, NOW) == expected
-    assert blockers(pods[::-1], budgets[::-1], NOW) == expected
+    assert describe_blocking_pods(pods, budgets, NOW) == expected
+    assert describe_blocking_pods(pods[::-1], budgets[::-1], NOW) == expected
 
 
 @pytest.mark.parametrize(
@@ -174,16 +177,16 @@ def test_the_order_is_by_namespace_and_name() -> None:
     ],
 )
 def test_what_never_goes(pod: Pod, never_goes: tuple[str, ...]) -> None:
-    assert tuple(never_evicted((pod,), (), lambda *_: False)) == never_goes
+    assert tuple(describe_unevictable_pods((pod,), (), lambda *_: False)) == never_goes
 
 
 def test_what_is_listed_is_bounded() -> None:
     ten = [f"p{at}" for at in range(10)]
-    assert listed([]) == ""
-    assert listed(["a", "b"]) == "a; b"
-    assert listed(ten) == "p0; p1; p2; p3; p4; p5; p6; p7; p8; p9"
-    assert listed([*ten, "x"]) == "p0; p1; p2; p3; p4; p5; p6; p7; p8; p9; and 1 more"
-    assert listed([*ten, "x", "y", "z"]).endswith("p9; and 3 more")
+    assert join_first_ten([]) == ""
+    assert join_first_ten(["a", "b"]) == "a; b"
+    assert join_first_ten(ten) == "p0; p1; p2; p3; p4; p5; p6; p7; p8; p9"
+    assert join_first_ten([*ten, "x"]) == "p0; p1; p2; p3; p4; p5; p6; p7; p8; p9; and 1 more"
+    assert join_first_ten([*ten, "x", "y", "z"]).endswith("p9; and 3 more")
 
 
 @pytest.mark.parametrize(
@@ -205,7 +208,7 @@ def test_what_is_listed_is_bounded() -> None:
     ],
 )
 def test_progress(conditions: tuple[tuple[str, str, str], ...], text: str) -> None:
-    assert progress(conditions) == text
+    assert termination_progress(conditions) == text
 
 
 @pytest.mark.parametrize(
@@ -217,6 +220,6 @@ def test_progress(conditions: tuple[tuple[str, str, str], ...], text: str) -> No
     ],
 )
 def test_what_holds_a_drained_node(statuses: tuple[str, ...], says: str) -> None:
-    assert says in beyond_pods(
-        (stage, status, "") for stage, status in zip(STAGES, statuses, strict=True)
+    assert says in blocker_after_drain(
+        (stage, status, "") for stage, status in zip(TERMINATION_CONDITIONS, statuses, strict=True)
     )

@@ -12,12 +12,12 @@ import pytest
 
 from hooks import names
 from hooks.rotation.checks.guards import (
-    ROLLBACK,
+    STEP_BACK_REASONS,
     claim_guard,
     create_guard,
     delete_guard,
     is_frozen,
-    may_fall_back,
+    may_delete_without_successor,
     surge_ready,
 )
 from hooks.rotation.checks.start import Situation
@@ -29,19 +29,19 @@ from hooks.rotation.model.objects import (
     Malformed,
     Mode,
     Node,
+    ParsedTime,
     Pod,
     Policy,
     Pool,
     Selector,
-    Stamp,
     Taint,
     Volume,
     Window,
 )
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import ClaimGuard, DeleteCandidate
+from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.policy.schedule import is_overdue
-from hooks.rotation.state.lanes import names_claim
+from hooks.rotation.state.lanes import is_rotating_claim
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 STARTED = NOW - timedelta(minutes=20)
@@ -139,7 +139,7 @@ READY = Live()
     (Malformed("soon"), True),
 ])  # fmt: skip
 def test_a_freeze_holds_until_its_time_and_an_unreadable_one_for_good(
-    freeze: Stamp, frozen: bool
+    freeze: ParsedTime, frozen: bool
 ) -> None:
     assert is_frozen(replace(POOL, freeze=freeze), NOW) is frozen
 
@@ -151,7 +151,7 @@ def test_a_freeze_holds_until_its_time_and_an_unreadable_one_for_good(
     (Malformed("x"), False),
 ])  # fmt: skip
 def test_an_attempt_is_overdue_when_it_is_older_than_ready_timeout(
-    started: Stamp, overdue: bool
+    started: ParsedTime, overdue: bool
 ) -> None:
     assert is_overdue(POLICY, started, NOW) is overdue
 
@@ -163,7 +163,7 @@ def test_an_attempt_is_overdue_when_it_is_older_than_ready_timeout(
 def test_an_anchor_without_a_uid_goes_by_the_name(
     anchor: str | None, uid: str | None, named: bool
 ) -> None:
-    assert names_claim(Pool("api", anchor=anchor, anchor_uid=uid), "old", "u-old") is named
+    assert is_rotating_claim(Pool("api", anchor=anchor, anchor_uid=uid), "old", "u-old") is named
 
 
 UNREADY = [
@@ -195,7 +195,7 @@ def test_a_surge_is_ready() -> None:
 @pytest.mark.parametrize(("live", "why"), UNREADY)
 def test_a_surge_is_not_ready(live: Live, why: Reason) -> None:
     assert surge_ready(live, "api", OLD) is why
-    assert why in ROLLBACK
+    assert why in STEP_BACK_REASONS
 
 
 @pytest.mark.parametrize("owner", [None, "of-another-time"])
@@ -212,7 +212,7 @@ def test_a_node_that_names_no_owner_is_that_of_the_claim_that_says_so(owner: str
 
 # --- the delete ---
 
-DELETE = DeleteCandidate("api", "old", "u-old", Mode.SURGE, POLICY, suspended=False, now=NOW)
+DELETE = DeleteRotatedClaim("api", "old", "u-old", Mode.SURGE, POLICY, suspended=False, now=NOW)
 REFUSED = [
     (replace(READY, the_pool=None), Reason.POOL_GONE),
     *((replace(READY, the_pool=replace(POOL, **change)), why) for change, why in (
@@ -271,7 +271,7 @@ def test_a_fallback_needs_no_successor() -> None:
     replace(FALLBACK, policy=replace(POLICY, ready_timeout=timedelta(0)), now=NOW
             - timedelta(minutes=58)),
 ])  # fmt: skip
-def test_a_fallback_that_is_no_longer_ok_is_refused(write: DeleteCandidate) -> None:
+def test_a_fallback_that_is_no_longer_ok_is_refused(write: DeleteRotatedClaim) -> None:
     assert delete_guard(BARE, write)[0] is Reason.FALLBACK_NOT_OK
 
 
@@ -282,11 +282,11 @@ def at(now: datetime) -> Situation:
 def test_the_last_moment_for_a_surge() -> None:
     """Deadline 20:05, t_rot 15m + 1h + 2m: from 18:48 on a surge can't make it."""
     edge = NOW + timedelta(minutes=5) - timedelta(hours=1, minutes=17)
-    assert not may_fall_back(at(edge), OLD)
+    assert not may_delete_without_successor(at(edge), OLD)
     after = edge + timedelta(microseconds=1)
-    assert may_fall_back(at(after), OLD)
+    assert may_delete_without_successor(at(after), OLD)
     never = replace(OLD, expire_after=None)
-    assert not may_fall_back(at(after), never)
+    assert not may_delete_without_successor(at(after), never)
 
 
 # --- other writes ---

@@ -36,7 +36,7 @@ from hooks.rotation.model.objects import (
     Window,
 )
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import DeleteCandidate
+from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.reconcile import decide
 from tests.rotation.checks.test_guards import Live
 
@@ -127,7 +127,7 @@ def test_it_holds_a_fallback_until_its_delete(reason: Reason, shut: Change) -> N
     assert decided.step is Step.DELETE_WITHOUT_SUCCESSOR
     assert _decide(shut(late)).step is Step.WITHDRAW_FALLBACK
 
-    (delete,) = (write for write in decided.writes if isinstance(write, DeleteCandidate))
+    (delete,) = (write for write in decided.writes if isinstance(write, DeleteRotatedClaim))
     taken = replace(LATE, state=ClaimState.DRAINING)
     assert delete_guard(Live(the_pool=pool, claims=(taken,)), delete) == (None, taken)
     seen = _situation(shut(late))

@@ -9,8 +9,8 @@ from hashlib import sha256
 import pytest
 
 from hooks import names
-from hooks.rotation.cleanup.orphans import is_forgotten
-from hooks.rotation.cleanup.sweep import CLAIM_KEYS, POOL_KEYS, Mark, is_stale, mark_of
+from hooks.rotation.cleanup.orphans import is_orphaned_claim
+from hooks.rotation.cleanup.sweep import CLAIM_KEYS, POOL_KEYS, RotationMarker, is_stale, marker_of
 from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Node, Pool
 
 LONG = "api-" + "x" * 80
@@ -24,41 +24,45 @@ CLAIM = Claim("api-1", "u1", datetime(2026, 11, 1, tzinfo=UTC), state=ClaimState
     ("mark", "pools", "stale"),
     [
         # The annotation names the claim in full.
-        (Mark("api-1", "api-1", "api"), [API], False),
-        (Mark("api-1", "api-1", "idle"), [IDLE, API], False),
-        (Mark("api-1", None, None), [API], False),
-        (Mark("api-2", "api-2", "api"), [API], True),
-        (Mark("api-2", "api-1", "api"), [API], True),
-        (Mark("api-1", "api-1", "api"), [IDLE], True),
-        (Mark("api-1", "api-1", "api"), [], True),
-        (Mark("", "api-1", "api"), [API], True),
+        (RotationMarker("api-1", "api-1", "api"), [API], False),
+        (RotationMarker("api-1", "api-1", "idle"), [IDLE, API], False),
+        (RotationMarker("api-1", None, None), [API], False),
+        (RotationMarker("api-2", "api-2", "api"), [API], True),
+        (RotationMarker("api-2", "api-1", "api"), [API], True),
+        (RotationMarker("api-1", "api-1", "api"), [IDLE], True),
+        (RotationMarker("api-1", "api-1", "api"), [], True),
+        (RotationMarker("", "api-1", "api"), [API], True),
         # Only the label is left.
-        (Mark(None, "api-1", "api"), [API], False),
-        (Mark(None, "api-2", "api"), [API], True),
+        (RotationMarker(None, "api-1", "api"), [API], False),
+        (RotationMarker(None, "api-2", "api"), [API], True),
         # Only the owned or cordoned marker is left: whatever its pool rotates may need it.
-        (Mark(None, None, "api"), [API], False),
-        (Mark(None, None, "idle"), [IDLE, API], True),
-        (Mark(None, None, "gone"), [API], True),
+        (RotationMarker(None, None, "api"), [API], False),
+        (RotationMarker(None, None, "idle"), [IDLE, API], True),
+        (RotationMarker(None, None, "gone"), [API], True),
         # Not even the pool is known.
-        (Mark(None, None, None), [IDLE, API], False),
-        (Mark(None, None, None), [IDLE], True),
+        (RotationMarker(None, None, None), [IDLE, API], False),
+        (RotationMarker(None, None, None), [IDLE], True),
     ],
 )
-def test_stale_is_what_no_anchor_refers_to(mark: Mark, pools: list[Pool], *, stale: bool) -> None:
+def test_stale_is_what_no_anchor_refers_to(
+    mark: RotationMarker, pools: list[Pool], *, stale: bool
+) -> None:
     assert is_stale(mark, pools) is stale
 
 
 def test_a_long_name_is_known_by_its_cut_label() -> None:
     label = f"{LONG[:54]}-{sha256(LONG.encode()).hexdigest()[:8]}"
     assert len(label) == 63
-    assert not is_stale(Mark(None, label, "api"), [replace(API, anchor=LONG)])
-    assert is_stale(Mark(None, LONG[:54] + "-f0e1d2c3", "api"), [replace(API, anchor=LONG)])
+    assert not is_stale(RotationMarker(None, label, "api"), [replace(API, anchor=LONG)])
+    assert is_stale(
+        RotationMarker(None, LONG[:54] + "-f0e1d2c3", "api"), [replace(API, anchor=LONG)]
+    )
 
 
 def test_the_mark_of_a_node() -> None:
     node = Node("n", labels={names.NODEPOOL_LABEL: "api"}, surge_for="c", surge_for_label="l")
-    assert mark_of(node) == Mark("c", "l", "api")
-    assert mark_of(Node("n", cordoned_by_us=True)) == Mark(None, None, None)
+    assert marker_of(node) == RotationMarker("c", "l", "api")
+    assert marker_of(Node("n", cordoned_by_us=True)) == RotationMarker(None, None, None)
 
 
 @pytest.mark.parametrize(
@@ -83,7 +87,7 @@ def test_the_mark_of_a_node() -> None:
 def test_forgotten_is_a_claim_in_flight_without_anchor(
     claim: Claim, pools: list[Pool], *, forgotten: bool
 ) -> None:
-    assert is_forgotten(claim, pools) is forgotten
+    assert is_orphaned_claim(claim, pools) is forgotten
 
 
 def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() -> None:

@@ -7,12 +7,12 @@ from datetime import timedelta
 
 import pytest
 
-from hooks.rotation.cleanup.unused_nodes import reap_victim
+from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
 from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Pod
-from hooks.rotation.model.writes import Reap
+from hooks.rotation.model.writes import DeleteUnusedClaim
 from tests.rotation.checks.test_guards import NEW, NOW, OLD, POD, POLICY, POOL, READY, STARTED, Live
 
-REAP = Reap("api", "old", "u-old", POLICY, ("fresh",), NOW)
+REAP = DeleteUnusedClaim("api", "old", "u-old", POLICY, ("fresh",), NOW)
 WAITS = replace(OLD, state=ClaimState.PENDING)
 FRESH = Claim(name="fresh", uid="u-fresh", created=NEW.created, pool="api")
 WAITING = replace(
@@ -39,7 +39,7 @@ def _on(*pods: Pod) -> Live:
         replace(WAITS, started_at=NOW - timedelta(minutes=11)), NEW, FRESH)), NEW),
 ])  # fmt: skip
 def test_the_victim(live: Live, victim: Claim | None) -> None:
-    assert reap_victim(live, REAP) == victim
+    assert find_claim_to_delete(live, REAP) == victim
 
 
 def _with(candidate: Claim = WAITS, victim: Claim = NEW) -> Live:
@@ -71,10 +71,10 @@ def _with(candidate: Claim = WAITS, victim: Claim = NEW) -> Live:
     replace(UNNAMED, claims=UNNAMED.claims[:2]),
 ])  # fmt: skip
 def test_nothing_is_reaped(live: Live) -> None:
-    assert reap_victim(live, REAP) is None
+    assert find_claim_to_delete(live, REAP) is None
 
 
 def test_two_that_may_have_been_brought_are_one_too_many() -> None:
     second = replace(FRESH, name="fresh-2", uid="u-fresh-2")
     both = replace(UNNAMED, claims=(*UNNAMED.claims, second))
-    assert reap_victim(both, replace(REAP, coming=("fresh", "fresh-2"))) is None
+    assert find_claim_to_delete(both, replace(REAP, starting_claims=("fresh", "fresh-2"))) is None

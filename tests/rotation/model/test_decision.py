@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from hooks.rotation.model.decision import look_again
+from hooks.rotation.model.decision import delay_until_next_sync
 from hooks.rotation.model.durations import elapsed
 
 THEN = datetime(2026, 11, 29, 20, 0, 0, tzinfo=UTC)
@@ -28,4 +28,4 @@ def test_the_next_look_is_at_the_nearest_edge_ahead(
     edges: tuple[float | None, ...], seconds: float
 ) -> None:
     times = [None if edge is None else THEN + timedelta(seconds=edge) for edge in edges]
-    assert look_again(THEN, *times) == timedelta(seconds=seconds)
+    assert delay_until_next_sync(THEN, *times) == timedelta(seconds=seconds)

@@ -10,14 +10,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks.rotation.model.durations import (
-    format_go,
-    format_people,
-    format_stamp,
+    add_clamped,
+    format_go_duration,
+    format_human_duration,
+    format_timestamp,
     parse_duration,
     parse_flag_duration,
-    parse_span,
-    parse_stamp,
-    shifted,
+    parse_karpenter_duration,
+    parse_timestamp,
 )
 from hooks.rotation.model.objects import Malformed
 
@@ -110,7 +110,7 @@ def test_flags_refuse_the_rest(text: str) -> None:
 def test_never_absent_and_unreadable_are_told_apart(
     text: str | None, expected: timedelta | Malformed | None
 ) -> None:
-    assert parse_span(text) == expected
+    assert parse_karpenter_duration(text) == expected
 
 
 NOON = datetime(2026, 11, 29, 12, tzinfo=UTC)
@@ -130,7 +130,7 @@ NOON = datetime(2026, 11, 29, 12, tzinfo=UTC)
     ],
 )
 def test_rfc_3339(text: str | None, expected: datetime | None) -> None:
-    assert parse_stamp(text) == expected
+    assert parse_timestamp(text) == expected
 
 
 @pytest.mark.parametrize(
@@ -158,7 +158,7 @@ def test_rfc_3339(text: str | None, expected: datetime | None) -> None:
     ],
 )
 def test_everything_else_is_malformed(text: str) -> None:
-    assert parse_stamp(text) == Malformed(text)
+    assert parse_timestamp(text) == Malformed(text)
 
 
 @pytest.mark.parametrize(
@@ -181,12 +181,12 @@ def test_everything_else_is_malformed(text: str) -> None:
     ],
 )
 def test_durations_as_text(duration: timedelta, go: str, people: str) -> None:
-    assert (format_go(duration), format_people(duration)) == (go, people)
+    assert (format_go_duration(duration), format_human_duration(duration)) == (go, people)
 
 
 @given(st.timedeltas(min_value=span(-100_000), max_value=span(100_000)))
 def test_go_text_reads_back_as_the_same_duration(duration: timedelta) -> None:
-    assert parse_duration(format_go(duration)) == duration
+    assert parse_duration(format_go_duration(duration)) == duration
 
 
 @pytest.mark.parametrize(
@@ -199,26 +199,29 @@ def test_go_text_reads_back_as_the_same_duration(duration: timedelta) -> None:
     ],
 )
 def test_stamps_as_text(at: datetime, text: str) -> None:
-    assert format_stamp(at) == text
+    assert format_timestamp(at) == text
 
 
 @given(st.datetimes(timezones=st.just(UTC)))
 def test_stamps_read_back(at: datetime) -> None:
-    assert parse_stamp(format_stamp(at)) == at.replace(microsecond=0)
+    assert parse_timestamp(format_timestamp(at)) == at.replace(microsecond=0)
 
 
 @given(st.text(max_size=80))
 def test_no_text_brings_the_parsers_down(text: str) -> None:
-    assert isinstance(parse_stamp(text), datetime | Malformed)
-    assert isinstance(parse_span(text), timedelta | Malformed | None)
+    assert isinstance(parse_timestamp(text), datetime | Malformed)
+    assert isinstance(parse_karpenter_duration(text), timedelta | Malformed | None)
 
 
 def test_adding_stops_at_the_ends_of_the_calendar() -> None:
-    assert shifted(NOON, span(1)) == datetime(2026, 11, 30, 12, tzinfo=UTC)
-    assert shifted(NOON, span(10**7)) == datetime.max.replace(tzinfo=UTC)
-    assert shifted(NOON, span(-(10**7))) == datetime.min.replace(tzinfo=UTC)
+    assert add_clamped(NOON, span(1)) == datetime(2026, 11, 30, 12, tzinfo=UTC)
+    assert add_clamped(NOON, span(10**7)) == datetime.max.replace(tzinfo=UTC)
+    assert add_clamped(NOON, span(-(10**7))) == datetime.min.replace(tzinfo=UTC)
 
 
 def test_a_time_beyond_the_calendar_is_its_end() -> None:
-    ends = parse_stamp("0001-01-01T00:00:00+09:00"), parse_stamp("9999-12-31T23:59:59-08:00")
+    ends = (
+        parse_timestamp("0001-01-01T00:00:00+09:00"),
+        parse_timestamp("9999-12-31T23:59:59-08:00"),
+    )
     assert [end.year for end in ends if isinstance(end, datetime)] == [1, 9999]

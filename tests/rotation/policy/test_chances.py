@@ -8,7 +8,12 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from hooks.rotation.model.objects import Exclusion, Policy, Selector, Window
-from hooks.rotation.policy.chances import chances_between, few_left_from, merged, open_time
+from hooks.rotation.policy.chances import (
+    chances_between,
+    last_chances_begin_at,
+    merge_exclusions,
+    time_outside_exclusions,
+)
 from hooks.rotation.policy.windows import Occurrence
 
 
@@ -27,7 +32,7 @@ ALWAYS = replace(SATURDAYS, windows=(Window("UTC", frozenset(range(7)), 0, 1440)
 
 
 def test_exclusions_are_merged_and_sorted() -> None:
-    found = merged(
+    found = merge_exclusions(
         exclude(
             ("2026-12-20", "2026-12-24"),
             ("2026-12-01", "2026-12-02"),
@@ -126,7 +131,9 @@ def test_chances_of_a_union_that_never_closes(
 
 def test_open_time() -> None:
     spans = exclude(("2026-11-30", "2026-12-01T01:00"), ("2026-12-01T03:00", "2026-12-01T04:00"))
-    assert open_time(spans, utc("2026-12-01"), utc("2026-12-01T05:00")) == timedelta(hours=3)
+    assert time_outside_exclusions(spans, utc("2026-12-01"), utc("2026-12-01T05:00")) == timedelta(
+        hours=3
+    )
 
 
 @pytest.mark.parametrize(
@@ -159,5 +166,5 @@ def test_open_time() -> None:
 def test_from_when_on_few_chances_are_left(
     policy: Policy, until: str, expected: str | None
 ) -> None:
-    found = few_left_from(policy, utc("2026-11-30"), utc(until), BOUND)
+    found = last_chances_begin_at(policy, utc("2026-11-30"), utc(until), BOUND)
     assert found == (None if expected is None else utc(expected))

@@ -14,15 +14,21 @@ from hooks.rotation.model.objects import (
     Claim,
     Exclusion,
     Malformed,
+    ParsedDuration,
     Policy,
     Pool,
     Selector,
-    Span,
     Window,
 )
 from hooks.rotation.policy.chances import chances_between
-from hooks.rotation.policy.due import due_at, is_due, is_excluded, next_gate_edge, order_key
-from hooks.rotation.policy.schedule import derive, t_rot
+from hooks.rotation.policy.due import (
+    active_exclusion,
+    due_at,
+    is_due,
+    next_schedule_boundary,
+    order_key,
+)
+from hooks.rotation.policy.schedule import compute_schedule, max_rotation_time
 
 TICK = timedelta(microseconds=1)
 
@@ -49,8 +55,8 @@ ALWAYS = replace(WORKED, windows=(Window("UTC", frozenset(range(7)), 0, 1440),))
 
 def claim(
     name: str = "c",
-    expire_after: Span = POOL.expire_after,
-    grace: Span = POOL.termination_grace_period,
+    expire_after: ParsedDuration = POOL.expire_after,
+    grace: ParsedDuration = POOL.termination_grace_period,
     created: datetime = BORN,
     *,
     requested: bool = False,
@@ -66,11 +72,11 @@ def claim(
 
 
 def due(policy: Policy, subject: Claim, now: datetime, pool: Pool = POOL) -> bool:
-    return is_due(policy, pool, subject, derive(policy, pool, now), now)
+    return is_due(policy, pool, subject, compute_schedule(policy, pool, now), now)
 
 
 def since(policy: Policy, subject: Claim, now: datetime, pool: Pool = POOL) -> datetime | None:
-    return due_at(policy, pool, subject, derive(policy, pool, now), now)
+    return due_at(policy, pool, subject, compute_schedule(policy, pool, now), now)
 
 
 EXPLICIT = replace(WORKED, age_threshold=span(3))
@@ -119,7 +125,7 @@ def test_due_strictly_after_the_lead_time_begins(
 
 
 @pytest.mark.parametrize("expire_after", [None, Malformed("14d")])
-def test_without_a_deadline_nothing_is_ever_due_by_itself(expire_after: Span) -> None:
+def test_without_a_deadline_nothing_is_ever_due_by_itself(expire_after: ParsedDuration) -> None:
     subject = claim(expire_after=expire_after)
     assert not due(WORKED, subject, BORN + span(10_000))
     assert since(WORKED, subject, BORN) is None
@@ -266,7 +272,7 @@ def test_the_rule_of_exclusions_word_by_word(
     )
     subject, now = claim(expire_after=span(lifetime)), BORN + span(hours=hours)
     end = BORN + span(lifetime)
-    bound = t_rot(policy, subject.termination_grace_period)
+    bound = max_rotation_time(policy, subject.termination_grace_period)
     ordinary = now > end - (chances * span(4) + bound)
     ahead = any(entry.end > now and entry.start < end for entry in policy.exclusions)
     left = chances_between(policy, now, end - bound, bound)
@@ -300,7 +306,7 @@ BUSY = replace(SATURDAYS, exclusions=(LUNCH, RELEASE))
     ],
 )
 def test_is_excluded(now: str, expected: Exclusion | None) -> None:
-    assert is_excluded(BUSY, utc(now)) == expected
+    assert active_exclusion(BUSY, utc(now)) == expected
 
 
 @pytest.mark.parametrize(
@@ -317,4 +323,4 @@ def test_is_excluded(now: str, expected: Exclusion | None) -> None:
     ],
 )
 def test_next_gate_edge(policy: Policy, now: str, edge: str | None) -> None:
-    assert next_gate_edge(policy, utc(now)) == (None if edge is None else utc(edge))
+    assert next_schedule_boundary(policy, utc(now)) == (None if edge is None else utc(edge))

@@ -10,9 +10,9 @@ import pytest
 
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.objects import (
-    BrokenPolicy,
     Claim,
     Exclusion,
+    InvalidPolicy,
     Malformed,
     Policy,
     Pool,
@@ -20,7 +20,7 @@ from hooks.rotation.model.objects import (
     Window,
 )
 from hooks.rotation.policy.findings import fatal_findings, findings, policy_findings, short_lead
-from hooks.rotation.policy.schedule import derive
+from hooks.rotation.policy.schedule import compute_schedule
 
 
 def utc(text: str) -> datetime:
@@ -66,7 +66,7 @@ def claims(
 def found(
     policy: Policy = WORKED, pool: Pool = POOL, nodes: tuple[Claim, ...] = ()
 ) -> tuple[Finding, ...]:
-    return findings(policy, pool, nodes, derive(policy, pool, NOW), NOW)
+    return findings(policy, pool, nodes, compute_schedule(policy, pool, NOW), NOW)
 
 
 def codes(policy: Policy = WORKED, pool: Pool = POOL, nodes: tuple[Claim, ...] = ()) -> list[str]:
@@ -115,7 +115,7 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
         ),
     )
     assert found(policy, nodes=claims(40)) == expected
-    assert fatal_findings(policy, POOL, derive(policy, POOL, NOW)) == expected
+    assert fatal_findings(policy, POOL, compute_schedule(policy, POOL, NOW)) == expected
 
 
 @pytest.mark.parametrize(
@@ -237,7 +237,7 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
     ],
 )
 def test_fatal_findings(policy: Policy, pool: Pool, expected: list[tuple[str, str]]) -> None:
-    schedule = derive(policy, pool, NOW)
+    schedule = compute_schedule(policy, pool, NOW)
     fatal = fatal_findings(policy, pool, schedule)
     assert {finding.severity for finding in fatal} == {"fatal"}
     assert [(finding.code, finding.message) for finding in fatal] == expected
@@ -606,7 +606,7 @@ def test_a_burst_without_any_window_left(now: str) -> None:
     late = tuple(
         replace(one, created=utc(now)) for one in claims(30, expire_after=span(1, hours=2))
     )
-    finding = findings(WORKED, POOL, late, derive(WORKED, POOL, utc(now)), utc(now))[-1]
+    finding = findings(WORKED, POOL, late, compute_schedule(WORKED, POOL, utc(now)), utc(now))[-1]
     assert finding == Finding(
         "warning",
         "ThroughputBurstShortfall",
@@ -654,7 +654,7 @@ def test_exclusions_that_leave_too_few_chances() -> None:
     # Born on 14 December 22:00, last start on 28 December 20:43; open are the 15th and nothing else.
     late = tuple(replace(claim, created=utc("2026-12-14T22:00")) for claim in claims(2))
     policy, now = HOLIDAY, utc("2026-12-17T00:00")
-    schedule = derive(policy, POOL, now)
+    schedule = compute_schedule(policy, POOL, now)
     assert findings(policy, POOL, late, schedule, now) == (
         Finding(
             "warning",
@@ -753,7 +753,7 @@ def test_one_window_without_days_is_found_beside_others() -> None:
 
 def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
     problem = Finding("fatal", "PolicyInvalid", "spec must be given", "spec")
-    assert policy_findings(BrokenPolicy("api", (problem,)), NOW) == (problem,)
+    assert policy_findings(InvalidPolicy("api", (problem,)), NOW) == (problem,)
 
 
 @pytest.mark.parametrize(
@@ -808,4 +808,4 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
 )
 def test_short_lead(policy: Policy, claim: Claim, message: str | None) -> None:
     expected = None if message is None else Finding("warning", "ShortLead", message)
-    assert short_lead(policy, derive(policy, POOL, NOW), claim) == expected
+    assert short_lead(policy, compute_schedule(policy, POOL, NOW), claim) == expected

@@ -7,9 +7,14 @@ from itertools import permutations
 import pytest
 
 from hooks.rotation.model.codes import ObjectCode, fatal
-from hooks.rotation.model.objects import BrokenPolicy, Policy, Requirement, Selector
+from hooks.rotation.model.objects import InvalidPolicy, Policy, Requirement, Selector
 from hooks.rotation.model.selectors import matches
-from hooks.rotation.policy.governance import Governance, Kind, govern, specificity
+from hooks.rotation.policy.governance import (
+    Governance,
+    GovernanceKind,
+    resolve_governance,
+    specificity,
+)
 
 LABELS = {"workload": "api", "tier": "gold", "empty": ""}
 
@@ -71,28 +76,28 @@ API = policy("api", labels(workload="api"))
 GOLD = policy("gold", expression("tier", "In", "gold"))
 BOTH = policy("both", labels(workload="api", tier="gold"))
 WEB = policy("web", labels(workload="web", tier="gold", empty=""))
-BROKEN = BrokenPolicy("broken", PROBLEMS, labels(workload="api", tier="gold"))
-BROKEN_CATCH_ALL = BrokenPolicy("broken-catch-all", PROBLEMS, Selector())
-UNREADABLE = BrokenPolicy("unreadable", PROBLEMS, None)
+BROKEN = InvalidPolicy("broken", PROBLEMS, labels(workload="api", tier="gold"))
+BROKEN_CATCH_ALL = InvalidPolicy("broken-catch-all", PROBLEMS, Selector())
+UNREADABLE = InvalidPolicy("unreadable", PROBLEMS, None)
 
 
 @pytest.mark.parametrize(
     ("policies", "expected"),
     [
-        ((), Governance(Kind.NONE)),
-        ((WEB,), Governance(Kind.NONE)),
-        ((UNREADABLE,), Governance(Kind.NONE)),
-        ((CATCH_ALL,), Governance(Kind.GOVERNED, CATCH_ALL, ("catch-all",))),
-        ((CATCH_ALL, API, WEB), Governance(Kind.GOVERNED, API, ("api",))),
-        ((CATCH_ALL, API, GOLD, BOTH), Governance(Kind.GOVERNED, BOTH, ("both",))),
-        ((API, GOLD, CATCH_ALL), Governance(Kind.CONFLICT, names=("api", "gold"))),
-        ((API, BROKEN), Governance(Kind.INVALID, names=("broken",), problems=PROBLEMS)),
-        ((BOTH, BROKEN), Governance(Kind.CONFLICT, names=("both", "broken"))),
-        ((API, BROKEN_CATCH_ALL, UNREADABLE), Governance(Kind.GOVERNED, API, ("api",))),
+        ((), Governance(GovernanceKind.NONE)),
+        ((WEB,), Governance(GovernanceKind.NONE)),
+        ((UNREADABLE,), Governance(GovernanceKind.NONE)),
+        ((CATCH_ALL,), Governance(GovernanceKind.GOVERNED, CATCH_ALL, ("catch-all",))),
+        ((CATCH_ALL, API, WEB), Governance(GovernanceKind.GOVERNED, API, ("api",))),
+        ((CATCH_ALL, API, GOLD, BOTH), Governance(GovernanceKind.GOVERNED, BOTH, ("both",))),
+        ((API, GOLD, CATCH_ALL), Governance(GovernanceKind.CONFLICT, names=("api", "gold"))),
+        ((API, BROKEN), Governance(GovernanceKind.INVALID, names=("broken",), problems=PROBLEMS)),
+        ((BOTH, BROKEN), Governance(GovernanceKind.CONFLICT, names=("both", "broken"))),
+        ((API, BROKEN_CATCH_ALL, UNREADABLE), Governance(GovernanceKind.GOVERNED, API, ("api",))),
     ],
 )
 def test_govern_whatever_the_order(
-    policies: tuple[Policy | BrokenPolicy, ...], expected: Governance
+    policies: tuple[Policy | InvalidPolicy, ...], expected: Governance
 ) -> None:
     for shuffled in permutations(policies):
-        assert govern(shuffled, LABELS) == expected
+        assert resolve_governance(shuffled, LABELS) == expected

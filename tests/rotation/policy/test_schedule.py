@@ -8,16 +8,24 @@ from typing import Any
 
 import pytest
 
-from hooks.rotation.model.objects import Claim, Malformed, Policy, Pool, Selector, Span, Window
+from hooks.rotation.model.objects import (
+    Claim,
+    Malformed,
+    ParsedDuration,
+    Policy,
+    Pool,
+    Selector,
+    Window,
+)
 from hooks.rotation.policy.schedule import (
     Schedule,
     backoff,
+    compute_schedule,
     deadline,
-    derive,
+    expected_rotation_time,
     failure_pause,
     lead_time,
-    t_rot,
-    t_rot_est,
+    max_rotation_time,
 )
 
 NOW = datetime(2026, 11, 29, 22, tzinfo=UTC)
@@ -35,7 +43,8 @@ POOL = Pool("api", expire_after=span(14), termination_grace_period=span(hours=1)
 
 
 def claim(
-    expire_after: Span = POOL.expire_after, grace: Span = POOL.termination_grace_period
+    expire_after: ParsedDuration = POOL.expire_after,
+    grace: ParsedDuration = POOL.termination_grace_period,
 ) -> Claim:
     return Claim(
         "c", "u", NOW, expire_after=expire_after, termination_grace_period=grace, ready=True
@@ -48,9 +57,9 @@ WORKED = Schedule(
     gap=span(2, hours=20),
     continuous=False,
     window_lead=span(8),
-    t_rot=span(hours=1, minutes=17),
-    t_rot_est=span(minutes=15),
-    service=span(minutes=25),
+    max_rotation_time=span(hours=1, minutes=17),
+    expected_rotation_time=span(minutes=15),
+    start_interval=span(minutes=25),
     expire_after=span(14),
     age_threshold=span(5, hours=22, minutes=43),
     chances=2,
@@ -59,7 +68,7 @@ WORKED = Schedule(
 
 
 def test_the_worked_example() -> None:
-    assert derive(POLICY, POOL, NOW) == WORKED
+    assert compute_schedule(POLICY, POOL, NOW) == WORKED
 
 
 def test_the_fatal_example() -> None:
@@ -72,14 +81,14 @@ def test_the_fatal_example() -> None:
         # Due from birth, and then floor((14d - 1h17m) / 7d) complete windows are left.
         chances=1,
     )
-    assert derive(replace(POLICY, windows=SATURDAY), POOL, NOW) == expected
+    assert compute_schedule(replace(POLICY, windows=SATURDAY), POOL, NOW) == expected
 
 
 def test_the_calibration_note() -> None:
     stock = replace(POOL, termination_grace_period=span(1))
-    assert derive(POLICY, stock, NOW) == replace(
+    assert compute_schedule(POLICY, stock, NOW) == replace(
         WORKED,
-        t_rot=span(1, minutes=17),
+        max_rotation_time=span(1, minutes=17),
         age_threshold=span(14) - span(8) - span(1, minutes=17),
     )
 
@@ -154,13 +163,21 @@ def test_the_calibration_note() -> None:
         pytest.param(
             replace(POLICY, drain_estimate=span(minutes=35), provisioning_estimate=span()),
             POOL,
-            {"t_rot_est": span(minutes=35), "service": span(minutes=45), "capacity": 6},
+            {
+                "expected_rotation_time": span(minutes=35),
+                "start_interval": span(minutes=45),
+                "capacity": 6,
+            },
             id="estimates given",
         ),
         pytest.param(
             replace(POLICY, drain_estimate=span(hours=3), provisioning_estimate=span(hours=1)),
             POOL,
-            {"t_rot_est": span(hours=1, minutes=15), "service": span(minutes=85), "capacity": 3},
+            {
+                "expected_rotation_time": span(hours=1, minutes=15),
+                "start_interval": span(minutes=85),
+                "capacity": 3,
+            },
             id="estimates count at most what their bounds allow",
         ),
         pytest.param(
@@ -171,13 +188,17 @@ def test_the_calibration_note() -> None:
                 cooldown_after=span(),
             ),
             POOL,
-            {"t_rot_est": span(), "service": span(seconds=1), "capacity": 4 * 3600},
+            {
+                "expected_rotation_time": span(),
+                "start_interval": span(seconds=1),
+                "capacity": 4 * 3600,
+            },
             id="nothing takes time: one start a second",
         ),
         pytest.param(
             replace(POLICY, cooldown_after=span(1)),
             POOL,
-            {"service": span(1, minutes=15), "capacity": 1},
+            {"start_interval": span(1, minutes=15), "capacity": 1},
             id="every occurrence admits one start",
         ),
         pytest.param(
@@ -194,7 +215,7 @@ def test_the_calibration_note() -> None:
     ],
 )
 def test_figures(policy: Policy, pool: Pool, changes: dict[str, Any]) -> None:
-    assert derive(policy, pool, NOW) == replace(WORKED, **changes)
+    assert compute_schedule(policy, pool, NOW) == replace(WORKED, **changes)
 
 
 @pytest.mark.parametrize(
@@ -208,13 +229,16 @@ def test_figures(policy: Policy, pool: Pool, changes: dict[str, Any]) -> None:
         (Malformed("soon"), span(hours=1, minutes=17), span(minutes=15)),
     ],
 )
-def test_bound_and_estimate(grace: Span, bound: timedelta, expected: timedelta) -> None:
-    assert (t_rot(POLICY, grace), t_rot_est(POLICY, grace)) == (bound, expected)
+def test_bound_and_estimate(grace: ParsedDuration, bound: timedelta, expected: timedelta) -> None:
+    assert (max_rotation_time(POLICY, grace), expected_rotation_time(POLICY, grace)) == (
+        bound,
+        expected,
+    )
 
 
 def test_a_short_ready_timeout_bounds_the_estimate() -> None:
     quick = replace(POLICY, ready_timeout=span(minutes=3))
-    assert t_rot_est(quick, span(hours=1)) == span(minutes=13)
+    assert expected_rotation_time(quick, span(hours=1)) == span(minutes=13)
 
 
 @pytest.mark.parametrize(
@@ -226,7 +250,7 @@ def test_a_short_ready_timeout_bounds_the_estimate() -> None:
         (span(10**7), datetime.max.replace(tzinfo=UTC)),
     ],
 )
-def test_deadline(expire_after: Span, expected: datetime | None) -> None:
+def test_deadline(expire_after: ParsedDuration, expected: datetime | None) -> None:
     assert deadline(claim(expire_after)) == expected
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.model.objects import Policy, Pool, Selector
-from hooks.rotation.policy.unrotatable import unrotatable
+from hooks.rotation.policy.unrotatable import unrotatable_findings
 
 POLICY = Policy("api", Selector(), ())
 POOL = Pool("api")
@@ -25,7 +25,7 @@ POOL = Pool("api")
     ],
 )
 def test_unrotatable(policy: Policy, pool: Pool, codes: list[str]) -> None:
-    found = list(unrotatable(policy, pool))
+    found = list(unrotatable_findings(policy, pool))
     assert [finding.code for finding in found] == codes
     assert {finding.severity for finding in found} <= {"warning"}
 
@@ -37,7 +37,7 @@ def test_a_required_key_leaves_no_choice_of_values(key: str, least: int | None) 
     pool = parse_nodepool({"metadata": {"name": "api"}, "spec": {"template": {"spec": wanted}}})
     found = [
         (one.code, f"{key} (minValues: {least})" in one.message)
-        for one in unrotatable(POLICY, pool)
+        for one in unrotatable_findings(POLICY, pool)
     ]
     conflicts = key in POLICY.required and least in {2, 50}
     assert found == ([("MinValuesConflict", True)] if conflicts else [])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hooks.rotation.policy.zones import fixed_time, is_known_zone, zone
+from hooks.rotation.policy.zones import fixed_offset_hint, is_known_zone, load_zone
 
 
 @pytest.mark.parametrize(
@@ -12,7 +12,7 @@ from hooks.rotation.policy.zones import fixed_time, is_known_zone, zone
 )
 def test_known(name: str) -> None:
     assert is_known_zone(name)
-    assert zone(name).key == name
+    assert load_zone(name).key == name
 
 
 @pytest.mark.parametrize(
@@ -45,7 +45,7 @@ def test_known(name: str) -> None:
 def test_unknown(name: str) -> None:
     assert not is_known_zone(name)
     with pytest.raises(LookupError, match="unknown time zone"):
-        zone(name)
+        load_zone(name)
 
 
 @pytest.mark.parametrize(
@@ -60,6 +60,6 @@ def test_unknown(name: str) -> None:
     ],
 )
 def test_zones_that_only_sound_like_summer_time(name: str, told: str) -> None:
-    said = fixed_time(name)
+    said = fixed_offset_hint(name)
     assert said.startswith(told)
     assert bool(said) is bool(told)

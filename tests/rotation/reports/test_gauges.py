@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 from hooks import names
-from hooks.cluster.reader import LiveReader
+from hooks.cluster.reader import ApiReader
 from hooks.protocol.nodepool_request import parse_sync
-from hooks.rotation.model.decision import Decision, Figures
-from hooks.rotation.model.objects import Examined, Malformed, StartBlocker
+from hooks.rotation.model.decision import Decision, PoolGauges
+from hooks.rotation.model.objects import Malformed, NodeCheckResult, StartBlocker
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.reconcile import decide
 from hooks.sync.observe import observe
@@ -24,19 +24,19 @@ from tests.support.world import World, nodeclaim, nodepool, policy
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 """In the window of every day from 18:00 to 22:00."""
 # E 336h, tGP 2m, K 2, P 24h, D 4h, t_rot 9m, t_rot_est 7m, cooldownAfter 10m.
-IDLE = Figures(
+IDLE = PoolGauges(
     candidates=1,
     window_active=True,
     age_threshold=timedelta(hours=287, minutes=51),
     chances=2,
     capacity=15,
-    t_rot_est=timedelta(minutes=7),
-    t_rot=timedelta(minutes=9),
+    expected_rotation_time=timedelta(minutes=7),
+    max_rotation_time=timedelta(minutes=9),
     period=timedelta(days=1),
     next_window=NOW + timedelta(hours=22),
     slack=timedelta(hours=24),
 )
-UNGOVERNED = Figures(slack=timedelta(hours=24))
+UNGOVERNED = PoolGauges(slack=timedelta(hours=24))
 
 OPTED_OUT = StartBlocker(Reason.NO_CANDIDATE, skip=SkipReason.OPTED_OUT)
 
@@ -44,8 +44,8 @@ OPTED_OUT = StartBlocker(Reason.NO_CANDIDATE, skip=SkipReason.OPTED_OUT)
 def decided(world: World, now: datetime = NOW, opted_out: frozenset[str] = frozenset()) -> Decision:
     body = json.dumps(world.request()).encode()
     obs = observe(parse_sync(body), now, suspended=False, namespace=names.NAMESPACE,
-                  image="pause", examined=dict.fromkeys(opted_out, Examined(OPTED_OUT)))  # fmt: skip
-    return decide(obs, LiveReader(Live(world.live()), names.NAMESPACE))
+                  image="pause", examined=dict.fromkeys(opted_out, NodeCheckResult(OPTED_OUT)))  # fmt: skip
+    return decide(obs, ApiReader(Live(world.live()), names.NAMESPACE))
 
 
 def _opt_out(world: World) -> None:
@@ -95,7 +95,7 @@ def _retried(*counts: str) -> Any:
         (idle(minRotationChances="two"), replace(UNGOVERNED, conflict=True)),
     ],
 )  # fmt: skip
-def test_what_a_pool_shows(world: World, expected: Figures) -> None:
+def test_what_a_pool_shows(world: World, expected: PoolGauges) -> None:
     assert decided(world).figures == expected
 
 

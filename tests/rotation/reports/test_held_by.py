@@ -54,7 +54,7 @@ def test_the_status_shows_a_hold(seen: Observation, word: str, says: str) -> Non
 
 def test_the_status_is_made_anew_when_a_freeze_ends() -> None:
     pools = (replace(POOL, freeze=NOW + MINUTE),)
-    assert status_of(POLICY, (POLICY,), pools, None, NOW).look_again == MINUTE
+    assert status_of(POLICY, (POLICY,), pools, None, NOW).resync_after == MINUTE
     assert status_of(POLICY, (POLICY,), pools, None, NOW + MINUTE).held_by == ()
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hooks.rotation.reports.pool_warnings import MOST_SHORT
+from hooks.rotation.reports.pool_warnings import MAX_SHORT_LEAD_EVENTS
 from tests.rotation.reports.test_gauges import decided
 from tests.support.scene import idle, where
 from tests.support.world import World, nodeclaim, policy
@@ -13,7 +13,7 @@ from tests.support.world import World, nodeclaim, policy
 def _events(world: World) -> dict[str, list[str]]:
     """Names of the Events by reason."""
     found: dict[str, list[str]] = {}
-    for event in decided(world).announcements:
+    for event in decided(world).events:
         found.setdefault(event.reason, []).append(event.name)
     return found
 
@@ -51,8 +51,8 @@ def test_of_a_crowd_with_short_leads_the_first_hundred_by_deadline_are_told() ->
         nodeclaim(f"brief-{number:03}", expireAfter=f"{40 * 60 - number}m") for number in range(150)
     ]
     world.nodes, world.pods = [], []
-    told = [event for event in decided(world).announcements if event.reason == "ShortLead"]
+    told = [event for event in decided(world).events if event.reason == "ShortLead"]
     # The one with the shortest life has the earliest deadline.
     expected = [f"brief-{number:03}" for number in range(149, 49, -1)]
-    assert ([event.regarding for event in told], MOST_SHORT) == (expected, 100)
+    assert ([event.regarding for event in told], MAX_SHORT_LEAD_EVENTS) == (expected, 100)
     assert decided(world).figures.short_lead == 150

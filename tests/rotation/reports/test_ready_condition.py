@@ -8,15 +8,15 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from hooks.rotation.model.codes import ObjectCode, fatal
-from hooks.rotation.model.objects import BrokenPolicy, Exclusion, Policy, Pool, Selector, Window
+from hooks.rotation.model.objects import Exclusion, InvalidPolicy, Policy, Pool, Selector, Window
 from hooks.rotation.reports.ready_condition import (
-    LONGEST_MESSAGE,
-    Ready,
+    MAX_MESSAGE_LENGTH,
+    PreviousCondition,
+    ReadyCondition,
     ReadyReason,
-    Shown,
-    Standing,
-    ready,
-    standing,
+    SelectedPools,
+    compute_ready_condition,
+    group_selected_pools,
 )
 
 
@@ -30,7 +30,7 @@ WED_SAT = (Window("Asia/Tokyo", frozenset({2, 5}), 120, 360),)
 API = Selector((("workload", "api"),))
 POLICY = Policy("api", API, WED_SAT)
 RIVAL = replace(POLICY, name="rival")
-BROKEN = BrokenPolicy(
+BROKEN = InvalidPolicy(
     "api", (fatal(ObjectCode.POLICY_INVALID, "spec.suspend must be true or false"),), API
 )
 POOL = Pool(
@@ -46,13 +46,15 @@ def named(*names: str) -> tuple[Pool, ...]:
 
 
 def judged(
-    policy: Policy | BrokenPolicy = POLICY,
-    *others: Policy | BrokenPolicy,
+    policy: Policy | InvalidPolicy = POLICY,
+    *others: Policy | InvalidPolicy,
     pools: tuple[Pool, ...] = (POOL,),
-    shown: Shown | None = None,
+    shown: PreviousCondition | None = None,
     now: datetime = NOW,
-) -> Ready:
-    return ready(standing(policy, (policy, *others), pools), shown, now)
+) -> ReadyCondition:
+    return compute_ready_condition(
+        group_selected_pools(policy, (policy, *others), pools), shown, now
+    )
 
 
 def test_a_standing_tells_what_is_won_contested_and_taken() -> None:
@@ -67,14 +69,14 @@ def test_a_standing_tells_what_is_won_contested_and_taken() -> None:
         replace(POOL, name="won-2"),
         replace(POOL, name="won-1"),
     )
-    assert standing(POLICY, (other, POLICY, special), pools) == Standing(
+    assert group_selected_pools(POLICY, (other, POLICY, special), pools) == SelectedPools(
         POLICY, (pools[4], pools[3]), ((pools[1], ("rival",)),), 1
     )
 
 
 def test_a_policy_without_a_readable_selector_stands_nowhere() -> None:
     blind = replace(BROKEN, selector=None)
-    assert standing(blind, (blind,), (POOL,)) == Standing(blind)
+    assert group_selected_pools(blind, (blind,), (POOL,)) == SelectedPools(blind)
 
 
 @pytest.mark.parametrize(
@@ -127,14 +129,14 @@ def test_an_accepted_policy_says_why_nothing_happens_all_the_same(
     policy: Policy, pools: tuple[Pool, ...], message: str
 ) -> None:
     accepted = judged(policy, pools=pools)
-    assert accepted == Ready(ReadyReason.ACCEPTED, message, NOW)
+    assert accepted == ReadyCondition(ReadyReason.ACCEPTED, message, NOW)
     assert accepted.status == "True"
 
 
 def test_a_policy_that_others_outrank_everywhere_says_so() -> None:
     special = replace(RIVAL, selector=Selector((("tier", "1"), ("workload", "api"))))
     pool = replace(POOL, labels={"workload": "api", "tier": "1"})
-    assert judged(POLICY, special, pools=(pool,)) == Ready(
+    assert judged(POLICY, special, pools=(pool,)) == ReadyCondition(
         ReadyReason.ACCEPTED,
         "valid and uncontested; more specific policies govern every NodePool that it selects",
         NOW,
@@ -143,7 +145,7 @@ def test_a_policy_that_others_outrank_everywhere_says_so() -> None:
 
 def test_a_tie_names_the_pool_and_the_rivals() -> None:
     tied = judged(POLICY, RIVAL, replace(RIVAL, name="another"))
-    assert tied == Ready(
+    assert tied == ReadyCondition(
         ReadyReason.CONFLICT,
         "NodePool api (also by another and rival) is selected with equally many constraints, so it "
         "is not rotated: give spec.nodePoolSelector of one policy one constraint more, or let the "
@@ -172,7 +174,7 @@ def test_a_broken_rival_makes_a_conflict_too() -> None:
 
 
 def test_invalid_goes_before_conflict() -> None:
-    assert judged(BROKEN, RIVAL) == Ready(
+    assert judged(BROKEN, RIVAL) == ReadyCondition(
         ReadyReason.INVALID, "spec.suspend must be true or false", NOW
     )
 
@@ -194,7 +196,7 @@ def test_of_many_problems_five_are_told() -> None:
 
 def test_a_message_stays_readable() -> None:
     endless = judged(replace(BROKEN, problems=(fatal(ObjectCode.POLICY_INVALID, "y" * 10_000),)))
-    assert len(endless.message) == LONGEST_MESSAGE
+    assert len(endless.message) == MAX_MESSAGE_LENGTH
 
 
 @pytest.mark.parametrize(
@@ -221,7 +223,7 @@ def test_a_message_stays_readable() -> None:
 def test_a_policy_that_can_not_work_for_any_pool_is_invalid(
     policy: Policy, message: str, pools: tuple[Pool, ...]
 ) -> None:
-    assert judged(policy, pools=pools) == Ready(ReadyReason.INVALID, message, NOW)
+    assert judged(policy, pools=pools) == ReadyCondition(ReadyReason.INVALID, message, NOW)
 
 
 def test_a_policy_that_can_not_work_for_a_pool_of_its_own_is_invalid_and_names_it() -> None:
@@ -240,21 +242,21 @@ def test_a_policy_that_can_not_work_for_a_pool_of_its_own_is_invalid_and_names_i
     ("shown", "policy", "since"),
     [
         (None, POLICY, NOW),
-        (Shown("True", BEFORE), POLICY, BEFORE),
-        (Shown("False", BEFORE), POLICY, NOW),
-        (Shown("Unknown", BEFORE), POLICY, NOW),
+        (PreviousCondition("True", BEFORE), POLICY, BEFORE),
+        (PreviousCondition("False", BEFORE), POLICY, NOW),
+        (PreviousCondition("Unknown", BEFORE), POLICY, NOW),
         (None, BROKEN, NOW),
-        (Shown("False", BEFORE), BROKEN, BEFORE),
-        (Shown("True", BEFORE), BROKEN, NOW),
-        (Shown("Unknown", BEFORE), BROKEN, NOW),
+        (PreviousCondition("False", BEFORE), BROKEN, BEFORE),
+        (PreviousCondition("True", BEFORE), BROKEN, NOW),
+        (PreviousCondition("Unknown", BEFORE), BROKEN, NOW),
     ],
 )
 def test_the_time_moves_with_the_status_alone(
-    shown: Shown | None, policy: Policy | BrokenPolicy, since: datetime
+    shown: PreviousCondition | None, policy: Policy | InvalidPolicy, since: datetime
 ) -> None:
     assert judged(policy, shown=shown).since == since
 
 
 def test_the_time_stays_while_only_reason_and_message_change() -> None:
-    shown = Shown("False", BEFORE)
+    shown = PreviousCondition("False", BEFORE)
     assert judged(POLICY, RIVAL, shown=shown).since == judged(BROKEN, shown=shown).since == BEFORE

@@ -11,8 +11,8 @@ from hooks import names
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.objects import Claim, Observation, Pool
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Announce
-from hooks.rotation.reports.request_completed import with_renewal
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.reports.request_completed import with_request_completed_event
 
 ASKED, STAMP, HOUR = datetime(2026, 11, 2, tzinfo=UTC), "2026-11-02T00:00:00Z", timedelta(hours=1)
 POOL = Pool("api", "uid", due_before=ASKED, last_rotation_at=ASKED + HOUR)
@@ -21,15 +21,15 @@ DONE = Observation(ASKED + 2 * HOUR, POOL, claims=(NEW,))
 IDLE = Decision(Step.IDLE, Reason.NO_CANDIDATE)
 
 
-def event(obs: Observation, decision: Decision = IDLE) -> Announce:
-    (write,) = with_renewal(obs, decision).writes
-    assert isinstance(write, Announce)
+def event(obs: Observation, decision: Decision = IDLE) -> EmitEvent:
+    (write,) = with_request_completed_event(obs, decision).writes
+    assert isinstance(write, EmitEvent)
     return write
 
 
 def test_it_is_told_and_remembered() -> None:
     assert (event(DONE).reason, event(DONE).warning) == ("RenewalCompleted", False)
-    assert with_renewal(DONE, IDLE).annotations == {names.RENEWED_BEFORE: STAMP}
+    assert with_request_completed_event(DONE, IDLE).annotations == {names.RENEWED_BEFORE: STAMP}
 
 
 def test_a_lost_answer_leads_to_the_same_event_and_a_new_request_to_another() -> None:
@@ -50,4 +50,4 @@ SILENT = {
 
 @pytest.mark.parametrize("why", SILENT)
 def test_nothing_is_told(why: str) -> None:
-    assert with_renewal(SILENT[why], IDLE) == IDLE
+    assert with_request_completed_event(SILENT[why], IDLE) == IDLE

@@ -10,8 +10,8 @@ import pytest
 
 from hooks.rotation.model.codes import ObjectCode, fatal
 from hooks.rotation.model.objects import (
-    BrokenPolicy,
     Exclusion,
+    InvalidPolicy,
     Malformed,
     Mode,
     Policy,
@@ -20,7 +20,7 @@ from hooks.rotation.model.objects import (
     Selector,
     Window,
 )
-from hooks.rotation.reports.ready_condition import Ready, ReadyReason
+from hooks.rotation.reports.ready_condition import ReadyCondition, ReadyReason
 from hooks.rotation.reports.status import Phase, PolicyStatus, PoolStatus, phase_of, status_of
 
 
@@ -35,7 +35,7 @@ ALWAYS = (Window("UTC", frozenset(range(7)), 0, 1440),)
 API = Selector((("workload", "api"),))
 POLICY = Policy("api", API, WED_SAT, generation=3)
 WRONG = fatal(ObjectCode.POLICY_INVALID, "spec.ageThreshold must be a text")
-BROKEN = BrokenPolicy("api", (WRONG,), API, generation=4)
+BROKEN = InvalidPolicy("api", (WRONG,), API, generation=4)
 POOL = Pool(
     "api",
     labels={"workload": "api"},
@@ -49,9 +49,9 @@ IDLE = PoolStatus("api", Phase.IDLE, None, A, 10)
 
 
 def status(
-    policy: Policy | BrokenPolicy = POLICY,
+    policy: Policy | InvalidPolicy = POLICY,
     *pools: Pool,
-    among: tuple[Policy | BrokenPolicy, ...] = (),
+    among: tuple[Policy | InvalidPolicy, ...] = (),
     now: datetime = NOW,
 ) -> PolicyStatus:
     return status_of(policy, (policy, *among), pools or (POOL,), None, now)
@@ -69,8 +69,8 @@ def test_a_whole_status() -> None:
             IDLE,
             PoolStatus("batch", Phase.SURGING, "batch-1", A, 10, utc("2026-11-27T18:30")),
         ),
-        ready=Ready(ReadyReason.ACCEPTED, "valid and uncontested", NOW),
-        look_again=HOUR,
+        ready=ReadyCondition(ReadyReason.ACCEPTED, "valid and uncontested", NOW),
+        resync_after=HOUR,
     )
 
 
@@ -112,7 +112,7 @@ def test_windows_change_at_their_edges_and_the_next_look_aims_at_them(
     now: str, look_again: timedelta, *, is_open: bool, opens: str
 ) -> None:
     told = status(now=utc(now))
-    assert (told.window_open, told.next_window, told.look_again) == (
+    assert (told.window_open, told.next_window, told.resync_after) == (
         is_open,
         utc(opens),
         look_again,
@@ -121,18 +121,18 @@ def test_windows_change_at_their_edges_and_the_next_look_aims_at_them(
 
 def test_a_window_that_never_closes_never_opens_next() -> None:
     told = status(replace(POLICY, windows=ALWAYS))
-    assert (told.window_open, told.next_window, told.look_again) == (True, None, HOUR)
+    assert (told.window_open, told.next_window, told.resync_after) == (True, None, HOUR)
 
 
 def test_an_exclusion_doesn_t_close_a_window_but_its_edges_are_looked_at() -> None:
     excluded = Exclusion(NOW - HOUR, NOW + timedelta(minutes=7))
     told = status(replace(POLICY, windows=ALWAYS, exclusions=(excluded,)))
-    assert (told.window_open, told.look_again) == (True, timedelta(minutes=7))
+    assert (told.window_open, told.resync_after) == (True, timedelta(minutes=7))
 
 
 def test_an_edge_of_a_far_century_is_no_reason_to_overflow() -> None:
     far = Exclusion(utc("9998-01-01"), utc("9999-01-01"))
-    assert status(replace(POLICY, windows=ALWAYS, exclusions=(far,))).look_again == HOUR
+    assert status(replace(POLICY, windows=ALWAYS, exclusions=(far,))).resync_after == HOUR
 
 
 def test_of_a_broken_policy_pools_are_told_without_figures_and_no_windows() -> None:
@@ -145,8 +145,8 @@ def test_of_a_broken_policy_pools_are_told_without_figures_and_no_windows() -> N
         window_open=None,
         next_window=None,
         pools=(PoolStatus("api", Phase.DRAINING, "api-1", last_rotation_at=NOW),),
-        ready=Ready(ReadyReason.INVALID, "spec.ageThreshold must be a text", NOW),
-        look_again=HOUR,
+        ready=ReadyCondition(ReadyReason.INVALID, "spec.ageThreshold must be a text", NOW),
+        resync_after=HOUR,
     )
 
 

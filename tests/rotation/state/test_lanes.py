@@ -10,9 +10,9 @@ import pytest
 
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.objects import BrokenPolicy
+from hooks.rotation.model.objects import InvalidPolicy
 from hooks.rotation.reports.status import status_of
-from hooks.rotation.state.annotations import merged
+from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import in_lane, lanes_of
 from hooks.sync.rotationpolicy import render
 from tests.support.world import NOW, Json, nodepool, policy
@@ -47,7 +47,10 @@ def test_each_lane_has_its_own_state_and_shares_the_pools() -> None:
 
 
 def test_of_stamps_the_latest_wins() -> None:
-    assert merged([{"at": "2026-02", "a": None}, {"at": "2026-01"}]) == {"at": "2026-02", "a": None}
+    assert merge_lane_changes([{"at": "2026-02", "a": None}, {"at": "2026-01"}]) == {
+        "at": "2026-02",
+        "a": None,
+    }
 
 
 def test_the_status_lists_the_lanes() -> None:
@@ -66,7 +69,7 @@ def test_recreate_is_serial_and_needs_no_room() -> None:
 
 @pytest.mark.parametrize("wrong", [0, 51, "2", True])
 def test_parallelism_has_bounds(wrong: object) -> None:
-    assert isinstance(parse_policy(policy(parallelism=wrong)), BrokenPolicy)
+    assert isinstance(parse_policy(policy(parallelism=wrong)), InvalidPolicy)
 
 
 @pytest.mark.parametrize(("budget", "held"), [

@@ -10,16 +10,21 @@ from hypothesis import strategies as st
 
 from hooks.rotation.model.objects import Resources
 from hooks.rotation.model.quantity import parse_quantity
-from hooks.rotation.successor.clamp import Clamp, ClampOutcome, Cut, clamp
+from hooks.rotation.successor.placeholder_size import (
+    ClampedResource,
+    ClampOutcome,
+    ClampResult,
+    clamp_requests,
+)
 
 
 def amounts(values: Mapping[str, str]) -> Resources:
     return {name: parse_quantity(text) for name, text in values.items()}
 
 
-def cut(resource: str, wanted: str, limit: str, band: str | None = None) -> Cut:
+def cut(resource: str, wanted: str, limit: str, band: str | None = None) -> ClampedResource:
     measured = None if band is None else parse_quantity(band)
-    return Cut(resource, parse_quantity(wanted), parse_quantity(limit), measured)
+    return ClampedResource(resource, parse_quantity(wanted), parse_quantity(limit), measured)
 
 
 PLANNED = {"cpu": "3770m", "memory": "14570Mi"}
@@ -31,44 +36,44 @@ ROWS: list[
         str,
         tuple[dict[str, str], dict[str, str], dict[str, str] | None, dict[str, str] | None],
         dict[str, str],
-        Clamp,
+        ClampResult,
     ]
 ] = [
     (
         "all fits: silent",
         ({"cpu": "1200m", "memory": "12600Mi"}, DAEMONS, PLANNED, ACTUAL),
         {"cpu": "1200m", "memory": "12600Mi"},
-        Clamp(),
+        ClampResult(),
     ),
     (
         "exactly fits: silent",
         ({"cpu": "3470m", "memory": "13488Mi"}, DAEMONS, PLANNED, ACTUAL),
         {"cpu": "3470m", "memory": "13488Mi"},
-        Clamp(),
+        ClampResult(),
     ),
     (
         "a node filled past the plan, within the band",
         ({"cpu": "1200m", "memory": "13600Mi"}, DAEMONS, PLANNED, ACTUAL),
         {"cpu": "1200m", "memory": "13488Mi"},
-        Clamp(ClampOutcome.CLAMPED, (cut("memory", "13600Mi", "13488Mi", "169Mi"),)),
+        ClampResult(ClampOutcome.CLAMPED, (cut("memory", "13600Mi", "13488Mi", "169Mi"),)),
     ),
     (
         "short by exactly the band",
         ({"memory": "13657Mi"}, DAEMONS, PLANNED, ACTUAL),
         {"memory": "13488Mi"},
-        Clamp(ClampOutcome.CLAMPED, (cut("memory", "13657Mi", "13488Mi", "169Mi"),)),
+        ClampResult(ClampOutcome.CLAMPED, (cut("memory", "13657Mi", "13488Mi", "169Mi"),)),
     ),
     (
         "short by more than the band",
         ({"memory": "13658Mi"}, DAEMONS, PLANNED, ACTUAL),
         {"memory": "13488Mi"},
-        Clamp(ClampOutcome.BAND_EXCEEDED, (cut("memory", "13658Mi", "13488Mi", "169Mi"),)),
+        ClampResult(ClampOutcome.BAND_EXCEEDED, (cut("memory", "13658Mi", "13488Mi", "169Mi"),)),
     ),
     (
         "each resource by itself; one beyond its band is enough",
         ({"cpu": "4", "memory": "13600Mi"}, DAEMONS, PLANNED, ACTUAL),
         {"cpu": "3470m", "memory": "13488Mi"},
-        Clamp(
+        ClampResult(
             ClampOutcome.BAND_EXCEEDED,
             (cut("cpu", "4", "3470m", "0"), cut("memory", "13600Mi", "13488Mi", "169Mi")),
         ),
@@ -77,37 +82,37 @@ ROWS: list[
         "a band that can't be measured explains nothing",
         ({"memory": "13600Mi"}, DAEMONS, PLANNED, None),
         {"memory": "13488Mi"},
-        Clamp(ClampOutcome.BAND_EXCEEDED, (cut("memory", "13600Mi", "13488Mi"),)),
+        ClampResult(ClampOutcome.BAND_EXCEEDED, (cut("memory", "13600Mi", "13488Mi"),)),
     ),
     (
         "a Node that doesn't report the resource",
         ({"memory": "13600Mi"}, DAEMONS, PLANNED, {"cpu": "3770m"}),
         {"memory": "13488Mi"},
-        Clamp(ClampOutcome.BAND_EXCEEDED, (cut("memory", "13600Mi", "13488Mi"),)),
+        ClampResult(ClampOutcome.BAND_EXCEEDED, (cut("memory", "13600Mi", "13488Mi"),)),
     ),
     (
         "a Node smaller than planned",
         ({"memory": "13600Mi"}, DAEMONS, PLANNED, {"memory": "14000Mi"}),
         {"memory": "13488Mi"},
-        Clamp(ClampOutcome.BAND_EXCEEDED, (cut("memory", "13600Mi", "13488Mi", "-570Mi"),)),
+        ClampResult(ClampOutcome.BAND_EXCEEDED, (cut("memory", "13600Mi", "13488Mi", "-570Mi"),)),
     ),
     (
         "no allocatable: no clamp",
         ({"memory": "99Gi"}, DAEMONS, None, ACTUAL),
         {"memory": "99Gi"},
-        Clamp(),
+        ClampResult(),
     ),
     (
         "an empty allocatable: no clamp",
         ({"memory": "99Gi"}, DAEMONS, {}, ACTUAL),
         {"memory": "99Gi"},
-        Clamp(),
+        ClampResult(),
     ),
     (
         "a resource that Karpenter knows nothing of stays",
         ({"cpu": "1", "nvidia.com/gpu": "2"}, DAEMONS, PLANNED, ACTUAL),
         {"cpu": "1", "nvidia.com/gpu": "2"},
-        Clamp(),
+        ClampResult(),
     ),
     (
         "daemons take all: refused, the full sum stays",
@@ -118,21 +123,21 @@ ROWS: list[
             None,
         ),
         {"cpu": "4", "memory": "500Mi"},
-        Clamp(ClampOutcome.REFUSED, (cut("cpu", "4", "2"), cut("memory", "500Mi", "0"))),
+        ClampResult(ClampOutcome.REFUSED, (cut("cpu", "4", "2"), cut("memory", "500Mi", "0"))),
     ),
     (
         "daemons take more than all: the limit is zero, not less",
         ({"memory": "500Mi"}, {"memory": "1500Mi"}, {"memory": "1000Mi"}, {"memory": "1000Mi"}),
         {"memory": "500Mi"},
-        Clamp(ClampOutcome.REFUSED, (cut("memory", "500Mi", "0", "0"),)),
+        ClampResult(ClampOutcome.REFUSED, (cut("memory", "500Mi", "0", "0"),)),
     ),
     (
         "an exhausted resource that nobody wants refuses nothing",
         ({"cpu": "4"}, DAEMONS, {"cpu": "3770m", "memory": "1000Mi"}, {"cpu": "4300m"}),
         {"cpu": "3470m"},
-        Clamp(ClampOutcome.CLAMPED, (cut("cpu", "4", "3470m", "530m"),)),
+        ClampResult(ClampOutcome.CLAMPED, (cut("cpu", "4", "3470m", "530m"),)),
     ),
-    ("nothing wanted", ({}, DAEMONS, PLANNED, ACTUAL), {}, Clamp()),
+    ("nothing wanted", ({}, DAEMONS, PLANNED, ACTUAL), {}, ClampResult()),
 ]
 
 
@@ -142,10 +147,10 @@ ROWS: list[
 def test_clamp(
     given_: tuple[dict[str, str], dict[str, str], dict[str, str] | None, dict[str, str] | None],
     requests: dict[str, str],
-    outcome: Clamp,
+    outcome: ClampResult,
 ) -> None:
     wanted, daemons, planned, actual = given_
-    assert clamp(
+    assert clamp_requests(
         amounts(wanted),
         amounts(daemons),
         None if planned is None else amounts(planned),
@@ -167,7 +172,7 @@ resources = st.dictionaries(
 def test_the_placeholder_never_exceeds_the_limit_nor_the_need(
     wanted: Resources, daemons: Resources, planned: Resources, actual: Resources
 ) -> None:
-    requests, outcome = clamp(wanted, daemons, planned, actual)
+    requests, outcome = clamp_requests(wanted, daemons, planned, actual)
     assert requests.keys() == wanted.keys()
     if outcome.outcome is ClampOutcome.REFUSED:
         assert requests == wanted

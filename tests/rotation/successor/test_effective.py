@@ -11,13 +11,13 @@ from hypothesis import strategies as st
 
 from hooks.rotation.model.objects import Container, Pod, Requirement, Resources
 from hooks.rotation.model.quantity import parse_quantity
-from hooks.rotation.successor.effective import (
-    Census,
-    Skipped,
+from hooks.rotation.successor.pod_requests import (
+    PodCounts,
+    PodSkipReason,
     daemon_overhead,
     effective_requests,
+    pod_skip_reason,
     reschedulable_requests,
-    why_skipped,
 )
 
 HOST = "kubernetes.io/hostname"
@@ -188,55 +188,59 @@ COUNTED = [
     ("a ReplicaSet's", Pod("p", controller_kind="ReplicaSet"), None),
     ("a StatefulSet's", Pod("p", controller_kind="StatefulSet"), None),
     ("a do-not-disrupt Pod", Pod("p", do_not_disrupt="true"), None),
-    ("our placeholder", Pod("p", surge_for="claim-a"), Skipped.PLACEHOLDER),
-    ("a DaemonSet's", Pod("p", controller_kind="DaemonSet"), Skipped.DAEMON_SET),
-    ("a mirror Pod", Pod("p", mirror=True), Skipped.MIRROR),
-    ("a static Pod", Pod("p", controller_kind="Node"), Skipped.MIRROR),
-    ("succeeded", Pod("p", phase="Succeeded"), Skipped.FINISHED),
-    ("failed", Pod("p", phase="Failed"), Skipped.FINISHED),
+    ("our placeholder", Pod("p", surge_for="claim-a"), PodSkipReason.PLACEHOLDER),
+    ("a DaemonSet's", Pod("p", controller_kind="DaemonSet"), PodSkipReason.DAEMON_SET),
+    ("a mirror Pod", Pod("p", mirror=True), PodSkipReason.MIRROR),
+    ("a static Pod", Pod("p", controller_kind="Node"), PodSkipReason.MIRROR),
+    ("succeeded", Pod("p", phase="Succeeded"), PodSkipReason.FINISHED),
+    ("failed", Pod("p", phase="Failed"), PodSkipReason.FINISHED),
     (
         "a failed Pod of a StatefulSet",
         Pod("p", phase="Failed", controller_kind="StatefulSet"),
-        Skipped.FINISHED,
+        PodSkipReason.FINISHED,
     ),
-    ("terminating", Pod("p", deleting=True), Skipped.TERMINATING),
+    ("terminating", Pod("p", deleting=True), PodSkipReason.TERMINATING),
     (
         "terminating, of a ReplicaSet",
         Pod("p", deleting=True, controller_kind="ReplicaSet"),
-        Skipped.TERMINATING,
+        PodSkipReason.TERMINATING,
     ),
     ("terminating, of a StatefulSet", Pod("p", deleting=True, controller_kind="StatefulSet"), None),
-    ("a node selector for the host", Pod("p", node_selector={HOST: "n1"}), Skipped.NODE_PINNED),
+    (
+        "a node selector for the host",
+        Pod("p", node_selector={HOST: "n1"}),
+        PodSkipReason.NODE_PINNED,
+    ),
     ("a node selector for a zone", Pod("p", node_selector={ZONE: "a"}), None),
     (
         "In one host",
         Pod("p", required_node_terms=(term((HOST, "In", ("n1",))),)),
-        Skipped.NODE_PINNED,
+        PodSkipReason.NODE_PINNED,
     ),
     (
         "In one node by its name",
         Pod("p", required_node_terms=(term(("metadata.name", "In", ("n1",))),)),
-        Skipped.NODE_PINNED,
+        PodSkipReason.NODE_PINNED,
     ),
     (
         "In one host and in a zone",
         Pod("p", required_node_terms=(term((ZONE, "In", ("a",)), (HOST, "In", ("n1",))),)),
-        Skipped.NODE_PINNED,
+        PodSkipReason.NODE_PINNED,
     ),
     (
         "the same host in both terms",
         Pod("p", required_node_terms=(term((HOST, "In", ("n1",))), term((HOST, "In", ("n1",))))),
-        Skipped.NODE_PINNED,
+        PodSkipReason.NODE_PINNED,
     ),
     (
         "the same host twice in one term, once among others",
         Pod("p", required_node_terms=(term((HOST, "In", ("n1", "n2")), (HOST, "In", ("n1",))),)),
-        Skipped.NODE_PINNED,
+        PodSkipReason.NODE_PINNED,
     ),
     (
         "an empty term matches nothing and frees nobody",
         Pod("p", required_node_terms=((), term((HOST, "In", ("n1",))))),
-        Skipped.NODE_PINNED,
+        PodSkipReason.NODE_PINNED,
     ),
     ("In two hosts", Pod("p", required_node_terms=(term((HOST, "In", ("n1", "n2"))),)), None),
     (
@@ -258,8 +262,8 @@ COUNTED = [
 @pytest.mark.parametrize(
     ("pod", "expected"), [row[1:] for row in COUNTED], ids=[r[0] for r in COUNTED]
 )
-def test_which_pods_need_room_elsewhere(pod: Pod, expected: Skipped | None) -> None:
-    assert why_skipped(pod) == expected
+def test_which_pods_need_room_elsewhere(pod: Pod, expected: PodSkipReason | None) -> None:
+    assert pod_skip_reason(pod) == expected
 
 
 def test_the_sum_takes_only_those_pods_and_the_census_tells_of_all() -> None:
@@ -276,27 +280,27 @@ def test_the_sum_takes_only_those_pods_and_the_census_tells_of_all() -> None:
         Pod("pinned", containers=one_cpu, node_selector={HOST: "n1"}),
         Pod("other-surge", containers=one_cpu, surge_for="claim-b"),
     )
-    census = Census(
+    census = PodCounts(
         3,
         (
-            (Skipped.DAEMON_SET, 2),
-            (Skipped.FINISHED, 1),
-            (Skipped.MIRROR, 1),
-            (Skipped.NODE_PINNED, 1),
-            (Skipped.PLACEHOLDER, 1),
-            (Skipped.TERMINATING, 1),
+            (PodSkipReason.DAEMON_SET, 2),
+            (PodSkipReason.FINISHED, 1),
+            (PodSkipReason.MIRROR, 1),
+            (PodSkipReason.NODE_PINNED, 1),
+            (PodSkipReason.PLACEHOLDER, 1),
+            (PodSkipReason.TERMINATING, 1),
         ),
     )
     assert reschedulable_requests(pods) == (amounts({"cpu": "1750m", "memory": "1124Mi"}), census)
 
 
 def test_an_empty_node_needs_nothing() -> None:
-    assert reschedulable_requests(()) == ({}, Census())
+    assert reschedulable_requests(()) == ({}, PodCounts())
 
 
 def test_a_sum_of_zero_is_no_request() -> None:
     pods = (Pod("p", containers=(asks(cpu="0", memory="1Mi"),)),)
-    assert reschedulable_requests(pods) == (amounts({"memory": "1Mi"}), Census(1))
+    assert reschedulable_requests(pods) == (amounts({"memory": "1Mi"}), PodCounts(1))
 
 
 def test_daemon_overhead_is_that_of_daemons_that_hold_room() -> None:
@@ -337,5 +341,5 @@ def test_the_sum_is_exact_and_the_order_of_pods_is_of_no_matter(
     total, census = reschedulable_requests(pods)
     assert reschedulable_requests(shuffled) == (total, census)
     assert census.counted + sum(count for _, count in census.skipped) == len(pods)
-    singly = [effective_requests(pod).get("cpu", 0) for pod in pods if why_skipped(pod) is None]
+    singly = [effective_requests(pod).get("cpu", 0) for pod in pods if pod_skip_reason(pod) is None]
     assert total.get("cpu", 0) == sum(singly)

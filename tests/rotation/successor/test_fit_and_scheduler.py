@@ -12,8 +12,8 @@ from random import Random
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.storage import parse_volume, parse_volume_limits
 from hooks.rotation.model.objects import Node, Pod
-from hooks.rotation.successor.caveats import caveat
-from hooks.rotation.successor.fit import Host, misfit
+from hooks.rotation.successor.node_fit import Host, first_fit_failure
+from hooks.rotation.successor.scheduling_warnings import pending_pod_warning
 from simulator.cluster.scheduling.podaffinity import affinity_terms
 from simulator.cluster.scheduling.snapshot import NAMESPACE_NAME, Snapshot
 from simulator.cluster.scheduling.volumes import Volumes
@@ -115,7 +115,10 @@ class Move:
         there, limits = list(map(read, self.there)), parse_volume_limits(self.drivers)
         host = Host(parse_node(self.host), there, limits)
         movers, old = list(map(read, self.movers)), parse_node(self.old)
-        return misfit(movers, old, host) is None and caveat(old, movers, self) is None
+        return (
+            first_fit_failure(movers, old, host) is None
+            and pending_pod_warning(old, movers, self) is None
+        )
 
     def all_nodes(self) -> tuple[Node, ...]:
         return parse_node(self.old), parse_node(self.host)

@@ -8,7 +8,7 @@ import pytest
 
 from hooks.rotation.model.objects import Pool, Resources
 from hooks.rotation.model.quantity import parse_quantity
-from hooks.rotation.successor.headroom import headroom
+from hooks.rotation.successor.nodepool_limits import exceeded_limits
 
 
 def amounts(values: Mapping[str, str]) -> Resources:
@@ -64,4 +64,4 @@ def test_headroom(
     expected: tuple[str, ...],
 ) -> None:
     pool = Pool("api", limits=amounts(limits), used=amounts(used))
-    assert headroom(pool, amounts(requests)) == expected
+    assert exceeded_limits(pool, amounts(requests)) == expected

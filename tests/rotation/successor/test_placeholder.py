@@ -27,15 +27,15 @@ from hooks.rotation.model.objects import (
     Toleration,
 )
 from hooks.rotation.model.quantity import parse_quantity
-from hooks.rotation.successor.clamp import Clamp, ClampOutcome, Cut
-from hooks.rotation.successor.effective import Census, Skipped
 from hooks.rotation.successor.placeholder import (
     Placeholder,
-    Surroundings,
-    build,
+    PlaceholderContext,
+    build_placeholder,
     label_value,
-    name_of,
+    placeholder_name_for,
 )
+from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
+from hooks.rotation.successor.pod_requests import PodCounts, PodSkipReason
 
 DNS_SUBDOMAIN = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
 LABEL_VALUE = re.compile(r"([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?")
@@ -95,13 +95,13 @@ def make(
     node: Node = NODE,
     near_deadline_hosts: tuple[str, ...] = (),
 ) -> Placeholder:
-    built = build(
+    built = build_placeholder(
         pool,
         policy,
         claim,
         node,
         pods,
-        Surroundings(near_deadline_hosts),
+        PlaceholderContext(near_deadline_hosts),
         namespace="node-rotation-system",
         image="registry.example/pause:3.10",
     )
@@ -225,9 +225,9 @@ def test_the_whole_placeholder() -> None:
     assert placeholder == Placeholder(
         manifest=WHOLE,
         requests=amounts({"cpu": "1750m", "memory": "3Gi"}),
-        clamped=Clamp(),
-        census=Census(2, ((Skipped.DAEMON_SET, 1),)),
-        given_up=(),
+        clamped=ClampResult(),
+        census=PodCounts(2, ((PodSkipReason.DAEMON_SET, 1),)),
+        dropped_keys=(),
     )
 
 
@@ -242,9 +242,11 @@ def test_the_size_is_clamped_to_what_karpenter_plans_less_the_daemons() -> None:
         workload("web", {"cpu": "3715m", "memory": "1Gi"}),
         workload("agent", {"cpu": "200m"}, controller="DaemonSet"),
     )
-    short = Cut("cpu", parse_quantity("3715m"), parse_quantity("3700m"), parse_quantity("20m"))
+    short = ClampedResource(
+        "cpu", parse_quantity("3715m"), parse_quantity("3700m"), parse_quantity("20m")
+    )
     assert placeholder.requests == amounts({"cpu": "3700m", "memory": "1Gi"})
-    assert placeholder.clamped == Clamp(ClampOutcome.CLAMPED, (short,))
+    assert placeholder.clamped == ClampResult(ClampOutcome.CLAMPED, (short,))
     assert container_of(placeholder)["resources"] == {
         "requests": {"cpu": "3700m", "memory": "1073741824"}
     }
@@ -317,7 +319,7 @@ def test_a_pool_and_a_node_that_say_nothing() -> None:
         "securityContext",
         "containers",
     ]
-    assert bare.given_up == ()
+    assert bare.dropped_keys == ()
 
 
 def test_a_node_without_the_label_is_avoided_by_its_name() -> None:
@@ -337,7 +339,7 @@ def test_a_key_that_the_pool_no_longer_allows_is_named_also_when_it_is_only_pref
         ),
     )
     placeholder = make(pool=pool)
-    assert placeholder.given_up == (
+    assert placeholder.dropped_keys == (
         "topology.kubernetes.io/zone",
         "node.kubernetes.io/instance-type",
     )
@@ -361,19 +363,19 @@ def test_tolerations_come_once_for_each_taint() -> None:
     ],
 )
 def test_the_name_is_the_claims_behind_a_prefix(claim: str, name: str) -> None:
-    assert name_of(claim) == name
+    assert placeholder_name_for(claim) == name
 
 
 def test_a_long_name_is_cut_and_hashed() -> None:
     # Pinned, since another version has to find the same Pod: SHA-256 of the claim's name.
-    name = name_of("x" * 235)
+    name = placeholder_name_for("x" * 235)
     assert name == "noderotation-surge-" + "x" * 225 + "-7b03ee1b"
     assert len(name) == 253
-    assert name_of("x" * 234 + "y") != name
+    assert placeholder_name_for("x" * 234 + "y") != name
 
 
 def test_a_cut_leaves_no_dot_before_the_hash() -> None:
-    name = name_of("x" * 223 + ".-" + "y" * 28)
+    name = placeholder_name_for("x" * 223 + ".-" + "y" * 28)
     assert re.fullmatch("noderotation-surge-x{223}-[0-9a-f]{8}", name)
 
 
@@ -389,7 +391,7 @@ claim_names = st.lists(parts, min_size=1, max_size=20).map(lambda each: ".".join
 
 @given(claim_names.map(lambda name: name.rstrip("-.")))
 def test_names_and_labels_are_valid_whatever_the_claim_is_called(claim: str) -> None:
-    name, label = name_of(claim), label_value(claim)
+    name, label = placeholder_name_for(claim), label_value(claim)
     assert len(name) <= 253
     assert DNS_SUBDOMAIN.fullmatch(name)
     assert len(label) <= 63

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks.rotation.model.objects import Claim, Requirement
-from hooks.rotation.successor.requirements import given_up, resolve
+from hooks.rotation.successor.requirements import requirements_matching_node, unmatchable_keys
 
 ZONE = "topology.kubernetes.io/zone"
 ARCH = "kubernetes.io/arch"
@@ -184,8 +184,8 @@ def test_a_key_is_replicated_or_unknown(
     of_pool: list[Requirement],
     expected: list[Requirement],
 ) -> None:
-    assert resolve((RACK,), claim(*of_claim), labels, of_pool) == tuple(expected)
-    assert given_up((RACK,), claim(*of_claim), labels, of_pool) == ()
+    assert requirements_matching_node((RACK,), claim(*of_claim), labels, of_pool) == tuple(expected)
+    assert unmatchable_keys((RACK,), claim(*of_claim), labels, of_pool) == ()
 
 
 GIVEN_UP: list[tuple[str, list[Requirement], dict[str, str], list[Requirement]]] = [
@@ -217,20 +217,20 @@ GIVEN_UP: list[tuple[str, list[Requirement], dict[str, str], list[Requirement]]]
 def test_a_key_that_the_pool_no_longer_allows_is_left_out_and_named(
     of_claim: list[Requirement], labels: dict[str, str], of_pool: list[Requirement]
 ) -> None:
-    assert resolve((RACK,), claim(*of_claim), labels, of_pool) == ()
-    assert given_up((RACK,), claim(*of_claim), labels, of_pool) == (RACK,)
+    assert requirements_matching_node((RACK,), claim(*of_claim), labels, of_pool) == ()
+    assert unmatchable_keys((RACK,), claim(*of_claim), labels, of_pool) == (RACK,)
 
 
 def test_keys_come_in_their_order_each_once() -> None:
     labels = {ZONE: "a", ARCH: "arm64", TYPE: "spot", CPU: "4"}
     pool = (req(CPU, "Gt", "8"), req(ARCH, "In", "arm64", "amd64"))
     keys = (ZONE, CPU, ARCH, RACK, TYPE, ZONE)
-    assert resolve(keys, claim(), labels, pool) == (
+    assert requirements_matching_node(keys, claim(), labels, pool) == (
         req(ZONE, "In", "a"),
         req(ARCH, "In", "arm64"),
         req(TYPE, "In", "spot"),
     )
-    assert given_up(keys, claim(), labels, pool) == (CPU,)
+    assert unmatchable_keys(keys, claim(), labels, pool) == (CPU,)
 
 
 RESTRICTED = [
@@ -250,15 +250,15 @@ UNRESTRICTED = [
 
 @pytest.mark.parametrize("key", RESTRICTED)
 def test_a_label_that_karpenter_lets_no_pod_ask_for_is_given_up(key: str) -> None:
-    assert resolve((key,), claim(), {key: "v"}, ()) == ()
-    assert given_up((key,), claim(), {key: "v"}, ()) == (key,)
-    assert given_up((key,), claim(), {}, ()) == ()
+    assert requirements_matching_node((key,), claim(), {key: "v"}, ()) == ()
+    assert unmatchable_keys((key,), claim(), {key: "v"}, ()) == (key,)
+    assert unmatchable_keys((key,), claim(), {}, ()) == ()
 
 
 @pytest.mark.parametrize("key", UNRESTRICTED)
 def test_any_other_label_is_replicated(key: str) -> None:
-    assert resolve((key,), claim(), {key: "v"}, ()) == (req(key, "In", "v"),)
-    assert given_up((key,), claim(), {key: "v"}, ()) == ()
+    assert requirements_matching_node((key,), claim(), {key: "v"}, ()) == (req(key, "In", "v"),)
+    assert unmatchable_keys((key,), claim(), {key: "v"}, ()) == ()
 
 
 VALUES = ["0", "1", "2", "3", "4", "5", "16", "a", "b"]
@@ -305,7 +305,7 @@ def test_exactly_what_node_and_pool_allow_is_admitted(
     of_claim: list[Requirement], of_pool: list[Requirement], label: str | None
 ) -> None:
     labels = {} if label is None else {RACK: label}
-    resolved = resolve((RACK,), claim(*of_claim), labels, of_pool)
+    resolved = requirements_matching_node((RACK,), claim(*of_claim), labels, of_pool)
     of_node = [req(RACK, "In", label)] if label is not None else of_claim
     says_a_value = any(each.operator not in {"NotIn", "Exists"} for each in of_node)
     expected = {
@@ -318,4 +318,4 @@ def test_exactly_what_node_and_pool_allow_is_admitted(
         assert {each.operator for each in resolved} <= {"In", "NotIn", "Gt", "Lt"}
     else:
         assert expected == set()
-        assert given_up((RACK,), claim(*of_claim), labels, of_pool) == (RACK,)
+        assert unmatchable_keys((RACK,), claim(*of_claim), labels, of_pool) == (RACK,)

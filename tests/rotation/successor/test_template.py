@@ -21,9 +21,9 @@ from hooks.rotation.model.objects import (
     Selector,
     Volume,
 )
-from hooks.rotation.successor.demands import demands
-from hooks.rotation.successor.requirements import given_up
-from hooks.rotation.successor.template import cores, unfit_template
+from hooks.rotation.successor.pod_constraints import combine_pod_constraints
+from hooks.rotation.successor.requirements import unmatchable_keys
+from hooks.rotation.successor.template_checks import cpu_count_range, find_template_problem
 
 CPU, ZONE, ARCH = "karpenter.k8s.aws/instance-cpu", names.ZONE_LABEL, names.ARCH_LABEL
 ZONE_ID = "topology.k8s.aws/zone-id"
@@ -48,7 +48,7 @@ def pool(*texts: str) -> Pool:
     ],
 )
 def test_processors(texts: list[str], found: tuple[int | None, int | None]) -> None:
-    assert cores(pool(*texts)) == found
+    assert cpu_count_range(pool(*texts)) == found
 
 
 @pytest.mark.parametrize(
@@ -66,9 +66,9 @@ def test_nodes_that_have_become_smaller(cpus: list[int], mode: Mode, why: str) -
         Pod(f"web-{n}", "shop", containers=(Container({"cpu": Fraction(cpu)}),))
         for n, cpu in enumerate(cpus)
     ]
-    assert (unfit_template(pool(f"{CPU} In 2 4"), OLD, pods, mode, tuple) or "").partition(",")[
-        0
-    ] == why
+    assert (find_template_problem(pool(f"{CPU} In 2 4"), OLD, pods, mode, tuple) or "").partition(
+        ","
+    )[0] == why
 
 
 @pytest.mark.parametrize(
@@ -84,9 +84,9 @@ def test_nodes_that_have_become_smaller(cpus: list[int], mode: Mode, why: str) -
 def test_a_static_pool_heeds_no_pod(key: str, texts: list[str], *, certain: bool) -> None:
     pods, dynamic = [Pod("db", node_selector={key: OLD.labels[key]})], pool(*texts)
     static = replace(dynamic, static=True)
-    assert (unfit_template(static, OLD, pods, Mode.RECREATE, tuple) is None) is certain
-    assert unfit_template(static, OLD, pods, Mode.FALLBACK, tuple) is None
-    assert unfit_template(dynamic, OLD, pods, Mode.RECREATE, tuple) is None
+    assert (find_template_problem(static, OLD, pods, Mode.RECREATE, tuple) is None) is certain
+    assert find_template_problem(static, OLD, pods, Mode.FALLBACK, tuple) is None
+    assert find_template_problem(dynamic, OLD, pods, Mode.RECREATE, tuple) is None
 
 
 def asking(name: str, cpu: int, kind: str = "") -> Pod:
@@ -109,14 +109,14 @@ def in_any_of(*zones: str) -> Pod:
 )
 def test_a_static_pool_brings_one_node_in_any_zone(pods: list[Pod], *, fits: bool) -> None:
     static = replace(pool(f"{ZONE} In a b", f"{CPU} In 4"), static=True)
-    assert (unfit_template(static, OLD, pods, Mode.RECREATE, tuple) is None) is fits
+    assert (find_template_problem(static, OLD, pods, Mode.RECREATE, tuple) is None) is fits
 
 
 @pytest.mark.parametrize("mode", list(Mode))
 def test_a_new_daemon_set_takes_its_share_first(mode: Mode) -> None:
     same, pods = pool(f"{CPU} In 8"), [asking("db", 7)]
-    assert unfit_template(same, OLD, pods, mode, tuple) is None
-    why = unfit_template(same, OLD, pods, mode, lambda: [asking("agent", 2, "DaemonSet")])
+    assert find_template_problem(same, OLD, pods, mode, tuple) is None
+    why = find_template_problem(same, OLD, pods, mode, lambda: [asking("agent", 2, "DaemonSet")])
     assert "needs 7 cpu, and a new node has less than 6" in str(why)
 
 
@@ -124,15 +124,15 @@ def test_a_new_daemon_set_takes_its_share_first(mode: Mode) -> None:
 def test_an_instance_type_is_of_one_family(families: str, *, fits: bool) -> None:
     wish = {TYPE: "c5.large"}
     old, pods = replace(OLD, labels={**wish, FAMILY: "c5"}), [Pod("db", node_selector=wish)]
-    why = unfit_template(pool(f"{FAMILY} In {families}"), old, pods, Mode.SURGE, tuple)
+    why = find_template_problem(pool(f"{FAMILY} In {families}"), old, pods, Mode.SURGE, tuple)
     assert (why is None) is fits
 
 
 def test_only_a_template_gives_the_label_of_a_node_group() -> None:
     key = "eks.amazonaws.com/nodegroup"
     pods = [Pod("db", node_selector={key: "x"})]
-    assert unfit_template(pool(f"{key} In x"), OLD, pods, Mode.SURGE, tuple) is None
-    assert key in str(unfit_template(pool(), OLD, pods, Mode.SURGE, tuple))
+    assert find_template_problem(pool(f"{key} In x"), OLD, pods, Mode.SURGE, tuple) is None
+    assert key in str(find_template_problem(pool(), OLD, pods, Mode.SURGE, tuple))
 
 
 @pytest.mark.parametrize(
@@ -141,7 +141,9 @@ def test_only_a_template_gives_the_label_of_a_node_group() -> None:
 def test_alternatives_are_asked_for_in_turn_where_all_agree(
     others: str, turn: int, zone: str
 ) -> None:
-    found = demands(pool(), OLD, [in_any_of("b", "a"), in_any_of(*others)], turn=turn)
+    found = combine_pod_constraints(
+        pool(), OLD, [in_any_of("b", "a"), in_any_of(*others)], turn=turn
+    )
     assert found == {ZONE: (Requirement(ZONE, "In", (zone,)),)}
 
 
@@ -150,10 +152,10 @@ def test_a_zone_has_one_id(needed: str, ruled: str) -> None:
     old = replace(OLD, labels={ZONE: "a", ZONE_ID: "az1"})
     pods = [Pod("db", node_selector={needed: old.labels[needed]})]
     same, other = (pool(f"{ruled} In {value}") for value in (old.labels[ruled], "other"))
-    assert unfit_template(same, old, pods, Mode.SURGE, tuple) is None
-    assert f"whose {ruled} is" in str(unfit_template(other, old, pods, Mode.SURGE, tuple))
+    assert find_template_problem(same, old, pods, Mode.SURGE, tuple) is None
+    assert f"whose {ruled} is" in str(find_template_problem(other, old, pods, Mode.SURGE, tuple))
     claim = Claim("old", "uid", datetime(2026, 1, 1, tzinfo=UTC))
-    assert given_up([needed], claim, old.labels, other.requirements) == (needed,)
+    assert unmatchable_keys([needed], claim, old.labels, other.requirements) == (needed,)
 
 
 @pytest.mark.parametrize(
@@ -170,7 +172,7 @@ def test_only_a_successor_shows_the_labels_of_another_type(
     mode: Mode, allowed: list[str], *, refused: bool
 ) -> None:
     old = replace(OLD, labels={TYPE: "g5.xlarge", GPU: "a10g"})
-    why = unfit_template(
+    why = find_template_problem(
         pool(*allowed), old, [Pod("train", node_selector={GPU: "a10g"})], mode, tuple
     )
     assert (f"depend on {GPU}, here a10g" in str(why)) is refused
@@ -181,14 +183,16 @@ def test_the_volume_of_a_pod_that_names_its_node_counts(*, local: bool) -> None:
     here = ((Requirement(names.HOSTNAME_LABEL, "In", ("old",)),),)
     volume = Volume("data", node_terms=here if local else ())
     pods = [Pod("osd", node_selector={names.HOSTNAME_LABEL: "old"}, volumes=(volume,))]
-    assert ("volume data" in str(unfit_template(pool(), OLD, pods, Mode.SURGE, tuple))) is local
+    assert (
+        "volume data" in str(find_template_problem(pool(), OLD, pods, Mode.SURGE, tuple))
+    ) is local
 
 
 def test_a_pod_needs_its_neighbour_to_move_with_it() -> None:
     term = PodTerm(names.HOSTNAME_LABEL, Selector((("app", "cache"),)), ("shop",))
     web, cache = Pod("web", "shop", affinity=(term,)), Pod("cache", "shop", labels={"app": "cache"})
-    assert unfit_template(pool(), OLD, [web, cache], Mode.SURGE, tuple) is None
-    assert "runs elsewhere" in str(unfit_template(pool(), OLD, [web], Mode.SURGE, tuple))
+    assert find_template_problem(pool(), OLD, [web, cache], Mode.SURGE, tuple) is None
+    assert "runs elsewhere" in str(find_template_problem(pool(), OLD, [web], Mode.SURGE, tuple))
 
 
 @pytest.mark.parametrize(
@@ -202,7 +206,7 @@ def test_a_pod_needs_its_neighbour_to_move_with_it() -> None:
 def test_a_pod_that_takes_nearly_any_type_keeps_no_node(wish: str, *, refused: bool) -> None:
     old = replace(OLD, labels={TYPE: "m5.large", ARCH: "amd64", FAMILY: "m5"})
     pods = [Pod("dns", required_node_terms=(pool(wish).requirements,))]
-    why = unfit_template(pool(f"{FAMILY} In m6i"), old, pods, Mode.RECREATE, tuple)
+    why = find_template_problem(pool(f"{FAMILY} In m6i"), old, pods, Mode.RECREATE, tuple)
     assert (why is not None) is refused
 
 
@@ -210,4 +214,4 @@ def test_a_label_of_the_user_is_no_property_of_an_instance_type() -> None:
     group = "example.com/instance-group"
     old = replace(OLD, labels={TYPE: "m5.large", group: "blue"})
     pods = [Pod("db", node_selector={TYPE: "m5.large"})]
-    assert unfit_template(pool(f"{group} In green"), old, pods, Mode.SURGE, tuple) is None
+    assert find_template_problem(pool(f"{group} In green"), old, pods, Mode.SURGE, tuple) is None

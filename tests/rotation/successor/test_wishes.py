@@ -8,14 +8,14 @@ from fractions import Fraction
 import pytest
 
 from hooks import names
-from hooks.protocol.core import parse_any_pod
+from hooks.protocol.core import parse_pod_leniently
 from hooks.protocol.storage import parse_volume
 from hooks.rotation.model.objects import Node, Pod, Pool, Requirement, Taint, Volume
-from hooks.rotation.model.reader import Unanswered
-from hooks.rotation.successor.caveats import caveat
-from hooks.rotation.successor.demands import demands
-from hooks.rotation.successor.fit import Cause, Host, misfit
-from hooks.rotation.successor.placeholder import Placeholder, Surroundings, build
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.successor.node_fit import AvoidReason, Host, first_fit_failure
+from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
+from hooks.rotation.successor.pod_constraints import combine_pod_constraints
+from hooks.rotation.successor.scheduling_warnings import pending_pod_warning
 from tests.rotation.successor.test_placeholder import CLAIM, NODE, POLICY, POOL, workload
 from tests.scenarios.stage import Object
 from tests.scenarios.wishes import (
@@ -43,11 +43,11 @@ FAR = Node("far", labels={HOST: "far", ZONE: "b"})
 
 def pod(spec: Object, name: str = "web-1", node: str = "old") -> Pod:
     metadata = {"name": name, "namespace": "shop", "labels": {"app": name.partition("-")[0]}}
-    return parse_any_pod({"metadata": metadata, "spec": {"nodeName": node, **spec}})
+    return parse_pod_leniently({"metadata": metadata, "spec": {"nodeName": node, **spec}})
 
 
 def asked(*pods: Pod) -> list[Object]:
-    found = demands(ZONED, OLD, pods)
+    found = combine_pod_constraints(ZONED, OLD, pods)
     assert not isinstance(found, str), found
     return [rule(one.key, one.operator, *one.values) for term in found.values() for one in term]
 
@@ -100,8 +100,8 @@ def test_what_cant_be_read_or_had_is_refused_by_the_pods_name_and_fits_nowhere(
     spec: Object,
 ) -> None:
     pods = [pod({}, "cache-1"), pod(spec)]
-    assert str(demands(ZONED, OLD, pods)).startswith("Pod shop/web-1 ")
-    found = misfit(pods, OLD, Host(NEAR))
+    assert str(combine_pod_constraints(ZONED, OLD, pods)).startswith("Pod shop/web-1 ")
+    found = first_fit_failure(pods, OLD, Host(NEAR))
     assert found is not None
     assert found.pod.name == "web-1"
 
@@ -111,7 +111,7 @@ def test_a_pod_on_the_host_keeps_others_out_of_each_domain_that_it_has(
     key: str, fits: bool
 ) -> None:
     host = Host(NEAR, [pod(apart_from(WEB, key), "cache-1")])
-    assert (misfit([pod({})], OLD, host) is None) is fits
+    assert (first_fit_failure([pod({})], OLD, host) is None) is fits
 
 
 @dataclass(frozen=True)
@@ -123,7 +123,7 @@ class Around:
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
         if self.pods is None:
-            raise Unanswered(namespace)
+            raise ReadError(namespace)
         return self.pods
 
 
@@ -156,29 +156,31 @@ class Around:
 )
 def test_what_no_successor_can_promise_is_told(spec: Object, other: Pod, words: str | None) -> None:
     pods = (pod(spec), other)
-    told = caveat(OLD, [one for one in pods if one.node_name == "old"], Around(pods))
+    told = pending_pod_warning(OLD, [one for one in pods if one.node_name == "old"], Around(pods))
     assert told is None if words is None else words in str(told) and "shop/web-1" in str(told)
 
 
 @pytest.mark.parametrize("nodes", [("old", "near"), ("old", "near", "far")])
 def test_a_daemon_set_skews_a_spread_only_where_a_node_lacks_it(nodes: tuple[str, ...]) -> None:
     daemons = [replace(pod({}, f"web-on-{n}", n), controller_kind="DaemonSet") for n in nodes]
-    told = caveat(OLD, [pod(spread(WEB)), daemons[0]], Around((pod(spread(WEB)), *daemons)))
+    told = pending_pod_warning(
+        OLD, [pod(spread(WEB)), daemons[0]], Around((pod(spread(WEB)), *daemons))
+    )
     assert told is None if "far" in nodes else "DaemonSet that not every node has" in str(told)
 
 
 def test_a_cluster_that_doesnt_answer_holds_no_placeholder_up() -> None:
-    assert caveat(OLD, [pod(beside(CACHE, ZONE))], Around(None)) is None
+    assert pending_pod_warning(OLD, [pod(beside(CACHE, ZONE))], Around(None)) is None
 
 
-def built(pods: int, *avoided: Cause, failures: int = 0, pool: Pool = POOL) -> Placeholder:
-    made = build(
+def built(pods: int, *avoided: AvoidReason, failures: int = 0, pool: Pool = POOL) -> Placeholder:
+    made = build_placeholder(
         pool,
         replace(POLICY, preferred=()),
         replace(CLAIM, retry_count=failures),
         NODE,
         tuple(workload(f"web-{n}", {"cpu": "10m"}) for n in range(pods)),
-        Surroundings(avoided=frozenset(avoided)),
+        PlaceholderContext(avoided=frozenset(avoided)),
         namespace="system",
         image="pause",
     )
@@ -189,10 +191,10 @@ def built(pods: int, *avoided: Cause, failures: int = 0, pool: Pool = POOL) -> P
 def test_more_than_the_pods_need_is_asked_for_only_while_it_may_be_had() -> None:
     shrunk = replace(POOL, requirements=(Requirement(TYPE, "In", ("m7g.medium",)),))
     needed, most = {"cpu": Fraction("0.01")}, {"cpu": Fraction("3.51")}
-    assert built(1, Cause.DUE).requests == most
-    assert built(1, Cause.DUE, pool=shrunk).requests == needed
-    assert built(1, Cause.DUE, failures=1).requests == needed
-    assert built(1, Cause.SMALL, failures=1).requests == most
+    assert built(1, AvoidReason.DUE).requests == most
+    assert built(1, AvoidReason.DUE, pool=shrunk).requests == needed
+    assert built(1, AvoidReason.DUE, failures=1).requests == needed
+    assert built(1, AvoidReason.SMALL, failures=1).requests == most
 
 
 def test_many_small_pods_prefer_the_old_instance_type() -> None:

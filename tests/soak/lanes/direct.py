@@ -17,10 +17,10 @@ from typing_extensions import override
 from werkzeug.test import Client
 
 from hooks import names
-from hooks.cluster import wire
+from hooks.cluster import transport
 from hooks.cluster.connection import JSON, Connection
 from hooks.settings import read_settings
-from hooks.wiring import build, prepare
+from hooks.wiring import build_hook_app, prepare_cluster
 from simulator.cluster.httpapi.httpserver import Answer, Request
 from simulator.cluster.metacontroller.webhook import HttpTransport, Reply
 from tests.scenarios.embedded_hooks import TOKEN
@@ -29,10 +29,10 @@ from tests.scenarios.embedded_stage import EmbeddedStage
 
 @dataclass(frozen=True, slots=True)
 class _Connection(Connection):
-    send: Callable[[wire.Request], wire.Answer] = field(kw_only=True)
+    send: Callable[[transport.Request], transport.Response] = field(kw_only=True)
 
     @override
-    def _send(self, request: wire.Request, *, repeated: bool = False) -> wire.Answer:
+    def _send(self, request: transport.Request, *, repeated: bool = False) -> transport.Response:
         return self.send(request)
 
 
@@ -52,8 +52,8 @@ class Replica:
     def __init__(self, stage: DirectStage) -> None:
         connection = _Connection("", urllib3.PoolManager(), lambda: None, send=stage.call_api)
         settings = read_settings(stage.environment)
-        assert prepare(settings, connection, stage.now()) is None
-        self._client = Client(build(settings, connection, stage.now), use_cookies=False)
+        assert prepare_cluster(settings, connection, stage.now()) is None
+        self._client = Client(build_hook_app(settings, connection, stage.now), use_cookies=False)
 
     def post(self, path: str, body: bytes) -> Reply:
         """Call one of its hooks."""
@@ -89,7 +89,7 @@ class DirectStage(EmbeddedStage):
         """What Metacontroller gets for a call."""
         return self.replicas[0].post(path, body)
 
-    def call_api(self, request: wire.Request) -> wire.Answer:
+    def call_api(self, request: transport.Request) -> transport.Response:
         """What a hook server gets for a call."""
         url, kind = urlsplit(request.url), request.headers.get("Content-Type", "")
         query = dict(parse_qsl(url.query, keep_blank_values=True))
@@ -98,4 +98,4 @@ class DirectStage(EmbeddedStage):
         )
         assert isinstance(answer, Answer)
         headers = {"Content-Type": answer.content_type, **answer.headers}
-        return wire.Answer(answer.status, headers, answer.body)
+        return transport.Response(answer.status, headers, answer.body)

@@ -12,7 +12,7 @@ from pydantic_core import from_json, to_json
 from typing_extensions import override
 
 from hooks import names
-from hooks.cluster import wire
+from hooks.cluster import transport
 from hooks.cluster.errors import Unavailable
 from simulator.cluster.errors import HookCallError
 from simulator.cluster.metacontroller.webhook import Reply
@@ -101,7 +101,7 @@ class FaultyStage(DirectStage):
         return reply
 
     @override
-    def call_api(self, request: wire.Request) -> wire.Answer:
+    def call_api(self, request: transport.Request) -> transport.Response:
         if self._befalls("call lost", 0.1):
             raise Unavailable("connection refused")
         if request.method == "GET":

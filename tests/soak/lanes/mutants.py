@@ -21,7 +21,7 @@ BROKEN_PROMISES = (
         "never two nodes with Pods under one budget",
         "one_rotation_per_workload",
         "rotation/state/workloads",
-        "if covers(b, pod)",
+        "if pdb_selects_pod(b, pod)",
         "if False",
     ),
     _without(

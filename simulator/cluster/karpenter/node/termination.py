@@ -69,7 +69,7 @@ class NodeTermination(Reconciler):
             return
         self.store.modify(NODES, "", name_of(node), _mark_disrupted)
         step = drain_step(self.context.view().pods_on(node), now, _deadline(claim))
-        self._carry_out(step, now)
+        self._decide_and_apply(step, now)
         if claim is None:
             if not step.waiting:
                 self.store.modify(NODES, "", name_of(node), drop_finalizer)
@@ -80,7 +80,7 @@ class NodeTermination(Reconciler):
         self.context.set_conditions(claim, _drained)
         self._stop_instance(node, now)
 
-    def _carry_out(self, step: DrainStep, now: datetime) -> None:
+    def _decide_and_apply(self, step: DrainStep, now: datetime) -> None:
         for pod, seconds in step.delete:
             try:
                 self.store.delete(

@@ -9,16 +9,16 @@ from datetime import timedelta
 import pytest
 
 from hooks import names
-from hooks.cluster.answers import Json
 from hooks.cluster.bulk import Change
 from hooks.cluster.connection import Connection, connect
-from hooks.cluster.credentials import open_access
+from hooks.cluster.credentials import unauthenticated_access
 from hooks.cluster.errors import AlreadyExists, Conflict, NotFound, NotServed, Refused
-from hooks.cluster.patches import amend
+from hooks.cluster.patches import build_patch
 from hooks.cluster.preflight import is_ready, preflight
 from hooks.cluster.resources import NODECLAIMS, NODES, PODS
-from hooks.cluster.sweep import StillActive, Swept, sweep_all, sweep_stale
-from hooks.cluster.verbs import Verbs
+from hooks.cluster.responses import Json
+from hooks.cluster.sweep import ControllerStillInstalled, SweepResult, sweep_all, sweep_stale
+from hooks.cluster.verbs import ApiClient
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.errors import ApiError
 from simulator.cluster.httpapi import ApiServer
@@ -45,14 +45,14 @@ EVENT = {
 
 @pytest.fixture
 def connection(api_server: ApiServer) -> Iterator[Connection]:
-    made = connect(open_access(api_server.url))
+    made = connect(unauthenticated_access(api_server.url))
     yield made
     made.close()
 
 
 @pytest.fixture
-def verbs(connection: Connection) -> Verbs:
-    return Verbs(connection)
+def verbs(connection: Connection) -> ApiClient:
+    return ApiClient(connection)
 
 
 # --- hooks.cluster ---
@@ -67,12 +67,12 @@ def test_the_preflight_misses_a_kind_that_is_not_served() -> None:
     world = World()
     served = [kind for kind in kinds.SERVED if kind != kinds.ROTATIONPOLICIES]
     with ApiServer(type(world.store)(world.clock.now, served)) as api_server:
-        found = preflight(connect(open_access(api_server.url)))
+        found = preflight(connect(unauthenticated_access(api_server.url)))
     assert found is not None
     assert found.startswith("the cluster does not serve rotationpolicies of noderotation.io")
 
 
-def test_reads_tell_what_is_gone_from_what_is_there(world: World, verbs: Verbs) -> None:
+def test_reads_tell_what_is_gone_from_what_is_there(world: World, verbs: ApiClient) -> None:
     stored = world.store.create(kinds.NODECLAIMS, node("c"))
     assert verbs.get_nodeclaim("c") == stored
     assert verbs.get_nodeclaim("d") is None
@@ -81,7 +81,7 @@ def test_reads_tell_what_is_gone_from_what_is_there(world: World, verbs: Verbs) 
     assert verbs.get_pod("shop", "a") is None
 
 
-def test_the_pods_of_a_node_are_found(world: World, verbs: Verbs) -> None:
+def test_the_pods_of_a_node_are_found(world: World, verbs: ApiClient) -> None:
     world.store.create(kinds.PODS, pod("elsewhere"))
     world.store.create(kinds.PODS, bound("here"))
     assert [name_of(found) for found in verbs.list_pods_on("n1")] == ["here"]
@@ -92,26 +92,26 @@ def test_long_lists_come_page_by_page(
 ) -> None:
     for number in range(1001):
         world.store.create(kinds.PODS, pod(f"a-{number:04}"))
-    found = [name_of(item) for item in connection.items(PODS.every())]
+    found = [name_of(item) for item in connection.items(PODS.collection_path())]
     assert found == [f"a-{number:04}" for number in range(1001)]
     assert [call.verb for call in api_server.calls] == ["list", "list", "list"]
 
 
-def test_a_mark_lands_and_an_old_one_is_a_conflict(world: World, verbs: Verbs) -> None:
+def test_a_mark_lands_and_an_old_one_is_a_conflict(world: World, verbs: ApiClient) -> None:
     stored = world.store.create(kinds.NODECLAIMS, node("c"))
-    patched = verbs.patch_nodeclaim("c", amend(stored, annotations={names.STATE: "pending"}))
+    patched = verbs.patch_nodeclaim("c", build_patch(stored, annotations={names.STATE: "pending"}))
     assert patched["metadata"]["annotations"] == {names.STATE: "pending"}
     with pytest.raises(Conflict):
-        verbs.patch_nodeclaim("c", amend(stored, annotations={names.STATE: "failed"}))
+        verbs.patch_nodeclaim("c", build_patch(stored, annotations={names.STATE: "failed"}))
     with pytest.raises(NotFound):
-        verbs.patch_nodeclaim("d", amend(stored, annotations={names.STATE: "failed"}))
+        verbs.patch_nodeclaim("d", build_patch(stored, annotations={names.STATE: "failed"}))
 
 
-def test_a_node_is_cordoned_and_opened_again(world: World, verbs: Verbs) -> None:
+def test_a_node_is_cordoned_and_opened_again(world: World, verbs: ApiClient) -> None:
     stored = world.store.create(kinds.NODES, node("n"))
-    cordoned = verbs.patch_node("n", amend(stored, unschedulable=True))
+    cordoned = verbs.patch_node("n", build_patch(stored, unschedulable=True))
     assert cordoned["spec"] == {"unschedulable": True}
-    assert verbs.patch_node("n", amend(cordoned, unschedulable=False))["spec"] == {}
+    assert verbs.patch_node("n", build_patch(cordoned, unschedulable=False))["spec"] == {}
 
 
 def test_a_patch_that_is_refused_for_its_content_names_the_fields(
@@ -119,11 +119,13 @@ def test_a_patch_that_is_refused_for_its_content_names_the_fields(
 ) -> None:
     stored = world.store.create(kinds.NODECLAIMS, node("c"))
     with pytest.raises(Refused) as caught:
-        connection.patch(NODECLAIMS.one("c"), amend(stored, labels={"a": "not a value"}))
+        connection.patch(
+            NODECLAIMS.object_path("c"), build_patch(stored, labels={"a": "not a value"})
+        )
     assert (caught.value.status, caught.value.fields) == (422, ("metadata.labels",))
 
 
-def test_a_claim_is_deleted_under_its_conditions(world: World, verbs: Verbs) -> None:
+def test_a_claim_is_deleted_under_its_conditions(world: World, verbs: ApiClient) -> None:
     stored = world.store.create(kinds.NODECLAIMS, node("c"))["metadata"]
     version = stored["resourceVersion"]
     with pytest.raises(Conflict):
@@ -135,7 +137,7 @@ def test_a_claim_is_deleted_under_its_conditions(world: World, verbs: Verbs) -> 
         verbs.delete_nodeclaim("c", uid=stored["uid"], resource_version=version)
 
 
-def test_an_event_is_announced_once(verbs: Verbs, connection: Connection) -> None:
+def test_an_event_is_announced_once(verbs: ApiClient, connection: Connection) -> None:
     assert verbs.create_event("default", EVENT)
     assert not verbs.create_event("default", EVENT)
     with pytest.raises(AlreadyExists):
@@ -161,7 +163,7 @@ def test_the_sweep_leaves_nothing_of_ours(world: World, connection: Connection) 
     world.store.create(kinds.PODS, placeholder)
     swept = sweep_all(connection, names.NAMESPACE)
     assert swept.failures == ()
-    left = connection.get(NODES.one("n"))
+    left = connection.get(NODES.object_path("n"))
     assert (left["metadata"]["annotations"], left["spec"]) == ({"operators/own": "1"}, {})
     assert world.store.all(kinds.PODS) == []
     assert sweep_stale(connection, names.NAMESPACE, START + timedelta(days=1)).failures == ()
@@ -190,7 +192,7 @@ def test_the_sweep_rolls_no_deployment_out(world: World, connection: Connection)
     before = world.store.all(kinds.DEPLOYMENTS)
     swept = sweep_all(connection, names.NAMESPACE)
     keys = tuple(sorted(tracking))
-    assert swept == Swept(
+    assert swept == SweepResult(
         tuple(Change("Deployment", "web", namespace, keys) for namespace in ("lab", "shop"))
     )
     after = world.store.all(kinds.DEPLOYMENTS)
@@ -202,7 +204,7 @@ def test_the_sweep_waits_for_the_end_of_the_controller(
     world: World, connection: Connection
 ) -> None:
     world.store.create(kinds.DECORATORCONTROLLERS, node(names.DECORATOR_CONTROLLER))
-    with pytest.raises(StillActive):
+    with pytest.raises(ControllerStillInstalled):
         sweep_all(connection, names.NAMESPACE)
 
 

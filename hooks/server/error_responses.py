@@ -18,7 +18,7 @@ from gunicorn.http.errors import (
 )
 from typing_extensions import override
 
-LONGEST_MESSAGE: Final = 200
+MAX_MESSAGE_LENGTH: Final = 200
 """The maximum number of characters in an error message. The parser's messages quote the client's input."""
 
 
@@ -38,7 +38,7 @@ class LargeBody(ParseException):
         return "the body is larger than is taken"
 
 
-REFUSALS: Final = (
+ERROR_STATUSES: Final = (
     (LimitRequestLine, 414, "URI Too Long", "TargetTooLong"),
     (Busy, 503, "Service Unavailable", "Busy"),
     (LargeBody, 413, "Content Too Large", "BodyTooLarge"),
@@ -54,18 +54,18 @@ The first matching row applies.
 """
 
 
-def refusal(error: BaseException) -> bytes:
+def build_error_response(error: BaseException) -> bytes:
     """Return the complete HTTP error response for an exception raised outside the WSGI application.
 
     The response has the header ``Connection: close``.
     """
     status, phrase, code = next(
         (status, phrase, code)
-        for error_type, status, phrase, code in REFUSALS
+        for error_type, status, phrase, code in ERROR_STATUSES
         if isinstance(error, error_type)
     )
     is_parse_error = isinstance(error, ParseException)
-    message = str(error)[:LONGEST_MESSAGE] if is_parse_error else "a defect; the log tells more"
+    message = str(error)[:MAX_MESSAGE_LENGTH] if is_parse_error else "a defect; the log tells more"
     body = json.dumps({"error": {"code": code, "field": "", "message": message}}).encode()
     head = (
         f"HTTP/1.1 {status} {phrase}\r\n"

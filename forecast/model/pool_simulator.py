@@ -7,20 +7,21 @@ rotation mode applies.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from bisect import insort
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import date, datetime, timedelta
 from functools import partial
 from typing import Final
 
 from forecast.model import causes
-from forecast.model.agenda import Agenda
-from forecast.model.attempts import TICK, Attempts
-from forecast.model.flights import Flight, flights
-from forecast.model.lanes import Lanes
-from forecast.model.life import Assumptions, Attempt, Cause, Life
-from forecast.model.line import Line
+from forecast.model.active_rotations import ActiveRotation, active_rotations_of
+from forecast.model.attempts import TICK, AttemptPredictor
+from forecast.model.event_queue import EventQueue
+from forecast.model.lanes import SimulatedLanes
 from forecast.model.nodes import successor_of
+from forecast.model.simulated_node import Assumptions, Attempt, Cause, SimulatedNode
 from forecast.model.start_checks import (
     CAPACITY_MODELS,
     CLAIM_CHECKS,
@@ -34,15 +35,16 @@ from hooks.rotation.model.objects import ClaimState, Mode, Observation, Policy, 
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.due import (
     due_at,
-    has_only_drifted,
     is_due,
+    is_due_only_to_drift,
     is_requested,
-    next_gate_edge,
+    next_schedule_boundary,
+    order_key,
 )
-from hooks.rotation.policy.schedule import Schedule, derive
+from hooks.rotation.policy.schedule import Schedule, compute_schedule
 from hooks.rotation.policy.windows import open_occurrence
-from hooks.rotation.state.lanes import in_flight
-from hooks.rotation.steps.rollback import UNREADABLE_COUNT
+from hooks.rotation.state.lanes import active_lanes_of
+from hooks.rotation.steps.rollback import ASSUMED_RETRY_COUNT
 
 _DUE_RECHECK_INTERVAL: Final = timedelta(days=90)
 """The longest simulated wait before a node's due time is computed again.
@@ -63,7 +65,7 @@ _CAUSE_BY_REASON: Final = {
 }
 
 
-class Course:
+class PoolSimulator:
     """Simulates the rotations of one NodePool that has a valid RotationPolicy.
 
     The simulators of all NodePools share one event queue. Each simulator also sees the other
@@ -75,34 +77,34 @@ class Course:
         obs: Observation,
         policy: Policy,
         assumed: Assumptions,
-        events: Agenda,
-        simulators: Sequence[Course],
+        events: EventQueue,
+        simulators: Sequence[PoolSimulator],
     ) -> None:
-        self.lives: list[Life] = []
-        self.awaited: Life | None = None
+        self.lives: list[SimulatedNode] = []
+        self.waiting_for_workload: SimulatedNode | None = None
         """The first node in the queue that waits for a workload that another rotation has reserved.
 
         A node of another NodePool with a later deadline must leave that workload to this node.
         """
-        self.lanes = Lanes(obs.pool, policy)
+        self.lanes = SimulatedLanes(obs.pool, policy)
         self._obs, self._pool, self._policy = obs, obs.pool, policy
         self._events, self._simulators = events, simulators
-        self._attempts = Attempts(obs, policy, assumed)
+        self._attempts = AttemptPredictor(obs, policy, assumed)
         self._schedules: dict[date, Schedule] = {}
-        self._queue = Line(obs.now)
+        self._queue = RotationQueue(obs.now)
         self._sync_times: set[datetime] = set()
         ready_times = (c.created + self._attempts.surge_time for c in obs.claims if not c.ready)
         self._all_ready_at = max(ready_times, default=obs.now)
 
-    def begin(self, nodes: Sequence[Life]) -> None:
+    def begin(self, nodes: Sequence[SimulatedNode]) -> None:
         """Add the NodePool's existing nodes to the simulation, and resume the rotations in progress."""
         by_name = {node.claim.name: node for node in nodes}
-        for rotation in flights(self._obs):
+        for rotation in active_rotations_of(self._obs):
             self._resume(by_name[rotation.claim.name], rotation)
             successor = by_name.get(rotation.successor.name) if rotation.successor else None
             if successor is not None and successor.claim.created >= rotation.start:
                 successor.load = by_name[rotation.claim.name].load
-        for lane in in_flight(self._pool):
+        for lane in active_lanes_of(self._pool):
             if lane.delete_decided and lane.anchor not in by_name:
                 self.lanes.cool_down(lane.lane, lane.workloads, self._obs.now)
         for node in nodes:
@@ -112,58 +114,58 @@ class Course:
         """Return the NodePool's rotation schedule, cached by date because it changes only with the date."""
         now = self._events.now
         if now.date() not in self._schedules:
-            self._schedules[now.date()] = derive(self._policy, self._pool, now)
+            self._schedules[now.date()] = compute_schedule(self._policy, self._pool, now)
         return self._schedules[now.date()]
 
     # --- Node lifecycle ---
 
-    def _add_node(self, node: Life, ready_at: datetime) -> None:
+    def _add_node(self, node: SimulatedNode, ready_at: datetime) -> None:
         """Add a node that becomes Ready at ``ready_at``, and schedule its first due check and its expiry."""
         self.lives.append(node)
-        self._events.at(ready_at, partial(self._enqueue_when_due, node))
+        self._events.schedule_at(ready_at, partial(self._enqueue_when_due, node))
         if node.deadline is not None:
-            self._events.at(node.deadline, partial(self._expire, node))
+            self._events.schedule_at(node.deadline, partial(self._expire, node))
 
-    def _enqueue_when_due(self, node: Life) -> None:
+    def _enqueue_when_due(self, node: SimulatedNode) -> None:
         """Put the node in the rotation queue if it is due, or else schedule another check for its due time.
 
         A node that is due only because of drift is also checked again, because it moves forward in the
         queue once it is due by age.
         """
-        if node.turn is not None or node in self.lanes.flying:
+        if node.turn is not None or node in self.lanes.in_progress:
             return
         now, policy, pool, claim = self._events.now, self._policy, self._pool, node.claim
         schedule = self._schedule()
         if is_due(policy, pool, claim, schedule, now):
-            drifted = has_only_drifted(policy, pool, claim, schedule, now)
+            drifted = is_due_only_to_drift(policy, pool, claim, schedule, now)
             node.trigger = (
                 "Drifted" if drifted else "Requested" if is_requested(pool, claim) else "Due"
             )
             node.due = node.due or now
-            if node.refusal is None:
+            if node.skip_cause is None:
                 self._queue.enter(node, now)
-                self.look_at(now)
+                self.schedule_sync(now)
             if not drifted:
                 return
             claim = replace(claim, drifted=False)
         due_time = due_at(policy, pool, claim, schedule, now)
         if due_time is not None:
-            self._events.at(
+            self._events.schedule_at(
                 min(max(due_time, now + TICK), now + _DUE_RECHECK_INTERVAL),
                 partial(self._enqueue_when_due, node),
             )
 
-    def _expire(self, node: Life) -> None:
+    def _expire(self, node: SimulatedNode) -> None:
         """Record that the node missed its deadline and replace the node, unless a rotation has deleted it."""
         if node.rotation is not None:
             return
-        self._events.count_turn()
+        self._events.count_towards_limit()
         node.missed, node.cause = True, self._why_late(node)
         self._queue.leave(node)
         self._add_successor(node)
-        self.look_at(self._events.now)
+        self.schedule_sync(self._events.now)
 
-    def _why_late(self, node: Life) -> Cause:
+    def _why_late(self, node: SimulatedNode) -> Cause:
         """Return the reason why the node was not rotated before its deadline."""
         if node.deadline is not None and node.deadline < self._obs.now:
             return Cause(causes.OVERDUE)
@@ -171,10 +173,10 @@ class Course:
         lasting_cause = (
             _cause_of_blocker(blocker) if blocker is not None and blocker.until is None else None
         )
-        skip_cause = node.refusal or node.no_fallback
+        skip_cause = node.skip_cause or node.fallback_skip_cause
         return skip_cause or lasting_cause or self._queue.why_late(node, self._events.now)
 
-    def _add_successor(self, node: Life) -> None:
+    def _add_successor(self, node: SimulatedNode) -> None:
         """Add the new node that Karpenter provisions to replace this node, unless one was already added."""
         if not node.replaced:
             node.replaced, now = True, self._events.now
@@ -183,39 +185,45 @@ class Course:
 
     # --- Simulated syncs ---
 
-    def look_at(self, moment: datetime | None) -> None:
+    def schedule_sync(self, moment: datetime | None) -> None:
         """Schedule a simulated sync of the NodePool at ``moment``, or do nothing if ``moment`` is None."""
         if moment is not None and moment not in self._sync_times:
             self._sync_times.add(moment)
             # The rank makes the sync run after all other events at that time, in order of NodePool name.
             # This matches a real cluster: if two NodePools start at once, the first by name continues.
-            self._events.at(moment, self._sync, self._pool.name)
+            self._events.schedule_at(moment, self._sync, self._pool.name)
 
     def _sync(self) -> None:
         """Simulate one sync: start as many queued rotations as possible, and record what blocks the rest."""
         now = self._events.now
         self._sync_times.discard(now)
-        blocker, previously_waiting, self.awaited = None, self.awaited, None
+        blocker, previously_waiting, self.waiting_for_workload = (
+            None,
+            self.waiting_for_workload,
+            None,
+        )
         while self._queue and blocker is None:
-            self.awaited = None
+            self.waiting_for_workload = None
             lane = self.lanes.free()
             blocker = self._all_lanes_busy_blocker() if lane is None else self._start_next(lane)
-        for simulator in self._simulators if previously_waiting not in {None, self.awaited} else ():
-            simulator.look_at(now)
+        for simulator in (
+            self._simulators if previously_waiting not in {None, self.waiting_for_workload} else ()
+        ):
+            simulator.schedule_sync(now)
         is_open = open_occurrence(self._policy.windows, now) is not None
-        self._queue.wait_for(
+        self._queue.record_blocker(
             _cause_of_blocker(blocker) if blocker is not None and is_open else None, now
         )
         if blocker is not None:
-            self.look_at(blocker.until)
-            self.look_at(next_gate_edge(self._policy, now))
+            self.schedule_sync(blocker.until)
+            self.schedule_sync(next_schedule_boundary(self._policy, now))
 
     def _situation(self, lane: Pool) -> Situation:
         return Situation(self._events.now, lane, self._policy, self._obs.suspended, None)
 
     def _all_lanes_busy_blocker(self) -> StartBlocker:
         """Return what queued nodes wait for while all lanes are busy, based on the newest attempt."""
-        node = next(reversed(self.lanes.flying))
+        node = next(reversed(self.lanes.in_progress))
         attempt = node.attempts[-1]
         if attempt.end is None:
             return StartBlocker(Reason.DRAIN_STUCK, detail=f"that of {node.claim.name}")
@@ -232,9 +240,13 @@ class Course:
         reservations = [
             reservation
             for simulator in self._simulators
-            for reservation in simulator.lanes.holds(now)
+            for reservation in simulator.lanes.reservations(now)
         ]
-        waiting = (simulator.awaited for simulator in self._simulators if simulator is not self)
+        waiting = (
+            simulator.waiting_for_workload
+            for simulator in self._simulators
+            if simulator is not self
+        )
         sync = SimulatedSync(
             now,
             self._pool,
@@ -242,32 +254,34 @@ class Course:
             self.lanes,
             self._all_ready_at,
             reserved=set[str]().union(*(workloads for workloads, _ in reservations)),
-            waiting_elsewhere=[node for node in waiting if node and not node.load.short],
+            waiting_elsewhere=[node for node in waiting if node and not node.load.exceeded_limits],
         )
         node = self._select(situation, sync)
-        if self.awaited is not None:
-            self.look_at(min((until for _, until in reservations if until), default=None))
-        if not isinstance(node, Life):
+        if self.waiting_for_workload is not None:
+            self.schedule_sync(min((until for _, until in reservations if until), default=None))
+        if not isinstance(node, SimulatedNode):
             return node
         blocker = modelled_blocker(sync, node, CAPACITY_MODELS)
         if blocker is None:
             mode = sync.mode(node)
             node.cause = self._queue.why_late(node, now) if mode is Mode.FALLBACK else None
-            self._start_attempt(node, lane, self._attempts.begun(node, mode, now))
+            self._start_attempt(node, lane, self._attempts.predict_new(node, mode, now))
         return blocker
 
-    def _select(self, situation: Situation, sync: SimulatedSync) -> Life | StartBlocker | None:
+    def _select(
+        self, situation: Situation, sync: SimulatedSync
+    ) -> SimulatedNode | StartBlocker | None:
         """Return the next node to rotate, or the reason why there is none.
 
         None means that the queue has changed, and that the caller must select again.
         """
-        too_large: Life | None = None
+        too_large: SimulatedNode | None = None
         skipped: StartBlocker | None = None
         for node in self._queue:
-            if node.no_fallback and sync.mode(node) is Mode.FALLBACK:
+            if node.fallback_skip_cause and sync.mode(node) is Mode.FALLBACK:
                 continue
             busy = modelled_blocker(sync, node, WORKLOAD_MODELS) is not None
-            if busy and self.awaited is not None:
+            if busy and self.waiting_for_workload is not None:
                 continue
             blocker = claim_blocker(situation, node.claim, CLAIM_CHECKS)
             if blocker is not None and blocker.skip is SkipReason.TOO_YOUNG:
@@ -277,21 +291,21 @@ class Course:
                 return None
             if blocker is not None:
                 skipped = skipped or blocker
-                self.look_at(blocker.until)
+                self.schedule_sync(blocker.until)
             elif busy:
-                self.awaited = node
+                self.waiting_for_workload = node
                 # Later nodes must leave the workloads of the first waiting node alone.
                 sync.reserved.update(node.load.workloads if sync.policy.parallelism > 1 else ())
-            elif not node.load.short or sync.mode(node) is Mode.FALLBACK:
-                return too_large if too_large and self.lanes.flying else node
+            elif not node.load.exceeded_limits or sync.mode(node) is Mode.FALLBACK:
+                return too_large if too_large and self.lanes.in_progress else node
             else:
                 too_large = too_large or node
-        waiting = StartBlocker(Reason.WORKLOAD_BUSY) if self.awaited else skipped
+        waiting = StartBlocker(Reason.WORKLOAD_BUSY) if self.waiting_for_workload else skipped
         return too_large or waiting or StartBlocker(Reason.BACKING_OFF)
 
     # --- Rotation attempts ---
 
-    def _resume(self, node: Life, rotation: Flight) -> None:
+    def _resume(self, node: SimulatedNode, rotation: ActiveRotation) -> None:
         """Continue simulating a rotation that is already in progress when the forecast starts."""
         lane, node.due = rotation.lane, rotation.start
         node.trigger = "Requested" if is_requested(lane, node.claim) else "Due"
@@ -299,34 +313,95 @@ class Course:
         is_draining = rotation.deleted is not None and lane.mode is Mode.SURGE
         node.replaced = is_draining or rotation.successor is not None
         node.cause = Cause(causes.NO_WINDOW) if lane.mode is Mode.FALLBACK else None
-        self._start_attempt(node, lane, self._attempts.resumed(node, rotation))
+        self._start_attempt(node, lane, self._attempts.predict_in_progress(node, rotation))
 
-    def _start_attempt(self, node: Life, lane: Pool, attempt: Attempt) -> None:
+    def _start_attempt(self, node: SimulatedNode, lane: Pool, attempt: Attempt) -> None:
         """Move the node from the queue into ``lane``, and schedule the end of the rotation attempt."""
-        self._events.count_turn()
+        self._events.count_towards_limit()
         self._queue.leave(node)
-        self.lanes.flying[node] = lane.lane
+        self.lanes.in_progress[node] = lane.lane
         node.attempts.append(attempt)
         if attempt.deleted is not None or attempt.end == node.deadline:
             self._add_successor(node)
         if attempt.end is not None:
-            self._events.at(attempt.end, partial(self._finish_attempt, node))
+            self._events.schedule_at(attempt.end, partial(self._finish_attempt, node))
 
-    def _finish_attempt(self, node: Life) -> None:
+    def _finish_attempt(self, node: SimulatedNode) -> None:
         """Free the node's lane, and start the cooldown (on success) or the failure pause (on failure)."""
-        now, claim, lane = self._events.now, node.claim, self.lanes.flying.pop(node)
+        now, claim, lane = self._events.now, node.claim, self.lanes.in_progress.pop(node)
         if node.rotation is not None:
             self.lanes.cool_down(lane, node.load.workloads, now)
         elif node.deadline is None or now < node.deadline:
-            count = claim.retry_count if isinstance(claim.retry_count, int) else UNREADABLE_COUNT
+            count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
             node.claim = replace(
                 claim, state=ClaimState.FAILED, failed_at=now, retry_count=count + 1
             )
             self.lanes.pause(now)
             self._enqueue_when_due(node)
-        self.look_at(now)
+        self.schedule_sync(now)
 
 
 def _cause_of_blocker(blocker: StartBlocker) -> Cause:
     """Convert the reason why a rotation cannot start into the cause that is reported for a late node."""
     return _CAUSE_BY_REASON.get(blocker.reason) or Cause(blocker.reason, blocker.detail)
+
+
+class RotationQueue:
+    """The nodes of one NodePool that are due for rotation, in the order in which the hook server picks them.
+
+    The queue also adds up how long each cause blocks rotations while a maintenance window is open. The
+    cause that blocked a node the longest is reported as the reason why that node is late.
+    """
+
+    def __init__(self, now: datetime) -> None:
+        self._lives: list[SimulatedNode] = []
+        self._seconds_by_cause: Counter[Cause] = Counter()
+        self._seconds_at_entry: dict[SimulatedNode, Counter[Cause]] = {}
+        self._cause: Cause | None = None
+        self._cause_since = now
+
+    def __iter__(self) -> Iterator[SimulatedNode]:
+        return iter(self._lives)
+
+    def __len__(self) -> int:
+        return len(self._lives)
+
+    def enter(self, node: SimulatedNode, now: datetime) -> None:
+        """Add a due node to the queue, or move a queued node to the position that matches its trigger.
+
+        Nodes that are due only because of drift come after all other nodes.
+        """
+        self.leave(node)
+        self.record_blocker(self._cause, now)
+        self._seconds_at_entry.setdefault(node, self._seconds_by_cause.copy())
+        insort(
+            self._lives,
+            node,
+            key=lambda queued: (queued.trigger == "Drifted", order_key(queued.claim)),
+        )
+
+    def leave(self, node: SimulatedNode) -> None:
+        """Remove the node from the queue, if the node is queued."""
+        if node in self._lives:
+            self._lives.remove(node)
+
+    def record_blocker(self, cause: Cause | None, now: datetime) -> None:
+        """Record that ``cause`` blocks all queued nodes from ``now`` on.
+
+        None means that the nodes wait for a maintenance window. That time is not counted for any cause.
+        """
+        if self._cause is not None:
+            self._seconds_by_cause[self._cause] += int((now - self._cause_since).total_seconds())
+        self._cause, self._cause_since = cause, now
+
+    def why_late(self, node: SimulatedNode, now: datetime) -> Cause:
+        """Return the cause that has blocked the node the longest since the node first joined the queue.
+
+        The cause is ``DueTooLate`` if the node was never queued, and ``NoWindow`` if the node only waited
+        for a maintenance window.
+        """
+        if node not in self._seconds_at_entry:
+            return Cause(causes.DUE_TOO_LATE)
+        self.record_blocker(self._cause, now)
+        longest = (self._seconds_by_cause - self._seconds_at_entry[node]).most_common(1)
+        return longest[0][0] if longest else Cause(causes.NO_WINDOW)

@@ -11,22 +11,22 @@ from contextlib import contextmanager
 from typing import Final, Self, TypeAlias
 
 from hooks import names
-from hooks.cluster.answers import Json
 from hooks.cluster.connection import Connection, connect
 from hooks.cluster.credentials import find_access
 from hooks.cluster.errors import Conflict, NotFound, NotServed
-from hooks.cluster.patches import amend
+from hooks.cluster.patches import build_patch
 from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, ROTATIONPOLICIES, Resource
-from hooks.cluster.sweep import Swept, sweep_all
+from hooks.cluster.responses import Json
+from hooks.cluster.sweep import SweepResult, sweep_all
 
-ATTEMPTS: Final = 4
+MAX_PATCH_ATTEMPTS: Final = 4
 """How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 
-Wanted: TypeAlias = Callable[[Json], Mapping[str, str | None]]
+ComputeAnnotations: TypeAlias = Callable[[Json], Mapping[str, str | None]]
 """A function that takes the current object and returns the annotations to set. None removes a key."""
 
 
-class OperatorCluster:
+class AdminClient:
     """A client for the CLI commands, which finds the cluster in the same way as kubectl.
 
     Use it as a context manager, so that its connections are closed. Every method raises a
@@ -58,26 +58,26 @@ class OperatorCluster:
     def get_nodepool(self, name: str) -> Json:
         """Return the named NodePool. Raise NotFound if it does not exist."""
         with _hint_if_not_found(NODEPOOLS):
-            return self.connection.get(NODEPOOLS.one(name))
+            return self.connection.get(NODEPOOLS.object_path(name))
 
     def get_nodeclaim(self, name: str) -> Json | None:
         """Return the named NodeClaim, or None if it does not exist."""
         try:
-            return self.connection.get(NODECLAIMS.one(name))
+            return self.connection.get(NODECLAIMS.object_path(name))
         except NotFound:
             return None
 
-    def annotate_nodepool(self, name: str, wanted: Wanted) -> None:
+    def annotate_nodepool(self, name: str, wanted: ComputeAnnotations) -> None:
         """Set the annotations that ``wanted`` computes from the current NodePool, retrying on a conflict."""
         with _hint_if_not_found(NODEPOOLS):
-            self._annotate(NODEPOOLS.one(name), wanted)
+            self._annotate(NODEPOOLS.object_path(name), wanted)
 
-    def annotate_nodeclaim(self, name: str, wanted: Wanted) -> None:
+    def annotate_nodeclaim(self, name: str, wanted: ComputeAnnotations) -> None:
         """Set the annotations that ``wanted`` computes from the current NodeClaim, retrying on a conflict."""
         with _hint_if_not_found(NODECLAIMS):
-            self._annotate(NODECLAIMS.one(name), wanted)
+            self._annotate(NODECLAIMS.object_path(name), wanted)
 
-    def sweep(self, namespace: str, *, dry_run: bool = False) -> Swept:
+    def sweep(self, namespace: str, *, dry_run: bool = False) -> SweepResult:
         """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
 
         See :func:`hooks.cluster.sweep.sweep_all` for the details.
@@ -87,14 +87,16 @@ class OperatorCluster:
     def _list(self, resource: Resource, pool: str | None = None) -> list[Json]:
         query = {} if pool is None else {"labelSelector": f"{names.NODEPOOL_LABEL}={pool}"}
         try:
-            return list(self.connection.items(resource.every(), query))
+            return list(self.connection.items(resource.collection_path(), query))
         except NotServed as error:
             group = resource.group_path.removeprefix("/apis/")
             raise NotServed(f"the cluster does not serve {resource.plural} of {group}") from error
 
-    def _annotate(self, path: str, wanted: Wanted, attempts: int = ATTEMPTS) -> None:
+    def _annotate(
+        self, path: str, wanted: ComputeAnnotations, attempts: int = MAX_PATCH_ATTEMPTS
+    ) -> None:
         current = self.connection.get(path)
-        ops = amend(current, annotations=wanted(current))
+        ops = build_patch(current, annotations=wanted(current))
         if not ops:
             return
         try:

@@ -1,7 +1,7 @@
 """Computes the resource requests of Pods, and decides which Pods of a drained node need capacity elsewhere.
 
 Requests are computed as the scheduler does, following Kubernetes' ``component-helpers/resource``.
-:mod:`hooks.rotation.successor.size` turns their sum into the placeholder Pod's requests.
+:mod:`hooks.rotation.successor.placeholder_size` turns their sum into the placeholder Pod's requests.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.objects import Container, Pod, Quantity, Requirement, Resources
 
-FINISHED: Final = frozenset({"Succeeded", "Failed"})
-SLOTS: Final = "pods"
+FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
+PODS_RESOURCE: Final = "pods"
 """The name of the ``pods`` resource. Each Pod uses one unit of it, but no Pod can request it."""
 _NODE_NAME_KEYS: Final = frozenset({names.HOSTNAME_LABEL, "metadata.name"})
 """The keys that select a node by name: the hostname label, and the only field allowed in ``matchFields``."""
 
 
-class Skipped(StrEnum):
+class PodSkipReason(StrEnum):
     """The reason why a Pod on the old node needs no capacity on the successor node."""
 
     PLACEHOLDER = "placeholder"
@@ -35,14 +35,14 @@ class Skipped(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Census:
+class PodCounts:
     """The number of Pods that counted toward the placeholder Pod's size, and the number skipped.
 
     ``skipped`` holds a count for each reason, sorted by the reason's name.
     """
 
     counted: int = 0
-    skipped: tuple[tuple[Skipped, int], ...] = ()
+    skipped: tuple[tuple[PodSkipReason, int], ...] = ()
 
 
 def effective_requests(pod: Pod) -> Resources:
@@ -72,11 +72,11 @@ def _container_requests(pod: Pod) -> dict[str, Quantity]:
     for container in pod.init_containers:
         # An init container runs together with the sidecars that are declared before it.
         phase = _add(sidecars, _requests_of_container(pod, container))
-        peak = larger(peak, phase)
+        peak = max_resources(peak, phase)
         if container.restartable:
             sidecars = phase
             running = _add(running, _requests_of_container(pod, container))
-    return larger(running, peak)
+    return max_resources(running, peak)
 
 
 def _requests_of_container(pod: Pod, container: Container) -> Resources:
@@ -94,7 +94,7 @@ def _requests_during_resize(pod: Pod, spec: Resources, granted: Resources | None
     """
     if granted is None:
         return spec
-    return granted if pod.resize_infeasible else larger(spec, granted)
+    return granted if pod.resize_infeasible else max_resources(spec, granted)
 
 
 def is_extended(resource: str) -> bool:
@@ -109,7 +109,7 @@ def _add(left: Resources, right: Resources) -> dict[str, Quantity]:
     return _merge(left, right, lambda a, b: a + b)
 
 
-def larger(left: Resources, right: Resources) -> dict[str, Quantity]:
+def max_resources(left: Resources, right: Resources) -> dict[str, Quantity]:
     """Return, for each resource in either argument, the larger of the two amounts."""
     return _merge(left, right, max)
 
@@ -123,26 +123,26 @@ def _merge(
     return merged
 
 
-def reschedulable_requests(pods: Iterable[Pod]) -> tuple[Resources, Census]:
+def reschedulable_requests(pods: Iterable[Pod]) -> tuple[Resources, PodCounts]:
     """Return the total requests of a node's Pods that need capacity elsewhere when the node is drained.
 
     Also return how many Pods were counted and skipped. Resources that sum to zero are omitted. The
     order of ``pods`` does not matter.
     """
     counted = []
-    skipped: Counter[Skipped] = Counter()
+    skipped: Counter[PodSkipReason] = Counter()
     for pod in pods:
-        reason = why_skipped(pod)
+        reason = pod_skip_reason(pod)
         if reason is None:
             counted.append(pod)
         else:
             skipped[reason] += 1
-    return total(counted), Census(len(counted), tuple(sorted(skipped.items())))
+    return total_requests(counted), PodCounts(len(counted), tuple(sorted(skipped.items())))
 
 
-def reschedulable(pods: Iterable[Pod]) -> tuple[Pod, ...]:
+def reschedulable_pods(pods: Iterable[Pod]) -> tuple[Pod, ...]:
     """Return those of a node's Pods that need to be scheduled elsewhere when the node is drained."""
-    return tuple(pod for pod in pods if why_skipped(pod) is None)
+    return tuple(pod for pod in pods if pod_skip_reason(pod) is None)
 
 
 def daemon_overhead(pods: Iterable[Pod], expected: Iterable[Pod] = ()) -> Resources:
@@ -151,7 +151,7 @@ def daemon_overhead(pods: Iterable[Pod], expected: Iterable[Pod] = ()) -> Resour
     ``pods`` are the old node's Pods. ``expected`` are the Pods that the current DaemonSets would create
     on the new node.
     """
-    return summed(daemon_requests(pods, expected))
+    return sum_resources(daemon_requests(pods, expected))
 
 
 def daemon_requests(pods: Iterable[Pod], expected: Iterable[Pod]) -> list[Resources]:
@@ -164,18 +164,18 @@ def daemon_requests(pods: Iterable[Pod], expected: Iterable[Pod]) -> list[Resour
     """
     by_daemon_set: dict[tuple[str, str], Resources] = {}
     for index, pod in enumerate((*pods, *expected)):
-        if pod.controller_kind == "DaemonSet" and pod.phase not in FINISHED:
+        if pod.controller_kind == "DaemonSet" and pod.phase not in FINISHED_PHASES:
             key = (pod.namespace, pod.controller_name or str(index))
-            by_daemon_set[key] = larger(by_daemon_set.get(key, {}), effective_requests(pod))
+            by_daemon_set[key] = max_resources(by_daemon_set.get(key, {}), effective_requests(pod))
     return list(by_daemon_set.values())
 
 
-def total(pods: Iterable[Pod]) -> Resources:
+def total_requests(pods: Iterable[Pod]) -> Resources:
     """Return the sum of the resources that the scheduler reserves for the Pods."""
-    return summed(map(effective_requests, pods))
+    return sum_resources(map(effective_requests, pods))
 
 
-def summed(amounts: Iterable[Resources]) -> Resources:
+def sum_resources(amounts: Iterable[Resources]) -> Resources:
     """Return the sum of the amounts for each resource, omitting resources that sum to zero."""
     result: dict[str, Quantity] = {}
     for resources in amounts:
@@ -183,7 +183,7 @@ def summed(amounts: Iterable[Resources]) -> Resources:
     return {name: result[name] for name in sorted(result) if result[name] != Fraction(0)}
 
 
-def why_skipped(pod: Pod) -> Skipped | None:
+def pod_skip_reason(pod: Pod) -> PodSkipReason | None:
     """Return why a Pod needs no capacity elsewhere when its node is drained, or None if it needs some.
 
     A terminating Pod of a StatefulSet needs capacity, because its replacement is created only after the
@@ -191,12 +191,12 @@ def why_skipped(pod: Pod) -> Skipped | None:
     """
     terminating = pod.deleting and pod.controller_kind != "StatefulSet"
     reasons = (
-        (pod.surge_for is not None, Skipped.PLACEHOLDER),
-        (pod.controller_kind == "DaemonSet", Skipped.DAEMON_SET),
-        (pod.mirror or pod.controller_kind == "Node", Skipped.MIRROR),
-        (pod.phase in FINISHED, Skipped.FINISHED),
-        (terminating, Skipped.TERMINATING),
-        (_is_node_pinned(pod), Skipped.NODE_PINNED),
+        (pod.surge_for is not None, PodSkipReason.PLACEHOLDER),
+        (pod.controller_kind == "DaemonSet", PodSkipReason.DAEMON_SET),
+        (pod.mirror or pod.controller_kind == "Node", PodSkipReason.MIRROR),
+        (pod.phase in FINISHED_PHASES, PodSkipReason.FINISHED),
+        (terminating, PodSkipReason.TERMINATING),
+        (_is_node_pinned(pod), PodSkipReason.NODE_PINNED),
     )
     return next((reason for applies, reason in reasons if applies), None)
 

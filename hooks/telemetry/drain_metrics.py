@@ -17,21 +17,20 @@ from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
 from typing_extensions import override
 
-from hooks.cluster.answers import Json
 from hooks.cluster.drain import DrainApi
+from hooks.cluster.responses import Json
 from hooks.drain.reasons import Answer, Outcome, Reason
 from hooks.drain.verdict import TABLE
 from hooks.telemetry import definitions
-from hooks.telemetry.calls import ALREADY_EXISTS, OK, counting, there
-from hooks.telemetry.distribution import Distribution
-from hooks.telemetry.families import Labels, counter_of, histogram_of
+from hooks.telemetry.calls import ALREADY_EXISTS, OK, call_and_count, read_result_of
+from hooks.telemetry.families import Distribution, Labels, counter_of, histogram_of
 from hooks.telemetry.metrics import Metrics
 
 ROLLOUT_BOUNDS: Final = tuple(5.0 * 2**step for step in range(10))
 """The histogram buckets for the duration of a rollout, from 5 seconds to about 43 minutes."""
 
 
-class Evictions(Collector):
+class EvictionMetrics(Collector):
     """A Prometheus collector that counts the webhook's responses to evictions by decision and reason.
 
     Every series starts at zero, because Prometheus would otherwise not see its first increase.
@@ -47,7 +46,7 @@ class Evictions(Collector):
             )
         )
 
-    def answered(self, answer: Answer, reason: Reason) -> None:
+    def count_response(self, answer: Answer, reason: Reason) -> None:
         """Count one response to an eviction request."""
         with self._lock:
             self._responses[str(answer), str(reason)] += 1
@@ -60,7 +59,7 @@ class Evictions(Collector):
         yield family
 
 
-class Rollouts(Collector):
+class RolloutMetrics(Collector):
     """A Prometheus collector for the outcome and duration of the rollouts that evictions triggered."""
 
     def __init__(self) -> None:
@@ -68,7 +67,7 @@ class Rollouts(Collector):
         self._outcomes: Counter[Labels] = Counter({(str(outcome),): 0 for outcome in Outcome})
         self._durations = Distribution(ROLLOUT_BOUNDS)
 
-    def ended(self, outcome: Outcome, took: timedelta | None) -> None:
+    def count_outcome(self, outcome: Outcome, took: timedelta | None) -> None:
         """Count a rollout that has ended, and record its duration if it completed successfully.
 
         ``took`` is the time since the eviction that triggered the rollout, or None if it is
@@ -126,19 +125,19 @@ class CountedDrainApi:
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
         """Return the Pods of a namespace that have all of the given labels, and count the API call."""
-        return counting(
+        return call_and_count(
             self.metrics, "list", "pods", lambda: self.api.list_labelled_pods(namespace, labels)
         )
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
         """Return the Events with the given reason about the named Node, and count the API call."""
-        return counting(
+        return call_and_count(
             self.metrics, "list", "events", lambda: self.api.list_node_events(name, reason)
         )
 
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
         """Apply a JSON Patch to a Deployment, count the API call, and return the patched Deployment."""
-        return counting(
+        return call_and_count(
             self.metrics,
             "patch",
             "deployments",
@@ -147,7 +146,7 @@ class CountedDrainApi:
 
     def create_event(self, namespace: str, body: Json) -> bool:
         """Create an Event and count the API call. Return False if the Event already exists."""
-        return counting(
+        return call_and_count(
             self.metrics,
             "create",
             "events",
@@ -156,4 +155,4 @@ class CountedDrainApi:
         )
 
     def _read(self, resource: str, call: Callable[[], Json | None]) -> Json | None:
-        return counting(self.metrics, "get", resource, call, there)
+        return call_and_count(self.metrics, "get", resource, call, read_result_of)

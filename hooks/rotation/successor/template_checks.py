@@ -15,38 +15,43 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.objects import Claim, Mode, Node, Pod, Pool, Requirement, Toleration
 from hooks.rotation.model.quantity import format_quantity
-from hooks.rotation.successor.demands import Demands, demands
-from hooks.rotation.successor.effective import (
-    Skipped,
+from hooks.rotation.successor.node_fit import hostname_terms, term_matches_pod
+from hooks.rotation.successor.placeholder_size import (
+    expected_daemon_pods,
+    unlisted_extended_resources,
+)
+from hooks.rotation.successor.pod_constraints import LabelRequirements, combine_pod_constraints
+from hooks.rotation.successor.pod_requests import (
+    PodSkipReason,
     daemon_overhead,
     effective_requests,
     is_extended,
-    reschedulable,
-    total,
-    why_skipped,
+    pod_skip_reason,
+    reschedulable_pods,
+    total_requests,
 )
-from hooks.rotation.successor.fit import by_host, selects
 from hooks.rotation.successor.requirements import (
-    bounds,
-    follows_from,
-    holds,
-    needs_the_label,
-    ruling_out,
+    conflicting_requirement,
+    integer_bounds,
+    is_determined_by,
+    labels_satisfy,
+    requires_label,
 )
-from hooks.rotation.successor.size import coming, unplanned
 
 _CPU_LABEL_SUFFIXES: Final = ("/instance-cpu", "/sku-cpu")
 
 
-def cores(pool: Pool) -> tuple[int | None, int | None]:
+def cpu_count_range(pool: Pool) -> tuple[int | None, int | None]:
     """Return the minimum and the maximum number of CPUs that the NodePool's template allows for a new node.
 
     Either is None if the template sets no such bound.
     """
-    return bounds(rule for rule in pool.requirements if rule.key.endswith(_CPU_LABEL_SUFFIXES))
+    return integer_bounds(
+        rule for rule in pool.requirements if rule.key.endswith(_CPU_LABEL_SUFFIXES)
+    )
 
 
-def unfit_template(
+def find_template_problem(
     pool: Pool, old: Node, pods: Sequence[Pod], mode: Mode, daemon_sets: Callable[[], Iterable[Pod]]
 ) -> str | None:
     """Return a message if a new node from the NodePool's template could not run the Pods of ``old``.
@@ -54,8 +59,8 @@ def unfit_template(
     The message gives the reason and says what to change. None means that no problem was found.
     ``daemon_sets`` is called only if the new node's CPU count has to be checked.
     """
-    moving_pods = reschedulable(pods)
-    label_requirements = demands(pool, old, moving_pods, surging=mode is Mode.SURGE)
+    moving_pods = reschedulable_pods(pods)
+    label_requirements = combine_pod_constraints(pool, old, moving_pods, surging=mode is Mode.SURGE)
     if isinstance(label_requirements, str):
         return label_requirements
     ignores_pods = pool.static and mode is Mode.RECREATE
@@ -71,10 +76,10 @@ def unfit_template(
             _check_static_pool(pool, old, moving_pods, label_requirements) if ignores_pods else None
         )
     )
-    (_, max_cpus), old_cpus = cores(pool), ceil((old.allocatable or {}).get("cpu", 0))
+    (_, max_cpus), old_cpus = cpu_count_range(pool), ceil((old.allocatable or {}).get("cpu", 0))
     if problem or max_cpus is None or max_cpus > old_cpus:
         return problem
-    free_cpu = max_cpus - daemon_overhead(pods, coming(pool, old, daemon_sets())).get(
+    free_cpu = max_cpus - daemon_overhead(pods, expected_daemon_pods(pool, old, daemon_sets())).get(
         "cpu", Fraction(0)
     )
     return _check_cpu(
@@ -88,14 +93,16 @@ def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | N
     A Pod can be tied to the old node by a local volume, or have a per-node affinity to a Pod that runs
     on another node.
     """
-    for pod in (item for item in pods if why_skipped(item) is Skipped.NODE_PINNED):
+    for pod in (item for item in pods if pod_skip_reason(item) is PodSkipReason.NODE_PINNED):
         volumes_only = Pod(
             pod.name, pod.namespace, tolerations=(Toleration(),), volumes=pod.volumes
         )
-        if isinstance(problem := demands(pool, old, [volumes_only]), str):
+        if isinstance(problem := combine_pod_constraints(pool, old, [volumes_only]), str):
             return problem
-    for term, pod in {t: p for p in reschedulable(pods) for t in by_host(p.affinity)}.items():
-        if not any(selects(term, other, doubt=True) for other in pods):
+    for term, pod in {
+        t: p for p in reschedulable_pods(pods) for t in hostname_terms(p.affinity)
+    }.items():
+        if not any(term_matches_pod(term, other, doubt=True) for other in pods):
             return (
                 f"Pod {pod.key} must share its node with a Pod that runs elsewhere: restart it, or"
                 " make its affinity a preferred one"
@@ -103,7 +110,9 @@ def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | N
     return None
 
 
-def _check_old_values_allowed(pool: Pool, old: Node, label_requirements: Demands) -> str | None:
+def _check_old_values_allowed(
+    pool: Pool, old: Node, label_requirements: LabelRequirements
+) -> str | None:
     """Return a message if the Pods need the old node's instance type or zone but the NodePool rules that out.
 
     The NodePool may do so through a related label, such as the architecture. The old node shows which
@@ -112,7 +121,7 @@ def _check_old_values_allowed(pool: Pool, old: Node, label_requirements: Demands
     for key in label_requirements:
         same_as_old = Requirement(key, "In", (old.labels.get(key, ""),))
         rule = (
-            ruling_out(key, old.labels, pool.requirements)
+            conflicting_requirement(key, old.labels, pool.requirements)
             if same_as_old in label_requirements[key]
             else None
         )
@@ -124,16 +133,22 @@ def _check_old_values_allowed(pool: Pool, old: Node, label_requirements: Demands
     return None
 
 
-def _check_other_instance_types(pool: Pool, old: Node, label_requirements: Demands) -> str | None:
+def _check_other_instance_types(
+    pool: Pool, old: Node, label_requirements: LabelRequirements
+) -> str | None:
     """Return a message if the Pods need a label that the NodePool's other instance types may lack, or None.
 
     This applies when the NodePool no longer allows the old instance type. Only provisioning the new
     node first could show whether another type has the label.
     """
     type_key, template_keys = names.INSTANCE_TYPE_LABEL, {rule.key for rule in pool.requirements}
-    for key in label_requirements if ruling_out(type_key, old.labels, pool.requirements) else ():
+    for key in (
+        label_requirements
+        if conflicting_requirement(type_key, old.labels, pool.requirements)
+        else ()
+    ):
         if (
-            follows_from(key, type_key)
+            is_determined_by(key, type_key)
             and key not in template_keys
             and _is_restrictive(label_requirements[key])
         ):
@@ -149,19 +164,25 @@ def _is_restrictive(term: Sequence[Requirement]) -> bool:
 
     They do not if they only exclude values, or if they accept both the amd64 and arm64 architectures.
     """
-    any_arch = all(holds(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64"))
-    return any(map(needs_the_label, term)) and not any_arch
+    any_arch = all(
+        labels_satisfy(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64")
+    )
+    return any(map(requires_label, term)) and not any_arch
 
 
-def unknown_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:
+def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:
     """Return a message if a Pod requests a device, such as a GPU, that the NodeClaim does not list, or None.
 
     Karpenter would provision no node for that Pod. Huge pages count as a device. ``claim`` is called
     only if some Pod requests one.
     """
-    for pod in reschedulable(pods):
-        requests = total((pod,))
-        for name in unplanned(claim(), requests) if any(map(is_extended, requests)) else ():
+    for pod in reschedulable_pods(pods):
+        requests = total_requests((pod,))
+        for name in (
+            unlisted_extended_resources(claim(), requests)
+            if any(map(is_extended, requests))
+            else ()
+        ):
             return (
                 f"Pod {pod.key} requests {name}, which the NodeClaim doesn't list, so Karpenter"
                 " would bring no node for it: let a surge renew this node"
@@ -189,7 +210,7 @@ def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction, *, together: bool) -> st
 
 
 def _check_static_pool(
-    pool: Pool, old: Node, pods: Sequence[Pod], label_requirements: Demands
+    pool: Pool, old: Node, pods: Sequence[Pod], label_requirements: LabelRequirements
 ) -> str | None:
     """Return a message if a static NodePool could create a node that one of the Pods cannot use, or None.
 
@@ -204,7 +225,7 @@ def _check_static_pool(
             pool, requirements=(*pool.requirements, Requirement(key, "In", (value,)))
         )
         for pod in pods:
-            if isinstance(demands(narrowed_pool, old, [pod]), str):
+            if isinstance(combine_pod_constraints(narrowed_pool, old, [pod]), str):
                 return (
                     f"Pod {pod.key} depends on {key}, here {old.labels.get(key)}, and a static"
                     f" NodePool may bring {value}: allow in its template only what the Pod can use"
@@ -221,4 +242,4 @@ def _possible_values(pool: Pool, key: str) -> list[str]:
     rules = [rule for rule in pool.requirements if rule.key == key]
     unlisted = ("another",) if key == names.ZONE_LABEL else ()
     listed = next((rule.values for rule in rules if rule.operator == "In"), unlisted)
-    return [value for value in listed if all(holds(rule, {key: value}) for rule in rules)]
+    return [value for value in listed if all(labels_satisfy(rule, {key: value}) for rule in rules)]

@@ -10,18 +10,18 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, TypeAlias
 
 from forecast.model import causes
-from forecast.model.life import Attempt, Life
+from forecast.model.simulated_node import Attempt, SimulatedNode
 from forecast.output import words
 from forecast.report import Report
-from hooks.rotation.model.durations import format_stamp
+from hooks.rotation.model.durations import format_timestamp
 
 if TYPE_CHECKING:
-    from forecast.model.standing import Standing, Underway
+    from forecast.model.pool_status import PoolStatusReport, RotationProgress
 
-Members: TypeAlias = dict[str, object]
+JsonObject: TypeAlias = dict[str, object]
 
 
-def plan_json(report: Report) -> Members:
+def plan_json(report: Report) -> JsonObject:
     """Return the JSON object that ``noderotation plan --output json`` prints."""
     plan = report.plan
     rotations = [
@@ -72,7 +72,7 @@ def plan_json(report: Report) -> Members:
     }
 
 
-def _node_fields(life: Life) -> Members:
+def _node_fields(life: SimulatedNode) -> JsonObject:
     return {
         "nodePool": life.claim.pool,
         "nodeClaim": life.claim.name,
@@ -82,7 +82,7 @@ def _node_fields(life: Life) -> Members:
     }
 
 
-def _attempt_fields(life: Life, attempt: Attempt) -> Members:
+def _attempt_fields(life: SimulatedNode, attempt: Attempt) -> JsonObject:
     return _node_fields(life) | {
         "mode": attempt.mode.value,
         "start": _format_timestamp(attempt.start),
@@ -91,19 +91,19 @@ def _attempt_fields(life: Life, attempt: Attempt) -> Members:
     }
 
 
-def _reason_fields(life: Life) -> Members:
-    cause = life.cause or life.refusal
+def _reason_fields(life: SimulatedNode) -> JsonObject:
+    cause = life.cause or life.skip_cause
     if cause is None:
         code = life.trigger if life.due else "NotDue"
         return {"reason": code, "message": words.reason(life), "advice": None}
     return {
         "reason": cause.code,
-        "message": causes.worded(cause),
+        "message": causes.describe_cause(cause),
         "advice": causes.advice(cause.code),
     }
 
 
-def _findings(report: Report) -> Iterator[Members]:
+def _findings(report: Report) -> Iterator[JsonObject]:
     for row in report.findings:
         yield {
             "severity": row.finding.severity,
@@ -126,7 +126,9 @@ def _findings(report: Report) -> Iterator[Members]:
             }
 
 
-def status_json(pools: Sequence[Standing], now: datetime, notes: Sequence[str]) -> Members:
+def status_json(
+    pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[str]
+) -> JsonObject:
     """Return the JSON object that ``noderotation status --output json`` prints.
 
     If a NodePool has several rotations in progress, its ``phase`` and ``nodeClaim`` fields describe the
@@ -140,7 +142,7 @@ def status_json(pools: Sequence[Standing], now: datetime, notes: Sequence[str]) 
                 "policy": None if status.policy is None else status.policy.name,
                 "windowOpen": status.window_open,
                 "phase": status.phase.value,
-                "nodeClaim": status.rotations[0].flight.claim.name if status.rotations else None,
+                "nodeClaim": status.rotations[0].rotation.claim.name if status.rotations else None,
                 "rotations": list(map(_rotation_fields, status.rotations)),
                 "reason": status.reason.value,
                 "detail": status.detail or None,
@@ -157,8 +159,8 @@ def status_json(pools: Sequence[Standing], now: datetime, notes: Sequence[str]) 
     }
 
 
-def _rotation_fields(rotation: Underway) -> Members:
-    flight, second = rotation.flight, timedelta(seconds=1)
+def _rotation_fields(rotation: RotationProgress) -> JsonObject:
+    flight, second = rotation.rotation, timedelta(seconds=1)
     return {
         "nodeClaim": flight.claim.name,
         "mode": flight.lane.mode.value,
@@ -171,4 +173,4 @@ def _rotation_fields(rotation: Underway) -> Members:
 
 
 def _format_timestamp(at: datetime | None) -> str | None:
-    return None if at is None else format_stamp(at)
+    return None if at is None else format_timestamp(at)

@@ -15,14 +15,19 @@ from typing import Protocol
 
 from hooks import names
 from hooks.rotation.model.objects import Node, Pod, PodTerm
-from hooks.rotation.model.reader import Unanswered
-from hooks.rotation.successor.demands import needs
-from hooks.rotation.successor.effective import FINISHED, Skipped, reschedulable, why_skipped
-from hooks.rotation.successor.fit import by_host, selects
-from hooks.rotation.successor.taints import keeping_off
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.successor.node_fit import hostname_terms, term_matches_pod
+from hooks.rotation.successor.pod_constraints import node_constraints_of
+from hooks.rotation.successor.pod_requests import (
+    FINISHED_PHASES,
+    PodSkipReason,
+    pod_skip_reason,
+    reschedulable_pods,
+)
+from hooks.rotation.successor.taints import first_untolerated_taint
 
 
-class Cluster(Protocol):
+class TopologyReader(Protocol):
     """The methods of :class:`hooks.rotation.model.reader.Reader` that show which Pods run in which zone."""
 
     def all_nodes(self) -> tuple[Node, ...]:
@@ -32,63 +37,65 @@ class Cluster(Protocol):
         """Return all Pods in the namespace."""
 
 
-def caveat(old: Node, pods: Sequence[Pod], cluster: Cluster) -> str | None:
+def pending_pod_warning(old: Node, pods: Sequence[Pod], cluster: TopologyReader) -> str | None:
     """Return a warning about the first Pod of the old node that may stay Pending after the drain, or None.
 
     The warning gives the reason and says what to change. ``cluster`` is queried only for Pods whose
     affinity or topology spread depends on other nodes. If a query fails, there is no warning.
     """
-    if pinned_warning := pinned(pods):
+    if pinned_warning := pinned_pod_warning(pods):
         return pinned_warning
-    with suppress(Unanswered):
+    with suppress(ReadError):
         for pod, reason in chain(
             _hostname_risks(pods),
             _daemon_set_spread_risks(old, pods, cluster),
-            _topology_domain_risks(old, reschedulable(pods), cluster),
+            _topology_domain_risks(old, reschedulable_pods(pods), cluster),
         ):
             return f"Pod {pod.key} {reason}"
     return None
 
 
-def pinned(pods: Sequence[Pod]) -> str | None:
+def pinned_pod_warning(pods: Sequence[Pod]) -> str | None:
     """Return a warning about the first Pod whose spec ties it to its current node, or None."""
     reason = "can run on this node only: take the node's name out of its spec"
-    pinned_pods = (pod for pod in pods if why_skipped(pod) is Skipped.NODE_PINNED)
+    pinned_pods = (pod for pod in pods if pod_skip_reason(pod) is PodSkipReason.NODE_PINNED)
     return next((f"Pod {pod.key} {reason}" for pod in pinned_pods), None)
 
 
 def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
     """Yield each Pod that may stay Pending because of a per-node spread or affinity rule, with the reason."""
-    moving_pods = reschedulable(pods)
+    moving_pods = reschedulable_pods(pods)
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
-    for term, pod in {t: p for p in moving_pods for t in by_host(p.spread)}.items():
+    for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
         # Until the drained node is deleted, the scheduler counts it as a node with no matching Pods.
-        matching = sum(selects(term, other) for other in moving_pods)
+        matching = sum(term_matches_pod(term, other) for other in moving_pods)
         if matching > term.max_skew:
             yield pod, _skew_message(term, f"{matching} like it leave this node")
-    for term, pod in {t: p for p in moving_pods for t in by_host(p.affinity)}.items():
-        if not any(selects(term, other) for other in daemons):
+    for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.affinity)}.items():
+        if not any(term_matches_pod(term, other) for other in daemons):
             yield pod, _affinity_message(term)
 
 
 def _daemon_set_spread_risks(
-    old: Node, pods: Sequence[Pod], cluster: Cluster
+    old: Node, pods: Sequence[Pod], cluster: TopologyReader
 ) -> Iterator[tuple[Pod, str]]:
     """Yield each Pod whose per-node topology spread may be violated by DaemonSet Pods, with the reason.
 
     This happens when the spread's selector also matches a DaemonSet that runs on the successor node but
     not on every node.
     """
-    moving_pods = reschedulable(pods)
-    for term, pod in {t: p for p in moving_pods for t in by_host(p.spread)}.items():
+    moving_pods = reschedulable_pods(pods)
+    for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
         daemon_count = sum(
-            selects(term, other) for other in pods if other.controller_kind == "DaemonSet"
+            term_matches_pod(term, other) for other in pods if other.controller_kind == "DaemonSet"
         )
         if daemon_count:
             counts = _pods_per_domain(
                 term, pod, _nodes_in_spread(term, pod, old, cluster.all_nodes()), cluster
             )
-            on_successor = daemon_count + sum(selects(term, other) for other in moving_pods)
+            on_successor = daemon_count + sum(
+                term_matches_pod(term, other) for other in moving_pods
+            )
             if on_successor - min(counts.values(), default=0) > term.max_skew:
                 yield (
                     pod,
@@ -97,7 +104,7 @@ def _daemon_set_spread_risks(
 
 
 def _topology_domain_risks(
-    old: Node, moving_pods: Sequence[Pod], cluster: Cluster
+    old: Node, moving_pods: Sequence[Pod], cluster: TopologyReader
 ) -> Iterator[tuple[Pod, str]]:
     """Yield each Pod whose spread or affinity may rule out the old node's zone, with the reason.
 
@@ -130,15 +137,19 @@ def _nodes_in_spread(term: PodTerm, pod: Pod, old: Node, nodes: Iterable[Node]) 
     ignored.
     """
     bare_pod = replace(pod, affinity=(), anti_affinity=(), spread=(), volumes=())
-    constraints = list(needs(bare_pod, old)) if term.honors_node_affinity else []
+    constraints = list(node_constraints_of(bare_pod, old)) if term.honors_node_affinity else []
     for node in nodes:
-        untolerated = term.honors_taints and node.name != old.name and keeping_off(pod, node.taints)
+        untolerated = (
+            term.honors_taints
+            and node.name != old.name
+            and first_untolerated_taint(pod, node.taints)
+        )
         if not untolerated and all(constraint.is_met(node) for constraint in constraints):
             yield node
 
 
 def _pods_per_domain(
-    term: PodTerm, pod: Pod, nodes: Iterable[Node], cluster: Cluster
+    term: PodTerm, pod: Pod, nodes: Iterable[Node], cluster: TopologyReader
 ) -> Counter[str]:
     """Return the number of active Pods that match ``term`` in each topology domain of ``nodes``.
 
@@ -148,10 +159,14 @@ def _pods_per_domain(
     counts = Counter(dict.fromkeys(domains.values(), 0))
     for namespace in term.namespaces or (pod.namespace,):
         active = (
-            p for p in cluster.pods_in(namespace) if not p.deleting and p.phase not in FINISHED
+            p
+            for p in cluster.pods_in(namespace)
+            if not p.deleting and p.phase not in FINISHED_PHASES
         )
         counts.update(
-            domains[p.node_name] for p in active if p.node_name in domains and selects(term, p)
+            domains[p.node_name]
+            for p in active
+            if p.node_name in domains and term_matches_pod(term, p)
         )
     return counts
 

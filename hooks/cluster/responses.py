@@ -23,15 +23,15 @@ from hooks.cluster.errors import (
 Json: TypeAlias = dict[str, Any]
 """A parsed JSON object."""
 
-LONGEST_MESSAGE: Final = 500
+MAX_MESSAGE_LENGTH: Final = 500
 """The maximum number of characters to keep from an error message of the API server."""
 BAD_REQUEST: Final = 400
 NOT_FOUND: Final = 404
 CONFLICT: Final = 409
 GONE: Final = 410
-TOO_MANY: Final = 429
-SERVER_TROUBLE: Final = 500
-NO_SUCH_KIND: Final = "the server could not find the requested resource"
+TOO_MANY_REQUESTS: Final = 429
+INTERNAL_SERVER_ERROR: Final = 500
+UNKNOWN_KIND_MESSAGE: Final = "the server could not find the requested resource"
 """The message that kube-apiserver returns when an API group exists but lacks the requested kind."""
 
 
@@ -54,7 +54,11 @@ def error_of(path: str, status: int, headers: Mapping[str, str], body: bytes) ->
     if status == CONFLICT:
         exists = parsed.get("reason") == "AlreadyExists"
         return AlreadyExists(message) if exists else Conflict(message)
-    if status in {GONE, TOO_MANY} or status >= SERVER_TROUBLE or status < BAD_REQUEST:
+    if (
+        status in {GONE, TOO_MANY_REQUESTS}
+        or status >= INTERNAL_SERVER_ERROR
+        or status < BAD_REQUEST
+    ):
         text = f"the API server is not available ({status}): {message}"
         return Unavailable(text, _retry_after_seconds(headers.get("Retry-After")))
     return Refused(status, message, _invalid_fields(details))
@@ -65,7 +69,7 @@ def _error_for_404(path: str, parsed: Json, details: Json, message: str) -> Clus
     # An object is known to be missing only if the response is a Status that names the object or has
     # a specific message. A plain "404 page not found", or the generic message alone, means that the
     # kind is not served. Such a response says nothing about whether the object exists.
-    is_about_object = details.get("name") or not message.startswith(NO_SUCH_KIND)
+    is_about_object = details.get("name") or not message.startswith(UNKNOWN_KIND_MESSAGE)
     if parsed.get("reason") == "NotFound" and is_about_object:
         return NotFound(message)
     return NotServed(f"the API server does not serve {path}: {message}")
@@ -87,7 +91,7 @@ def _parse_object(body: bytes) -> Json | None:
 
 
 def _one_line(text: str) -> str:
-    return " ".join(text.split())[:LONGEST_MESSAGE]
+    return " ".join(text.split())[:MAX_MESSAGE_LENGTH]
 
 
 def _retry_after_seconds(header: str | None) -> int | None:

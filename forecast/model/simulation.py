@@ -11,41 +11,49 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from forecast.model.agenda import MOST_TURNS, Agenda, Progress, TooLarge
-from forecast.model.course import Course
-from forecast.model.life import Assumptions, Cause, Life
+from forecast.model.event_queue import (
+    MAX_ATTEMPTS_AND_EXPIRIES,
+    EventQueue,
+    ForecastTooLarge,
+    ProgressCallback,
+)
+from forecast.model.pool_simulator import PoolSimulator
+from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
 from hooks.rotation.model.objects import Observation
 from hooks.rotation.policy.governance import Governance
-from hooks.rotation.policy.schedule import known
+from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.steps.start import NOT_GOVERNED
 
 _SPAN_GROWTH: Final = 8
 
 
 @dataclass(frozen=True, slots=True)
-class Outset:
+class InitialPoolState:
     """The objects, RotationPolicy and nodes of one NodePool at the start of a simulation."""
 
     obs: Observation
     governance: Governance
-    lives: tuple[Life, ...]
+    lives: tuple[SimulatedNode, ...]
 
 
-def play(
-    initial_states: Sequence[Outset],
+def simulate(
+    initial_states: Sequence[InitialPoolState],
     now: datetime,
     assumed: Assumptions,
-    progress: Progress | None = None,
-) -> dict[str, list[Life]]:
+    progress: ProgressCallback | None = None,
+) -> dict[str, list[SimulatedNode]]:
     """Simulate the forecast period, and return the existing and future nodes, keyed by NodePool name.
 
-    ``initial_states`` is not modified. Raise :class:`TooLarge` if there are too many rotations and expiries
-    to simulate.
+    ``initial_states`` is not modified. Raise :class:`ForecastTooLarge` if there are too many rotations and
+    expiries to simulate.
     """
-    if sum(_min_replacements(state, assumed.span) for state in initial_states) > MOST_TURNS:
-        raise TooLarge
-    events, until = Agenda(now), now + assumed.span
-    simulators: list[Course] = []
+    if (
+        sum(_min_replacements(state, assumed.span) for state in initial_states)
+        > MAX_ATTEMPTS_AND_EXPIRIES
+    ):
+        raise ForecastTooLarge
+    events, until = EventQueue(now), now + assumed.span
+    simulators: list[PoolSimulator] = []
     nodes_by_pool = {}
     for state in initial_states:
         nodes = [replace(node, attempts=[]) for node in state.lives]
@@ -53,7 +61,7 @@ def play(
         if policy is None:
             _mark_expiring_nodes(nodes, state.governance, until)
         else:
-            simulators.append(Course(state.obs, policy, assumed, events, simulators))
+            simulators.append(PoolSimulator(state.obs, policy, assumed, events, simulators))
             simulators[-1].begin(nodes)
             nodes = simulators[-1].lives
         nodes_by_pool[state.obs.pool.name] = nodes
@@ -61,21 +69,21 @@ def play(
     return nodes_by_pool
 
 
-def play_until(
-    initial_states: Sequence[Outset],
+def simulate_until(
+    initial_states: Sequence[InitialPoolState],
     now: datetime,
     assumed: Assumptions,
-    watched: Callable[[Life], bool],
-) -> dict[str, list[Life]]:
+    watched: Callable[[SimulatedNode], bool],
+) -> dict[str, list[SimulatedNode]]:
     """Simulate only until every ``watched`` node has started or expired, and return the nodes by NodePool.
 
     The simulation also ends after ``assumed.span``, and before it would become too large.
     """
     span = timedelta(minutes=1)
-    results: dict[str, list[Life]] = {}
-    with suppress(TooLarge):
+    results: dict[str, list[SimulatedNode]] = {}
+    with suppress(ForecastTooLarge):
         while True:
-            results = play(initial_states, now, replace(assumed, span=min(span, assumed.span)))
+            results = simulate(initial_states, now, replace(assumed, span=min(span, assumed.span)))
             nodes = (node for nodes in results.values() for node in nodes if watched(node))
             if span >= assumed.span or all(node.turn for node in nodes):
                 break
@@ -83,9 +91,9 @@ def play_until(
     return results
 
 
-def _min_replacements(state: Outset, span: timedelta) -> int:
+def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
     """Return a lower bound on the number of rotations and node expiries in the NodePool during ``span``."""
-    lifetime, until = known(state.obs.pool.expire_after), state.obs.now + span
+    lifetime, until = duration_or_none(state.obs.pool.expire_after), state.obs.now + span
     if lifetime is None or state.governance.policy is None:
         return 0
     deadlines = (node.deadline for node in state.lives if node.deadline and node.deadline < until)
@@ -94,7 +102,9 @@ def _min_replacements(state: Outset, span: timedelta) -> int:
     )
 
 
-def _mark_expiring_nodes(nodes: list[Life], governance: Governance, until: datetime) -> None:
+def _mark_expiring_nodes(
+    nodes: list[SimulatedNode], governance: Governance, until: datetime
+) -> None:
     """Mark the nodes that expire before ``until`` as missed, in a NodePool without a usable policy."""
     cause = Cause(NOT_GOVERNED[governance.kind], ", ".join(governance.names))
     for node in nodes:

@@ -8,24 +8,24 @@ from heapq import heappop, heappush
 from itertools import count
 from typing import Final, TypeAlias
 
-Progress: TypeAlias = Callable[[float], None]
+ProgressCallback: TypeAlias = Callable[[float], None]
 """A callback that receives the fraction of the forecast period simulated so far, from 0 to 1."""
 
-MOST_TURNS: Final = 100_000
+MAX_ATTEMPTS_AND_EXPIRIES: Final = 100_000
 """The maximum number of rotation attempts and node expiries, added together, in one forecast."""
 _PROGRESS_INTERVAL: Final = 500
 
 
-class TooLarge(Exception):
+class ForecastTooLarge(Exception):
     """Raised when a forecast would contain more rotation attempts and node expiries than the limit allows."""
 
     def __init__(self) -> None:
         super().__init__(
-            f"more than {MOST_TURNS:,} rotations and expiries would have to be planned"
+            f"more than {MAX_ATTEMPTS_AND_EXPIRIES:,} rotations and expiries would have to be planned"
         )
 
 
-class Agenda:
+class EventQueue:
     """The queue of scheduled events in a simulation, and the current simulated time (``now``).
 
     Events run in order of time. Events at the same time run in order of rank, and then in the order in
@@ -38,20 +38,20 @@ class Agenda:
         self._sequence = count()
         self._total_counted = 0
 
-    def at(self, moment: datetime, action: Callable[[], None], rank: str = "") -> None:
+    def schedule_at(self, moment: datetime, action: Callable[[], None], rank: str = "") -> None:
         """Schedule ``action`` to run at ``moment``, or immediately if ``moment`` has already passed.
 
         Among events at the same time, the event with the lower ``rank`` runs first.
         """
         heappush(self._events, (max(moment, self.now), rank, next(self._sequence), action))
 
-    def count_turn(self) -> None:
-        """Count one rotation attempt or node expiry, and raise :class:`TooLarge` above the limit."""
+    def count_towards_limit(self) -> None:
+        """Count one rotation attempt or node expiry, and raise :class:`ForecastTooLarge` above the limit."""
         self._total_counted += 1
-        if self._total_counted > MOST_TURNS:
-            raise TooLarge
+        if self._total_counted > MAX_ATTEMPTS_AND_EXPIRIES:
+            raise ForecastTooLarge
 
-    def run(self, until: datetime, progress: Progress | None = None) -> None:
+    def run(self, until: datetime, progress: ProgressCallback | None = None) -> None:
         """Run all events scheduled before ``until`` in order, advancing the simulated time to each event."""
         start_time = self.now
         while self._events and self._events[0][0] < until:

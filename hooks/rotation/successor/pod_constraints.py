@@ -9,17 +9,17 @@ from typing import Final, TypeAlias
 from hooks import names
 from hooks.rotation.model.objects import Node, Pod, Pool, Requirement
 from hooks.rotation.successor.requirements import (
-    holds,
-    intersection,
-    is_of_a_provider,
-    is_replicable,
-    needs_the_label,
-    same_type,
+    can_pod_require,
+    intersect_requirements,
+    is_provider_label,
+    labels_satisfy,
+    require_same_instance_type,
+    requires_label,
 )
-from hooks.rotation.successor.taints import keeping_off
+from hooks.rotation.successor.taints import first_untolerated_taint
 
 Term: TypeAlias = tuple[Requirement, ...]
-Demands: TypeAlias = Mapping[str, Term]
+LabelRequirements: TypeAlias = Mapping[str, Term]
 """The requirements that the successor node must meet for the old node's Pods, by label key."""
 
 _NODE_NAME: Final = "metadata.name"
@@ -55,7 +55,7 @@ _MAX_ITEMS_IN_MESSAGE: Final = 5
 
 
 @dataclass(frozen=True, slots=True)
-class Need:
+class NodeConstraint:
     """One constraint that a Pod places on its node's labels. The node must match at least one of ``terms``.
 
     ``source`` names the origin of the constraint for messages, such as "nodeSelector". ``implied`` is
@@ -74,22 +74,22 @@ class Need:
         return any(_matches_term(node, term) for term in self.terms)
 
     @property
-    def worded(self) -> str:
+    def description(self) -> str:
         """The constraint as text to follow the Pod's name, as in "needs disk In ssd (nodeSelector)"."""
         others = " or another of its terms" if len(self.terms) > 1 else ""
         return f"needs {_format_term(self.terms[0]) or 'what no node has'}{others} ({self.source})"
 
 
-def needs(pod: Pod, old: Node) -> Iterator[Need]:
+def node_constraints_of(pod: Pod, old: Node) -> Iterator[NodeConstraint]:
     """Yield every constraint on node labels that the Pod has when it moves off the node ``old``.
 
     The constraints come from the Pod's node selector, node affinity, volumes and ResourceClaims, and
     from its affinity, anti-affinity and topology spread relative to other Pods.
     """
     for key, value in sorted(pod.node_selector.items()):
-        yield Need(pod, "nodeSelector", ((Requirement(key, "In", (value,)),),))
+        yield NodeConstraint(pod, "nodeSelector", ((Requirement(key, "In", (value,)),),))
     if pod.required_node_terms:
-        yield Need(pod, "node affinity", pod.required_node_terms)
+        yield NodeConstraint(pod, "node affinity", pod.required_node_terms)
     # The Pod's affinity and spread rules are known to allow its current zone. Nothing is known about
     # other zones, so keep the old node's value of each topology key.
     terms = (*pod.affinity, *pod.anti_affinity, *pod.spread)
@@ -99,18 +99,18 @@ def needs(pod: Pod, old: Node) -> Iterator[Need]:
         if volume.node_terms is None:
             keep_labels[names.ZONE_LABEL] = f"volume {volume.claim}, which may be zonal"
         elif volume.node_terms:
-            yield Need(pod, f"volume {volume.claim}", volume.node_terms, implied=True)
+            yield NodeConstraint(pod, f"volume {volume.claim}", volume.node_terms, implied=True)
     if pod.claims_devices:
         keep_labels[names.INSTANCE_TYPE_LABEL] = "resourceClaims"
     for key in sorted(keep_labels.keys() & old.labels.keys()):
-        yield Need(
+        yield NodeConstraint(
             pod, keep_labels[key], ((Requirement(key, "In", (old.labels[key],)),),), implied=True
         )
 
 
-def demands(
+def combine_pod_constraints(
     pool: Pool, old: Node, pods: Sequence[Pod], *, surging: bool = True, turn: int = 0
-) -> Demands | str:
+) -> LabelRequirements | str:
     """Return the label requirements that one new node of the NodePool must meet to run all of ``pods``.
 
     If the NodePool cannot provide such a node, return a message that says why. ``surging`` is whether a
@@ -121,7 +121,7 @@ def demands(
     for pod in pods:
         if pod.unreadable:
             return f"Pod {pod.key} can't be read: {pod.unreadable}"
-        taint = keeping_off(pod, pool.taints)
+        taint = first_untolerated_taint(pod, pool.taints)
         if taint is not None:
             return (
                 f"Pod {pod.key} doesn't tolerate {taint}, which each new node gets: add the"
@@ -131,10 +131,12 @@ def demands(
         *(_normalize_key(item, old) for item in pool.requirements),
         Requirement(names.NODEPOOL_LABEL, "In", (pool.name,)),
     )
-    combined: Demands = {}
+    combined: LabelRequirements = {}
     # Handle the constraints with the fewest alternatives first. Among alternatives, try those that the
     # old node matches first, because they also suit the other Pods.
-    for need in sorted((n for pod in pods for n in needs(pod, old)), key=lambda n: len(n.terms)):
+    for need in sorted(
+        (n for pod in pods for n in node_constraints_of(pod, old)), key=lambda n: len(n.terms)
+    ):
         terms = sorted(
             (term for term in need.terms if term), key=lambda t: not _matches_term(old, t)
         )
@@ -150,11 +152,9 @@ def demands(
         )
         option = next((item for item in options if item is not None), None)
         if option is None and turn:
-            return demands(pool, old, pods, surging=surging)
+            return combine_pod_constraints(pool, old, pods, surging=surging)
         if option is None:
-            return (
-                f"Pod {need.pod.key} {need.worded}, {_explain_unmet(need, pool_requirements, old)}"
-            )
+            return f"Pod {need.pod.key} {need.description}, {_explain_unmet(need, pool_requirements, old)}"
         combined = option
     return {key: combined[key] for key in sorted(combined) if key != names.NODEPOOL_LABEL}
 
@@ -170,13 +170,17 @@ def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Ter
         for requirement in term
         if not _needs_agent_label(requirement, pool_requirements, old)
     )
-    return rest if rest == term else (*rest, *same_type(old.labels, pool_requirements))
+    return (
+        rest
+        if rest == term
+        else (*rest, *require_same_instance_type(old.labels, pool_requirements))
+    )
 
 
 def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: Node) -> bool:
     """Return whether the requirement needs a label that an agent, not Karpenter, added to the old node."""
     key = requirement.key
-    met_by_old_node = needs_the_label(requirement) and holds(requirement, old.labels)
+    met_by_old_node = requires_label(requirement) and labels_satisfy(requirement, old.labels)
     in_agent_domain = f".{key.rpartition('/')[0]}".endswith(_AGENT_LABEL_DOMAINS)
     return (
         met_by_old_node and in_agent_domain and not _is_known_to_karpenter(key, pool_requirements)
@@ -184,11 +188,11 @@ def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: N
 
 
 def _add_term(
-    combined: Demands, term: Term, pool_requirements: Term, old: Node, *, implied: bool
-) -> Demands | None:
+    combined: LabelRequirements, term: Term, pool_requirements: Term, old: Node, *, implied: bool
+) -> LabelRequirements | None:
     """Return the ``combined`` label requirements with ``term`` added, or None if no new node can meet them.
 
-    Labels that Karpenter does not let a Pod require are skipped. :mod:`hooks.rotation.successor.fit`
+    Labels that Karpenter does not let a Pod require are skipped. :mod:`hooks.rotation.successor.node_fit`
     checks those on the actual node.
     """
     result = dict(combined)
@@ -196,13 +200,13 @@ def _add_term(
         if _is_node_name_requirement(normalized, old):
             if normalized.operator not in {"NotIn", "Exists"}:
                 return None
-        elif needs_the_label(normalized) and not _is_known_to_karpenter(
+        elif requires_label(normalized) and not _is_known_to_karpenter(
             normalized.key, pool_requirements
         ):
             if not implied:
                 return None
-        elif is_replicable(normalized.key):
-            narrowed = intersection(
+        elif can_pod_require(normalized.key):
+            narrowed = intersect_requirements(
                 (*result.get(normalized.key, ()), normalized), pool_requirements
             )
             if narrowed is None:
@@ -211,7 +215,7 @@ def _add_term(
     return result
 
 
-def _explain_unmet(constraint: Need, pool_requirements: Term, old: Node) -> str:
+def _explain_unmet(constraint: NodeConstraint, pool_requirements: Term, old: Node) -> str:
     """Return the end of a message that says why no new node meets the constraint, and what to change."""
     term = [_normalize_key(requirement, old) for requirement in constraint.terms[0]]
     if any(
@@ -247,7 +251,7 @@ def _is_known_to_karpenter(key: str, pool_requirements: Term) -> bool:
 
     Karpenter provisions no node for a Pod that requires any other label.
     """
-    set_by_provider = is_of_a_provider(key) and key not in _NODE_GROUP_LABELS
+    set_by_provider = is_provider_label(key) and key not in _NODE_GROUP_LABELS
     return (
         key in _WELL_KNOWN_LABELS
         or set_by_provider
@@ -268,7 +272,7 @@ def _normalize_key(requirement: Requirement, old: Node) -> Requirement:
 
 def _matches_term(node: Node, term: Term) -> bool:
     labels = {**node.labels, _NODE_NAME: node.name}
-    return bool(term) and all(holds(requirement, labels) for requirement in term)
+    return bool(term) and all(labels_satisfy(requirement, labels) for requirement in term)
 
 
 def _format_term(term: Term) -> str:

@@ -16,9 +16,9 @@ from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
 from hooks.protocol import suggestions
-from hooks.protocol.fields import Fields, unknown
 from hooks.protocol.policy_formats import LABEL_VALUE
-from hooks.protocol.validation import path
+from hooks.protocol.unknown_fields import Fields, unknown_field_message
+from hooks.protocol.validation import format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal
 
 Location = tuple[str | int, ...]
@@ -49,18 +49,18 @@ noderotation's custom error types are not listed, because they carry their own m
 
 _SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
     {
-        "string_type": suggestions.quoted,
-        "bool_type": suggestions.truth,
-        "int_type": suggestions.whole,
-        "list_type": suggestions.listed,
-        "greater_than_equal": suggestions.nothing,
-        "less_than_equal": suggestions.nothing,
-        "size": suggestions.nothing,
-        "clock": suggestions.clock,
-        "duration": suggestions.duration,
-        "age": suggestions.age,
-        "zone": suggestions.zone,
-        "instant": suggestions.instant,
+        "string_type": suggestions.string_hint,
+        "bool_type": suggestions.boolean_hint,
+        "int_type": suggestions.integer_hint,
+        "list_type": suggestions.list_hint,
+        "greater_than_equal": suggestions.no_hint,
+        "less_than_equal": suggestions.no_hint,
+        "size": suggestions.no_hint,
+        "clock": suggestions.time_of_day_hint,
+        "duration": suggestions.duration_hint,
+        "age": suggestions.age_threshold_hint,
+        "zone": suggestions.time_zone_hint,
+        "instant": suggestions.timestamp_hint,
     }
 )
 """The function that suggests a corrected value, for each pydantic error type.
@@ -69,7 +69,7 @@ The messages for these error types also quote the invalid value.
 """
 
 
-def problems(
+def validation_findings(
     error: ValidationError, code: ObjectCode, fields: Fields, *root: str
 ) -> list[tuple[Location, Finding]]:
     """Return the location and a fatal finding for each error in a pydantic ValidationError.
@@ -80,19 +80,21 @@ def problems(
     return [
         (
             detail["loc"],
-            problem(code, (*root, *detail["loc"]), _error_message(detail, fields, root)),
+            field_finding(code, (*root, *detail["loc"]), _error_message(detail, fields, root)),
         )
         for detail in error.errors(include_url=False)
     ]
 
 
-def problem(code: ObjectCode, place: Location, message: str) -> Finding:
+def field_finding(code: ObjectCode, place: Location, message: str) -> Finding:
     """Return a fatal finding whose text is the path of the field at ``place``, followed by ``message``."""
-    field = path(place)
+    field = format_field_path(place)
     return fatal(code, f"{field} {message}", field)
 
 
-def labelled(code: ObjectCode, metadata: object, *root: str) -> Iterator[tuple[Location, Finding]]:
+def metadata_findings(
+    code: ObjectCode, metadata: object, *root: str
+) -> Iterator[tuple[Location, Finding]]:
     """Yield the path and a fatal finding for each label or annotation value the API server would reject.
 
     ``root`` is the path of ``metadata`` in the manifest.
@@ -112,7 +114,7 @@ def labelled(code: ObjectCode, metadata: object, *root: str) -> Iterator[tuple[L
             if value is None or (isinstance(value, str) and pattern.fullmatch(value)):
                 continue
             place = (*root, kind, key)
-            yield place, problem(code, place, _invalid_label_message(message, value))
+            yield place, field_finding(code, place, _invalid_label_message(message, value))
 
 
 def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) -> str:
@@ -120,17 +122,17 @@ def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) 
     context, value = detail.get("ctx", {}), detail["input"]
     if detail["type"] == "extra_forbidden":
         *parents, name = (step for step in detail["loc"] if isinstance(step, str))
-        return unknown(name, ".".join((*root, *parents)), fields)
+        return unknown_field_message(name, ".".join((*root, *parents)), fields)
     template = _MESSAGE_TEMPLATES.get(detail["type"])
     message = detail["msg"] if template is None else template.format(**context)
     if detail["type"] == "literal_error":
-        return refused(
-            message, value, suggestions.one_of(value, context["expected"].split("'")[1::2])
+        return invalid_value_message(
+            message, value, suggestions.choice_hint(value, context["expected"].split("'")[1::2])
         )
     if detail["type"] == "label":
         return _invalid_label_message(message, value)
     suggest = _SUGGESTERS.get(detail["type"])
-    return message if suggest is None else refused(message, value, suggest(value))
+    return message if suggest is None else invalid_value_message(message, value, suggest(value))
 
 
 def _invalid_label_message(message: str, value: object) -> str:
@@ -140,15 +142,15 @@ def _invalid_label_message(message: str, value: object) -> str:
     characters.
     """
     if isinstance(value, str):
-        return refused(message, value)
-    return refused("must be a text", value, suggestions.quoted(value))
+        return invalid_value_message(message, value)
+    return invalid_value_message("must be a text", value, suggestions.string_hint(value))
 
 
-def refused(requirement: str, value: object, suggestion: str = "") -> str:
+def invalid_value_message(requirement: str, value: object, suggestion: str = "") -> str:
     """Return an error message that states the ``requirement``, the actual ``value`` and any correction.
 
     An example is ``must be a duration such as 1h, not '2d': write 48h``.
     """
-    text = f"{requirement}, not {suggestions.shown(value)}"
-    hints = [hint for hint in (suggestion, suggestions.of_any_text(value)) if hint]
+    text = f"{requirement}, not {suggestions.format_value(value)}"
+    hints = [hint for hint in (suggestion, suggestions.general_hint(value)) if hint]
     return f"{text}: {', and '.join(hints)}" if hints else text

@@ -12,17 +12,17 @@ from typing import Final
 
 from hooks.rotation.model.objects import Claim, Observation, Pool, Resources
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.successor.demands import demands
-from hooks.rotation.successor.effective import larger, reschedulable, summed
-from hooks.rotation.successor.size import size
-from hooks.rotation.successor.template import cores
+from hooks.rotation.successor.placeholder_size import compute_placeholder_size
+from hooks.rotation.successor.pod_constraints import combine_pod_constraints
+from hooks.rotation.successor.pod_requests import max_resources, reschedulable_pods, sum_resources
+from hooks.rotation.successor.template_checks import cpu_count_range
 
 _NODES: Final = "nodes"
 _CPU_COUNT: Final = re.compile(r"[1-9][0-9]{0,3}")
 _MAX_INSTANCE_TYPES: Final = 10
 
 
-def headroom(pool: Pool, requests: Resources) -> tuple[str, ...]:
+def exceeded_limits(pool: Pool, requests: Resources) -> tuple[str, ...]:
     """Return the sorted names of the NodePool's limits that one more node of size ``requests`` would exceed.
 
     An empty result means that the node fits. A resource missing from the NodePool's status counts as
@@ -36,22 +36,22 @@ def headroom(pool: Pool, requests: Resources) -> tuple[str, ...]:
     )
 
 
-def instance(claim: Claim) -> Resources:
+def instance_capacity(claim: Claim) -> Resources:
     """Return the resources that a node like this NodeClaim's counts toward the NodePool's limits.
 
     Karpenter counts the capacity of the whole instance, regardless of what Pods request.
     """
-    return larger(claim.capacity or {}, claim.allocatable or {})
+    return max_resources(claim.capacity or {}, claim.allocatable or {})
 
 
-def as_allowed(pool: Pool, capacity: Resources) -> Resources:
+def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
     """Return an instance's ``capacity``, with its CPUs raised to the minimum that the NodePool requires."""
-    min_cpus, _ = cores(pool)
+    min_cpus, _ = cpu_count_range(pool)
     below_minimum = min_cpus is not None and min_cpus > ceil(capacity.get("cpu", min_cpus))
     return {**capacity, "cpu": Fraction(min_cpus or 0)} if below_minimum else capacity
 
 
-def short_of(
+def limits_blocking_successor(
     obs: Observation, reader: Reader, claim: Claim, *, in_its_place: bool = False
 ) -> tuple[str, ...]:
     """Return the names of the NodePool's limits that a successor node for ``claim`` would exceed.
@@ -69,16 +69,18 @@ def short_of(
     if current is None or node is None:
         return ()
     pods = reader.pods_on(claim.node_name)
-    old_size = larger(instance(current), size(pool, current, node, pods).requests)
+    old_size = max_resources(
+        instance_capacity(current), compute_placeholder_size(pool, current, node, pods).requests
+    )
     if in_its_place:
         freed = {name: -amount for name, amount in {**old_size, _NODES: Fraction(1)}.items()}
-        pool = replace(pool, used=summed((pool.used, freed)))
-    exceeded = headroom(pool, as_allowed(pool, old_size))
+        pool = replace(pool, used=sum_resources((pool.used, freed)))
+    exceeded = exceeded_limits(pool, with_minimum_cpus(pool, old_size))
     if not exceeded:
         return ()
-    sizing = size(pool, current, node, pods, reader.daemon_sets())
-    needed = summed((sizing.requests, sizing.daemons))
-    label_requirements = demands(pool, node, reschedulable(pods))
+    sizing = compute_placeholder_size(pool, current, node, pods, reader.daemon_sets())
+    needed = sum_resources((sizing.requests, sizing.daemons))
+    label_requirements = combine_pod_constraints(pool, node, reschedulable_pods(pods))
     pod_requirements = (
         ()
         if isinstance(label_requirements, str)
@@ -87,7 +89,7 @@ def short_of(
     pool = replace(pool, requirements=(*pool.requirements, *pod_requirements))
     for capacity, allocatable in _other_instance_sizes(obs, reader, current):
         fits_pods = all(amount <= allocatable.get(name, 0) for name, amount in needed.items())
-        if fits_pods and not headroom(pool, as_allowed(pool, capacity)):
+        if fits_pods and not exceeded_limits(pool, with_minimum_cpus(pool, capacity)):
             return ()
     return exceeded
 
@@ -100,7 +102,7 @@ def _other_instance_sizes(
     The sizes are the old node scaled to each CPU count in the NodePool's template, followed by up to
     ten instance types of the NodePool's other NodeClaims.
     """
-    capacity, allocatable = instance(old), old.allocatable or {}
+    capacity, allocatable = instance_capacity(old), old.allocatable or {}
     cpu_requirements = (
         r for r in obs.pool.requirements if r.key.endswith("-cpu") and r.operator == "In"
     )
@@ -110,7 +112,7 @@ def _other_instance_sizes(
         for value in requirement.values
         if _CPU_COUNT.fullmatch(value)
     )
-    _, max_cpus = cores(obs.pool)
+    _, max_cpus = cpu_count_range(obs.pool)
     for count in filter(None, (*cpu_counts, max_cpus)) if capacity.get("cpu") else ():
         scale = Fraction(count, ceil(capacity["cpu"]))
         yield (
@@ -120,7 +122,7 @@ def _other_instance_sizes(
     others = {c.instance_type: c.name for c in obs.claims if c.instance_type != old.instance_type}
     other_claims = (reader.claim(name) for name in islice(others.values(), _MAX_INSTANCE_TYPES))
     yield from (
-        (instance(other), other.allocatable)
+        (instance_capacity(other), other.allocatable)
         for other in other_claims
         if other and other.allocatable
     )

@@ -32,7 +32,7 @@ def fields_of(shape: type[BaseModel], place: str) -> dict[str, frozenset[str]]:
     return fields
 
 
-def meant(name: str, place: str, fields: Fields) -> str:
+def misplaced_field_advice(name: str, place: str, fields: Fields) -> str:
     """Return advice for the unexpected field ``name`` at the path ``place`` of a manifest.
 
     The advice gives the paths where the field belongs, or else a valid field with a similar name. The
@@ -43,16 +43,19 @@ def meant(name: str, place: str, fields: Fields) -> str:
     ]
     if valid_paths:
         return f"is not a field there: it belongs to {' or '.join(valid_paths)}"
-    hint = suggestions.field(name, fields.get(place, ()))
+    hint = suggestions.field_name_hint(name, fields.get(place, ()))
     return f"is not a known field: {hint}" if hint else ""
 
 
-def unknown(name: str, place: str, fields: Fields) -> str:
+def unknown_field_message(name: str, place: str, fields: Fields) -> str:
     """Return the error message for the field ``name``, which is not allowed at the path ``place``.
 
     The message suggests the correct path or spelling if possible.
     """
-    return meant(name, place, fields) or "is not a known field: remove it, or check its spelling"
+    return (
+        misplaced_field_advice(name, place, fields)
+        or "is not a known field: remove it, or check its spelling"
+    )
 
 
 def _nested_models(annotation: object) -> Iterator[type[BaseModel]]:

@@ -10,28 +10,28 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from forecast.model import causes
+from forecast.model.active_rotations import ActiveRotation, active_rotations_of
 from forecast.model.fleet import Fleet
-from forecast.model.flights import Flight, flights
-from forecast.model.life import Life
-from hooks.rotation.checks.drain_blockers import blockers
+from forecast.model.simulated_node import SimulatedNode
+from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
-from hooks.rotation.model.durations import elapsed, shifted
+from hooks.rotation.model.durations import add_clamped, elapsed
 from hooks.rotation.model.objects import Policy, Pool
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.due import next_gate_edge
-from hooks.rotation.policy.schedule import known
+from hooks.rotation.policy.due import next_schedule_boundary
+from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.status import Phase
 from hooks.rotation.selection.candidates import rotation_queue
-from hooks.rotation.state.lanes import turns
+from hooks.rotation.state.lanes import lanes_to_sync
 
 
 @dataclass(frozen=True, slots=True)
-class Underway:
+class RotationProgress:
     """The current phase of a rotation in progress, and how long the rotation has been in that phase."""
 
-    flight: Flight
+    rotation: ActiveRotation
     phase: Phase
     elapsed: timedelta
     bound: timedelta | None
@@ -42,13 +42,13 @@ class Underway:
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class PoolStatusReport:
     """The current status of one NodePool: its active rotations, what blocks it, and its due nodes."""
 
     pool: str
     policy: Policy | None
     window_open: bool
-    rotations: Sequence[Underway]
+    rotations: Sequence[RotationProgress]
     reason: Reason
     detail: str
     candidates: int
@@ -71,30 +71,34 @@ class Standing:
         return self.rotations[0].phase if self.rotations else Phase.IDLE
 
 
-def standing(fleet: Fleet, pool: Pool, now: datetime, nodes: Sequence[Life]) -> Standing:
+def pool_status_of(
+    fleet: Fleet, pool: Pool, now: datetime, nodes: Sequence[SimulatedNode]
+) -> PoolStatusReport:
     """Return the status of the NodePool at ``now``.
 
     ``nodes`` are the NodePool's nodes from a simulation that starts at ``now``.
     """
     obs = fleet.observation(pool, now)
     # The last lane is the free one, if any is free. Its decision explains why no further rotation starts.
-    lane = turns(obs)[-1]
+    lane = lanes_to_sync(obs)[-1]
     decision, governed = decide(lane, fleet), View(lane, fleet).governed
     policy = None if governed is None else governed.policy
-    rotations = [_rotation_status(active, policy, now) for active in flights(obs)]
+    rotations = [_rotation_status(active, policy, now) for active in active_rotations_of(obs)]
     change_times: list[datetime | None] = [
-        shifted(now, rotation.bound - rotation.elapsed) for rotation in rotations if rotation.bound
+        add_clamped(now, rotation.bound - rotation.elapsed)
+        for rotation in rotations
+        if rotation.bound
     ]
     remaining = [node for node in nodes if not node.generation and node.due and node.due <= now]
     eligible: set[str] = set()
     if governed is not None:
         due, _, change_time = rotation_queue(obs, governed.situation)
         eligible = {claim.name for claim in due} - {
-            rotation.flight.claim.name for rotation in rotations
+            rotation.rotation.claim.name for rotation in rotations
         }
         pool_blocker = governed.pool_blocker
         change_times += (
-            [next_gate_edge(governed.policy, now), change_time]
+            [next_schedule_boundary(governed.policy, now), change_time]
             if pool_blocker is None
             else [pool_blocker.until]
         )
@@ -102,24 +106,26 @@ def standing(fleet: Fleet, pool: Pool, now: datetime, nodes: Sequence[Life]) -> 
         blocker
         for rotation in rotations
         if rotation.phase is Phase.DRAINING
-        for blocker in blockers(
-            fleet.pods_on(rotation.flight.claim.node_name), fleet.budgets(), now
+        for blocker in describe_blocking_pods(
+            fleet.pods_on(rotation.rotation.claim.node_name), fleet.budgets(), now
         )
     ]
     blocker_messages += [
-        f"{due_node.claim.name}: {causes.worded(due_node.refusal)}"
+        f"{due_node.claim.name}: {causes.describe_cause(due_node.skip_cause)}"
         for due_node in remaining
-        if due_node.refusal
+        if due_node.skip_cause
     ]
     ends = [node.rotation.end if node.rotation else None for node in remaining if not node.missed]
-    return Standing(
+    return PoolStatusReport(
         pool=pool.name,
         policy=policy,
         window_open=policy is not None and open_occurrence(policy.windows, now) is not None,
         rotations=rotations,
         reason=decision.reason,
         detail=decision.detail,
-        candidates=sum(node.claim.name in eligible and node.refusal is None for node in remaining),
+        candidates=sum(
+            node.claim.name in eligible and node.skip_cause is None for node in remaining
+        ),
         blockers=blocker_messages,
         next_edge=min(
             (change_time for change_time in change_times if change_time and change_time > now),
@@ -131,9 +137,11 @@ def standing(fleet: Fleet, pool: Pool, now: datetime, nodes: Sequence[Life]) -> 
     )
 
 
-def _rotation_status(active: Flight, policy: Policy | None, now: datetime) -> Underway:
+def _rotation_status(
+    active: ActiveRotation, policy: Policy | None, now: datetime
+) -> RotationProgress:
     if active.deleted is None:
         bound = None if policy is None else policy.ready_timeout
-        return Underway(active, Phase.SURGING, elapsed(active.start, now), bound)
-    grace = known(active.claim.termination_grace_period)
-    return Underway(active, Phase.DRAINING, elapsed(active.deleted, now), grace)
+        return RotationProgress(active, Phase.SURGING, elapsed(active.start, now), bound)
+    grace = duration_or_none(active.claim.termination_grace_period)
+    return RotationProgress(active, Phase.DRAINING, elapsed(active.deleted, now), grace)

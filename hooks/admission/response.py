@@ -9,14 +9,14 @@ from __future__ import annotations
 import json
 from typing import Final
 
-from hooks.drain.consequences import SOFTWARE, Verdict
+from hooks.drain.consequences import MESSAGE_PREFIX, Verdict
 from hooks.drain.reasons import Answer
-from hooks.protocol.admission_review import Question
+from hooks.protocol.admission_review import AdmissionRequest
 
-TOO_MANY: Final = 429
+TOO_MANY_REQUESTS: Final = 429
 
 
-def render(question: Question, verdict: Verdict) -> bytes:
+def render(question: AdmissionRequest, verdict: Verdict) -> bytes:
     """Return the AdmissionReview response for a verdict as JSON. Equal inputs give identical bytes.
 
     Warnings are included whether the eviction is allowed or denied. They tell the client what to fix in
@@ -28,7 +28,7 @@ def render(question: Question, verdict: Verdict) -> bytes:
     }
     warnings = [
         *verdict.warnings,
-        *(f"{SOFTWARE}: {finding.message}" for finding in verdict.findings),
+        *(f"{MESSAGE_PREFIX}: {finding.message}" for finding in verdict.findings),
     ]
     if warnings:
         response["warnings"] = warnings
@@ -36,7 +36,7 @@ def render(question: Question, verdict: Verdict) -> bytes:
         # Leave out details.retryAfterSeconds. With it, client libraries would retry the eviction on their
         # own, without returning to their caller.
         response["status"] = {
-            "code": TOO_MANY,
+            "code": TOO_MANY_REQUESTS,
             "reason": "TooManyRequests",
             "message": verdict.message,
         }

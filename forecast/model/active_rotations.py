@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from hooks.rotation.model.objects import Claim, ClaimState, Observation, Pool, Stamp
-from hooks.rotation.state.lanes import in_flight, names_claim
+from hooks.rotation.model.objects import Claim, ClaimState, Observation, ParsedTime, Pool
+from hooks.rotation.state.lanes import active_lanes_of, is_rotating_claim
 
 
 @dataclass(frozen=True, slots=True)
-class Flight:
+class ActiveRotation:
     """A rotation that is in progress in the cluster snapshot.
 
     ``deleted`` is when the old NodeClaim was deleted, or None while the rotation waits for the successor.
@@ -25,28 +25,28 @@ class Flight:
     successor: Claim | None
 
 
-def flights(obs: Observation) -> tuple[Flight, ...]:
+def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
     """Return the NodePool's rotations that are in progress, ordered by start time.
 
     These are the NodeClaims named in an ``active-rotation`` annotation, and the NodeClaims that are still
     draining after noderotation deleted them, even if that annotation was lost.
     """
-    lanes, rotations = {lane.anchor: lane for lane in in_flight(obs.pool)}, []
+    lanes, rotations = {lane.anchor: lane for lane in active_lanes_of(obs.pool)}, []
     for claim in obs.claims:
         lane, deleted = lanes.get(claim.name, obs.pool), claim.deleting_since
         if (
             claim.state is ClaimState.DRAINING
             if deleted
-            else names_claim(lane, claim.name, claim.uid)
+            else is_rotating_claim(lane, claim.name, claim.uid)
         ):
             if deleted is None and lane.delete_decided:
                 deleted = _time_or(lane.draining_at, obs.now)
             start = min(_time_or(claim.started_at, deleted or obs.now), obs.now)
-            rotations.append(Flight(claim, lane, start, deleted, None))
+            rotations.append(ActiveRotation(claim, lane, start, deleted, None))
     return tuple(_with_successors(obs, sorted(rotations, key=lambda rotation: rotation.start)))
 
 
-def _with_successors(obs: Observation, rotations: list[Flight]) -> Iterator[Flight]:
+def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Iterator[ActiveRotation]:
     """Yield each rotation with its successor NodeClaim filled in, if a successor can be found.
 
     The old NodeClaim names its successor only after the placeholder Pod is bound to a node. Until then,
@@ -65,6 +65,6 @@ def _with_successors(obs: Observation, rotations: list[Flight]) -> Iterator[Flig
         yield replace(rotation, successor=matches[0]) if matches else rotation
 
 
-def _time_or(stamp: Stamp, default: datetime) -> datetime:
+def _time_or(stamp: ParsedTime, default: datetime) -> datetime:
     """Return the timestamp, or ``default`` if the timestamp is missing or invalid."""
     return stamp if isinstance(stamp, datetime) else default

@@ -5,7 +5,7 @@ conservative: where the answer depends on the rest of the cluster, the node pass
 suitable as a new node.
 
 Even a new node may leave some Pods Pending, which is reported as a warning by
-:mod:`hooks.rotation.successor.caveats`.
+:mod:`hooks.rotation.successor.scheduling_warnings`.
 """
 
 from __future__ import annotations
@@ -20,18 +20,18 @@ from hooks import names
 from hooks.rotation.model.objects import HostPort, Node, Pod, PodTerm, Resources
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.selectors import matches
-from hooks.rotation.successor.demands import needs
-from hooks.rotation.successor.effective import (
-    FINISHED,
-    SLOTS,
+from hooks.rotation.successor.pod_constraints import node_constraints_of
+from hooks.rotation.successor.pod_requests import (
+    FINISHED_PHASES,
+    PODS_RESOURCE,
     effective_requests,
     is_extended,
-    total,
+    total_requests,
 )
-from hooks.rotation.successor.taints import keeping_off
+from hooks.rotation.successor.taints import first_untolerated_taint
 
 
-class Cause(StrEnum):
+class AvoidReason(StrEnum):
     """The reason why a Node cannot take over the old node's Pods.
 
     The values are written to the Node's ``noderotation.io/avoid`` label, which keeps the placeholder
@@ -54,14 +54,14 @@ class Cause(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Misfit:
+class FitFailure:
     """A Pod that could not be scheduled on the proposed successor node, and the reason.
 
     ``why`` is the reason as text that follows the Pod's name in a message.
     """
 
     pod: Pod
-    cause: Cause
+    cause: AvoidReason
     why: str
 
 
@@ -78,19 +78,23 @@ class Host:
     volume_limits: Mapping[str, int | None] | None = None
 
 
-def misfit(
+def first_fit_failure(
     moving_pods: Sequence[Pod], old: Node, host: Host, shortfall: Resources | None = None
-) -> Misfit | None:
+) -> FitFailure | None:
     """Return the first Pod from the node ``old`` that would not fit on ``host``, or None if all fit together.
 
     ``shortfall`` is the amount that the Pods request beyond what a new node of the old type offers.
     That much may be missing on the host, because it was already reported when the placeholder Pod was
     sized.
     """
-    host_pods = [pod for pod in host.pods if pod.phase not in FINISHED and pod.surge_for is None]
+    host_pods = [
+        pod for pod in host.pods if pod.phase not in FINISHED_PHASES and pod.surge_for is None
+    ]
     checks = (
         _check_taints_and_labels(moving_pods, old, host.node, host_pods),
-        _check_pod_slots(moving_pods, host.node, host_pods, int((shortfall or {}).get(SLOTS, 0))),
+        _check_pod_slots(
+            moving_pods, host.node, host_pods, int((shortfall or {}).get(PODS_RESOURCE, 0))
+        ),
         _check_volumes(moving_pods, host.volume_limits, host_pods),
         _check_host_ports(moving_pods, host_pods),
         _check_anti_affinity(moving_pods, host.node, host_pods),
@@ -102,32 +106,38 @@ def misfit(
 
 def _check_taints_and_labels(
     moving_pods: Sequence[Pod], old: Node, host: Node, host_pods: Sequence[Pod]
-) -> Iterator[Misfit]:
+) -> Iterator[FitFailure]:
     """Yield a failure for each Pod that is invalid, or that the host's taints or labels rule out."""
     for pod in (*moving_pods, *host_pods):
         if pod.unreadable:
-            yield Misfit(pod, Cause.UNPREPARED, f"can't be read: {pod.unreadable}")
+            yield FitFailure(pod, AvoidReason.UNPREPARED, f"can't be read: {pod.unreadable}")
     for pod in moving_pods:
-        taint = keeping_off(pod, host.taints)
+        taint = first_untolerated_taint(pod, host.taints)
         if taint is not None:
-            yield Misfit(pod, Cause.UNPREPARED, f"doesn't tolerate the taint {taint}")
-        unmet = (constraint for constraint in needs(pod, old) if not constraint.is_met(host))
-        yield from (Misfit(pod, Cause.UNPREPARED, constraint.worded) for constraint in unmet)
+            yield FitFailure(pod, AvoidReason.UNPREPARED, f"doesn't tolerate the taint {taint}")
+        unmet = (
+            constraint
+            for constraint in node_constraints_of(pod, old)
+            if not constraint.is_met(host)
+        )
+        yield from (
+            FitFailure(pod, AvoidReason.UNPREPARED, constraint.description) for constraint in unmet
+        )
 
 
 def _check_pod_slots(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: int
-) -> Iterator[Misfit]:
+) -> Iterator[FitFailure]:
     """Yield a failure for each Pod beyond the maximum Pod count of the host, allowing ``shortfall`` more."""
-    slots = (host.allocatable or {}).get(SLOTS)
+    slots = (host.allocatable or {}).get(PODS_RESOURCE)
     free = len(moving_pods) if slots is None else max(int(slots) - len(host_pods), 0)
     why = f"finds no Pod slot: {len(moving_pods)} Pods move, {free} of {slots} slots are free"
-    return (Misfit(pod, Cause.SMALL, why) for pod in moving_pods[free + shortfall :])
+    return (FitFailure(pod, AvoidReason.SMALL, why) for pod in moving_pods[free + shortfall :])
 
 
 def _check_volumes(
     moving_pods: Sequence[Pod], limits: Mapping[str, int | None] | None, host_pods: Sequence[Pod]
-) -> Iterator[Misfit]:
+) -> Iterator[FitFailure]:
     """Yield a failure for each volume whose CSI driver is missing on the host or at its attachment limit."""
     if limits is None:
         return
@@ -140,16 +150,18 @@ def _check_volumes(
         driver, limit = volume.driver, limits.get(volume.driver)
         attached.add((driver, pod.namespace, volume.claim))
         if driver not in limits:
-            yield Misfit(pod, Cause.UNPREPARED, f"needs the CSI driver {driver}")
+            yield FitFailure(pod, AvoidReason.UNPREPARED, f"needs the CSI driver {driver}")
         elif limit is not None and sum(item[0] == driver for item in attached) > limit:
             why = f"can't have volume {volume.claim}: {driver} attaches {limit} volumes at most"
-            yield Misfit(pod, Cause.SMALL, why)
+            yield FitFailure(pod, AvoidReason.SMALL, why)
 
 
-def _check_host_ports(moving_pods: Sequence[Pod], host_pods: Sequence[Pod]) -> Iterator[Misfit]:
+def _check_host_ports(moving_pods: Sequence[Pod], host_pods: Sequence[Pod]) -> Iterator[FitFailure]:
     """Yield a failure for each host port that a moving Pod needs and another Pod would already use."""
     return (
-        Misfit(pod, Cause.OCCUPIED, f"needs host port {port.port}, which Pod {other.key} has")
+        FitFailure(
+            pod, AvoidReason.OCCUPIED, f"needs host port {port.port}, which Pod {other.key} has"
+        )
         for index, pod in enumerate(moving_pods)
         for port in pod.host_ports
         for other in (*host_pods, *moving_pods[:index])
@@ -164,7 +176,7 @@ def _ports_conflict(one: HostPort, other: HostPort) -> bool:
 
 def _check_anti_affinity(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod]
-) -> Iterator[Misfit]:
+) -> Iterator[FitFailure]:
     """Yield a failure for each moving Pod that has an anti-affinity conflict with another Pod on the host.
 
     Pods on the same node are also in the same zone, so terms with other topology keys than the hostname
@@ -177,7 +189,9 @@ def _check_anti_affinity(
                 owners.setdefault(term, []).append(pod)
     moving_keys = {pod.key for pod in moving_pods}
     for term, pods in owners.items():
-        matched = [pod for pod in (*moving_pods, *host_pods) if selects(term, pod, doubt=True)]
+        matched = [
+            pod for pod in (*moving_pods, *host_pods) if term_matches_pod(term, pod, doubt=True)
+        ]
         for owner, other in product(pods, matched):
             pod, conflicting = (owner, other) if owner.key in moving_keys else (other, owner)
             # A namespace selector cannot always be evaluated. Assume no conflict with Pods that already
@@ -188,39 +202,46 @@ def _check_anti_affinity(
             if (
                 pod.key in moving_keys
                 and pod is not conflicting
-                and selects(term, other, doubt=if_unknown)
+                and term_matches_pod(term, other, doubt=if_unknown)
             ):
-                yield Misfit(
-                    pod, Cause.OCCUPIED, f"may not run beside Pod {conflicting.key} (anti-affinity)"
+                yield FitFailure(
+                    pod,
+                    AvoidReason.OCCUPIED,
+                    f"may not run beside Pod {conflicting.key} (anti-affinity)",
                 )
 
 
 def _check_affinity_and_spread(
     moving_pods: Sequence[Pod], host_pods: Sequence[Pod]
-) -> Iterator[Misfit]:
+) -> Iterator[FitFailure]:
     """Yield a failure for each moving Pod whose per-node affinity or topology spread the host violates."""
-    for term, pod in {t: p for p in moving_pods for t in by_host(p.affinity)}.items():
-        if not any(selects(term, other, doubt=True) for other in (*host_pods, *moving_pods)):
-            yield Misfit(pod, Cause.UNPREPARED, "lacks the Pod that its affinity asks for")
-    for term, pod in {t: p for p in moving_pods for t in by_host(p.spread)}.items():
+    for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.affinity)}.items():
+        if not any(
+            term_matches_pod(term, other, doubt=True) for other in (*host_pods, *moving_pods)
+        ):
+            yield FitFailure(
+                pod, AvoidReason.UNPREPARED, "lacks the Pod that its affinity asks for"
+            )
+    for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
         # Every successor node runs the DaemonSets, so ignore their Pods here. If they skew the spread,
         # a PodsMayWait Event warns about it.
         staying = (p for p in host_pods if not p.deleting and p.controller_kind != "DaemonSet")
-        matching = sum(selects(term, other) for other in staying)
+        matching = sum(term_matches_pod(term, other) for other in staying)
         if (
             matching
-            and matching + sum(selects(term, other) for other in moving_pods) > term.max_skew
+            and matching + sum(term_matches_pod(term, other) for other in moving_pods)
+            > term.max_skew
         ):
             why = f"is spread by host (maxSkew {term.max_skew}), and {matching} like it run there"
-            yield Misfit(pod, Cause.OCCUPIED, why)
+            yield FitFailure(pod, AvoidReason.OCCUPIED, why)
 
 
-def by_host(terms: Sequence[PodTerm]) -> list[PodTerm]:
+def hostname_terms(terms: Sequence[PodTerm]) -> list[PodTerm]:
     """Return the affinity or spread terms whose topology key is ``kubernetes.io/hostname``."""
     return [term for term in terms if term.topology_key == names.HOSTNAME_LABEL]
 
 
-def selects(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
+def term_matches_pod(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
     """Return whether an affinity or spread term matches the Pod's labels and namespace.
 
     Only the name of the Pod's namespace is known. If the result depends on other labels of the
@@ -243,13 +264,13 @@ def selects(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
 
 def _check_resources(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: Resources
-) -> Iterator[Misfit]:
+) -> Iterator[FitFailure]:
     """Yield a failure for each resource request of a moving Pod that exceeds what the host has left.
 
     The Pods together may exceed the free amount by ``shortfall``, but no single Pod may exceed the free
     amount.
     """
-    zero, used = Fraction(0), total(host_pods)
+    zero, used = Fraction(0), total_requests(host_pods)
     free = {
         name: available - used.get(name, zero)
         for name, available in (host.allocatable or {}).items()
@@ -266,7 +287,7 @@ def _check_resources(
                 )
                 # A device plugin advertises its resource only some time after the node has started.
                 absent = is_extended(name) and not (host.allocatable or {}).get(name)
-                cause = Cause.UNPREPARED if absent else Cause.OCCUPIED
-                yield Misfit(
+                cause = AvoidReason.UNPREPARED if absent else AvoidReason.OCCUPIED
+                yield FitFailure(
                     pod, cause, f"requests {requested_text} of {name}, and {available_text} is left"
                 )

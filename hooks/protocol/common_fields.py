@@ -14,7 +14,7 @@ from pydantic import Field, StrictInt
 from typing_extensions import TypedDict
 
 from hooks.protocol.errors import ShapeError
-from hooks.rotation.model.durations import parse_stamp
+from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.objects import Requirement, Resources, Taint
 from hooks.rotation.model.quantity import parse_quantity
 
@@ -68,29 +68,30 @@ class RequirementShape(TypedDict):
 
 
 READY: Final = "Ready"
-HOLDS: Final = "True"
+CONDITION_TRUE: Final = "True"
 
 
-def holds(conditions: Iterable[ConditionShape] | None, kind: str) -> bool:
+def is_condition_true(conditions: Iterable[ConditionShape] | None, kind: str) -> bool:
     """Return whether ``conditions`` has a condition of type ``kind`` whose status is ``True``."""
     return any(
-        condition["type"] == kind and condition["status"] == HOLDS for condition in conditions or ()
+        condition["type"] == kind and condition["status"] == CONDITION_TRUE
+        for condition in conditions or ()
     )
 
 
-def instant(text: str, field: str) -> datetime:
+def require_timestamp(text: str, field: str) -> datetime:
     """Parse an RFC 3339 timestamp, or raise ShapeError for the path ``field`` if it is invalid.
 
     Use this for timestamps that the API server writes or validates, where an invalid value means that
     the whole object is invalid.
     """
-    parsed = parse_stamp(text)
+    parsed = parse_timestamp(text)
     if not isinstance(parsed, datetime):
         raise ShapeError(field, f"{text[:64]!r} is not a time such as 2026-01-31T09:30:00Z")
     return parsed
 
 
-def amounts(quantities: Quantities | None, field: str) -> Resources:
+def parse_quantities(quantities: Quantities | None, field: str) -> Resources:
     """Parse a map of resource quantities, such as a container's requests, into exact numbers.
 
     An invalid quantity raises ShapeError, because the API server would have rejected it. ``field`` is
@@ -105,7 +106,7 @@ def amounts(quantities: Quantities | None, field: str) -> Resources:
     return parsed
 
 
-def requirements(shapes: Iterable[RequirementShape] | None) -> tuple[Requirement, ...]:
+def parse_requirements(shapes: Iterable[RequirementShape] | None) -> tuple[Requirement, ...]:
     """Convert selector requirements to :class:`Requirement` dataclasses, keeping their order."""
     return tuple(
         Requirement(
@@ -118,7 +119,7 @@ def requirements(shapes: Iterable[RequirementShape] | None) -> tuple[Requirement
     )
 
 
-def taints(shapes: Iterable[TaintShape] | None) -> tuple[Taint, ...]:
+def parse_taints(shapes: Iterable[TaintShape] | None) -> tuple[Taint, ...]:
     """Convert taints to :class:`Taint` dataclasses, keeping their order."""
     return tuple(
         Taint(shape["key"], shape["effect"], shape.get("value") or "") for shape in shapes or ()

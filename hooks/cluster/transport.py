@@ -1,7 +1,7 @@
 """Sends one HTTP request to the API server and reads the complete response within a time limit.
 
 This module handles sockets and timeouts, and decides which failed requests are safe to retry.
-:mod:`hooks.cluster.answers` interprets the response.
+:mod:`hooks.cluster.responses` interprets the response.
 """
 
 from __future__ import annotations
@@ -15,9 +15,9 @@ import urllib3
 from urllib3.exceptions import ConnectTimeoutError, HTTPError, NewConnectionError, ProtocolError
 from urllib3.response import BaseHTTPResponse
 
-CONNECT_LIMIT: Final = 3.0
+CONNECT_TIMEOUT: Final = 3.0
 """The timeout for opening a connection, in seconds. It is short enough to leave time for one retry."""
-CHUNK: Final = 65536
+CHUNK_SIZE: Final = 65536
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,7 @@ class Request:
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class Response:
     """An HTTP response from the API server, with any status code."""
 
     status: int
@@ -43,12 +43,12 @@ class TooSlowError(HTTPError):
     """The time limit expired while the response body was still being received."""
 
 
-def exchange(
+def send_request(
     http: urllib3.PoolManager,
     request: Request,
     limit: float,
     clock: Callable[[], float] = time.monotonic,
-) -> Answer:
+) -> Response:
     """Send an HTTP request once and return the complete response, within ``limit`` seconds.
 
     Redirects are not followed, and nothing is retried. This function raises urllib3's exceptions,
@@ -60,7 +60,7 @@ def exchange(
         request.url,
         body=request.payload,
         headers=request.headers,
-        timeout=urllib3.Timeout(connect=min(limit, CONNECT_LIMIT), total=limit),
+        timeout=urllib3.Timeout(connect=min(limit, CONNECT_TIMEOUT), total=limit),
         retries=False,
         preload_content=False,
     )
@@ -71,21 +71,21 @@ def exchange(
         response.close()
         raise
     response.release_conn()
-    return Answer(response.status, response.headers, body)
+    return Response(response.status, response.headers, body)
 
 
 def _read_body(response: BaseHTTPResponse, deadline: float, clock: Callable[[], float]) -> bytes:
     # The socket timeout applies to each read separately, so a response that arrives slowly could
     # take forever. Check the overall deadline after every chunk.
     chunks = []
-    while chunk := response.read1(CHUNK):
+    while chunk := response.read1(CHUNK_SIZE):
         chunks.append(chunk)
         if clock() > deadline:
             raise TooSlowError("the answer came in too slowly")
     return b"".join(chunks)
 
 
-def may_repeat(method: str, error: Exception) -> bool:
+def is_safe_to_retry(method: str, error: Exception) -> bool:
     """Return whether it is safe to send a request again after it failed with ``error``.
 
     Any request can be retried if no connection was established. A GET can also be retried if the

@@ -7,9 +7,9 @@ from datetime import datetime, timedelta
 from typing import Literal
 
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.objects import Claim, Mode, Policy, Resources, Span
+from hooks.rotation.model.objects import Claim, Mode, ParsedDuration, Policy, Resources
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.schedule import known, t_rot_est
+from hooks.rotation.policy.schedule import duration_or_none, expected_rotation_time
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,16 +29,18 @@ class Assumptions:
 
     def surge_time(self, policy: Policy) -> timedelta:
         """Return the assumed time from the start of a rotation until the successor node is Ready."""
-        return t_rot_est(policy, ZERO) if self.provisioning is None else self.provisioning
+        return (
+            expected_rotation_time(policy, ZERO) if self.provisioning is None else self.provisioning
+        )
 
-    def drain_time(self, policy: Policy, grace: Span) -> timedelta:
+    def drain_time(self, policy: Policy, grace: ParsedDuration) -> timedelta:
         """Return the assumed time to drain and remove a node whose Pods can all be evicted.
 
         The result is capped at ``grace``, the node's ``terminationGracePeriod``.
         """
         if self.drain is None:
-            return t_rot_est(policy, grace) - t_rot_est(policy, ZERO)
-        limit = known(grace)
+            return expected_rotation_time(policy, grace) - expected_rotation_time(policy, ZERO)
+        limit = duration_or_none(grace)
         return self.drain if limit is None else min(self.drain, limit)
 
 
@@ -54,7 +56,7 @@ class Cause:
 
 
 @dataclass(frozen=True, slots=True)
-class Load:
+class NodeLoad:
     """The facts about a node's Pods that affect the node's rotation.
 
     The forecast assumes that all the Pods move to the successor node together, so the successor inherits
@@ -64,7 +66,7 @@ class Load:
     workloads: frozenset[str] = frozenset()
     held: tuple[str, ...] = ()
     """A description of each Pod that cannot be evicted, for example because of a PDB."""
-    short: tuple[str, ...] = ()
+    exceeded_limits: tuple[str, ...] = ()
     """The names of the NodePool limits that a successor node would exceed."""
     size: Resources = field(default_factory=dict)
     """The resources that a successor node counts towards the NodePool limits."""
@@ -85,7 +87,7 @@ class Attempt:
 
 
 @dataclass(slots=True, eq=False)
-class Life:
+class SimulatedNode:
     """One node in a forecast, and what happens to the node during the simulation.
 
     A node that exists in the cluster has ``generation`` 0. Its future replacement has generation 1, and so
@@ -96,11 +98,11 @@ class Life:
     claim: Claim
     origin: str
     deadline: datetime | None
-    load: Load = field(default_factory=Load)
+    load: NodeLoad = field(default_factory=NodeLoad)
     generation: int = 0
-    refusal: Cause | None = None
+    skip_cause: Cause | None = None
     """The reason why the node is always skipped, however long it waits. None if the node can be rotated."""
-    no_fallback: Cause | None = None
+    fallback_skip_cause: Cause | None = None
     """The reason, if any, why the node is skipped once it is too late to provision a successor first."""
     due: datetime | None = None
     trigger: Literal["Due", "Requested", "Drifted"] = "Due"
@@ -117,10 +119,10 @@ class Life:
         return self.attempts[-1] if self.attempts and self.attempts[-1].deleted else None
 
     @property
-    def is_stranded(self) -> bool:
+    def has_unmovable_pods(self) -> bool:
         """Whether the node is skipped because its Pods fit on no new node or cannot be evicted."""
         blocking_codes = {Reason.NO_SUCCESSOR_POSSIBLE, Reason.DRAIN_CANNOT_END}
-        return self.refusal is not None and self.refusal.code in blocking_codes
+        return self.skip_cause is not None and self.skip_cause.code in blocking_codes
 
     @property
     def failures(self) -> list[Attempt]:

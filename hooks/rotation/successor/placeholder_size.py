@@ -1,0 +1,222 @@
+"""Computes the placeholder Pod's requests: the capacity that the old node's Pods need on the successor node.
+
+The requests are the sum of those Pods' requests, limited (clamped) to what Karpenter expects a new node
+to offer after its DaemonSets. Karpenter plans with one allocatable figure for each instance type, and a
+real node can be slightly larger. Without the limit, a node filled beyond that figure would produce a
+placeholder Pod that fits on no new node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from fractions import Fraction
+from functools import reduce
+
+from hooks.rotation.model.objects import Claim, Node, Pod, Pool, Quantity, Resources
+from hooks.rotation.successor.pod_constraints import node_constraints_of
+from hooks.rotation.successor.pod_requests import (
+    PODS_RESOURCE,
+    PodCounts,
+    daemon_overhead,
+    daemon_requests,
+    effective_requests,
+    is_extended,
+    max_resources,
+    reschedulable_pods,
+    reschedulable_requests,
+)
+from hooks.rotation.successor.taints import first_untolerated_taint
+
+
+@dataclass(frozen=True, slots=True)
+class PlaceholderSize:
+    """The placeholder Pod's resource requests, with details on how they were computed.
+
+    ``daemons`` is the total that DaemonSet Pods will request on the new node. ``clamped`` records any
+    reduction made to fit on that node, and ``census`` how many Pods were counted and skipped.
+    """
+
+    requests: Resources
+    daemons: Resources
+    clamped: ClampResult
+    census: PodCounts
+
+    @property
+    def shortfall(self) -> Resources:
+        """The amount of each resource that the old node's Pods request but the placeholder Pod does not."""
+        cuts = () if self.clamped.outcome is ClampOutcome.REFUSED else self.clamped.cuts
+        return {cut.resource: cut.shortfall for cut in cuts}
+
+
+def compute_placeholder_size(
+    pool: Pool, claim: Claim, node: Node, pods: Sequence[Pod], daemon_sets: Iterable[Pod] = ()
+) -> PlaceholderSize:
+    """Compute the requests of a placeholder Pod that reserves capacity for the old node's ``pods``.
+
+    ``daemon_sets`` has one Pod for each DaemonSet in the cluster, built from its template.
+    """
+    wanted, census = reschedulable_requests(pods)
+    expected_daemons = expected_daemon_pods(pool, node, daemon_sets)
+    daemons = daemon_overhead(pods, expected_daemons)
+    reduced, clamped = clamp_requests(
+        {**wanted, PODS_RESOURCE: Fraction(census.counted)},
+        {**daemons, PODS_RESOURCE: Fraction(len(daemon_requests(pods, expected_daemons)))},
+        claim.allocatable,
+        node.allocatable,
+    )
+    requests: Resources = {name: reduced[name] for name in wanted}
+    if clamped.outcome is ClampOutcome.BAND_EXCEEDED:
+        # Several Pods can be split across two nodes, but a single Pod that is too large needs a larger
+        # node.
+        largest = reduce(max_resources, map(effective_requests, reschedulable_pods(pods)))
+        if any(
+            largest.get(c.resource, 0) > c.limit + (c.band or Fraction(0)) for c in clamped.cuts
+        ):
+            requests, clamped = wanted, replace(clamped, outcome=ClampOutcome.REFUSED)
+    return PlaceholderSize(requests, daemons, clamped, census)
+
+
+def unlisted_extended_resources(claim: Claim, requests: Resources) -> list[str]:
+    """Return the extended resources and huge pages in ``requests`` that the NodeClaim's allocatable lacks.
+
+    Karpenter does not know that the instance type has these resources. The result is empty if the
+    NodeClaim reports no allocatable at all.
+    """
+    allocatable = claim.allocatable
+    return [
+        name for name in requests if allocatable and is_extended(name) and name not in allocatable
+    ]
+
+
+def expected_daemon_pods(pool: Pool, old: Node, daemon_sets: Iterable[Pod]) -> list[Pod]:
+    """Return the DaemonSet Pods that would run on the node that replaces ``old``.
+
+    The new node is assumed to have the old node's labels, except where the NodePool's template requires
+    other values.
+    """
+    changed = {
+        requirement.key: requirement.values[0]
+        for requirement in pool.requirements
+        if requirement.operator == "In"
+        and requirement.values
+        and old.labels.get(requirement.key) not in requirement.values
+    }
+    new_node = replace(old, labels={**old.labels, **changed})
+    return [
+        pod
+        for pod in daemon_sets
+        if not pod.deleting
+        and first_untolerated_taint(pod, pool.taints) is None
+        and all(constraint.is_met(new_node) for constraint in node_constraints_of(pod, new_node))
+    ]
+
+
+_ZERO = Fraction(0)
+
+
+class ClampOutcome(StrEnum):
+    """Whether the placeholder Pod's requests were reduced to fit on a new node.
+
+    Every outcome except ``NONE`` is reported to the user.
+    """
+
+    NONE = "none"
+    CLAMPED = "clamped"
+    BAND_EXCEEDED = "bandExceeded"
+    """The requests were reduced by more than the Node's allocatable exceeds its NodeClaim's.
+
+    Karpenter's low estimate of the node size does not explain that, so something else is wrong too.
+    """
+    REFUSED = "refused"
+    """The requests were not reduced, because the largest Pod would not fit on a node of the same type.
+
+    The placeholder Pod requests the full sum, so that Karpenter provisions a larger node.
+    """
+
+
+@dataclass(frozen=True, slots=True)
+class ClampedResource:
+    """A resource of which the old node's Pods request more than a new node of the same type offers.
+
+    ``wanted`` is the sum of the Pods' requests, and ``limit`` is what the new node has left after its
+    DaemonSets. ``band`` is the amount by which the Node's allocatable exceeds its NodeClaim's, or None
+    unless both report the resource.
+    """
+
+    resource: str
+    wanted: Quantity
+    limit: Quantity
+    band: Quantity | None = None
+
+    @property
+    def shortfall(self) -> Quantity:
+        """The amount that the Pods request beyond what a new node of the same type offers."""
+        return self.wanted - self.limit
+
+    @property
+    def exceeds_band(self) -> bool:
+        """Whether the shortfall is larger than the Node's extra allocatable compared with its NodeClaim.
+
+        This is also true if that difference is unknown.
+        """
+        return self.band is None or self.shortfall > self.band
+
+
+@dataclass(frozen=True, slots=True)
+class ClampResult:
+    """The result of reducing the placeholder Pod's requests to fit on a new node.
+
+    ``cuts`` has one entry for each resource that did not fit, sorted by name. It is empty if everything
+    fits.
+    """
+
+    outcome: ClampOutcome = ClampOutcome.NONE
+    cuts: tuple[ClampedResource, ...] = ()
+
+
+def clamp_requests(
+    wanted: Resources,
+    daemons: Resources,
+    planned: Resources | None,
+    actual: Resources | None,
+) -> tuple[Resources, ClampResult]:
+    """Reduce the ``wanted`` requests to what a new node of the same type offers after its DaemonSets.
+
+    Return the resulting requests and a record of what was reduced. ``planned`` is the old NodeClaim's
+    allocatable, and ``actual`` is the old Node's. A resource that the NodeClaim does not report has no
+    known limit and is left unchanged.
+
+    If the DaemonSets leave nothing of a wanted resource, no request is reduced and the outcome is
+    ``REFUSED``. A placeholder Pod without that request would fit anywhere and reserve nothing.
+    """
+    cuts = tuple(
+        cut
+        for name in sorted(wanted)
+        if (cut := _cut_for_resource(name, wanted, daemons, planned, actual))
+    )
+    if not cuts:
+        return wanted, ClampResult()
+    if any(cut.limit == _ZERO for cut in cuts):
+        return wanted, ClampResult(ClampOutcome.REFUSED, cuts)
+    exceeded = any(cut.exceeds_band for cut in cuts)
+    outcome = ClampOutcome.BAND_EXCEEDED if exceeded else ClampOutcome.CLAMPED
+    return {**wanted, **{cut.resource: cut.limit for cut in cuts}}, ClampResult(outcome, cuts)
+
+
+def _cut_for_resource(
+    name: str,
+    wanted: Resources,
+    daemons: Resources,
+    planned: Resources | None,
+    actual: Resources | None,
+) -> ClampedResource | None:
+    if planned is None or name not in planned:
+        return None
+    limit = max(planned[name] - daemons.get(name, _ZERO), _ZERO)
+    if wanted[name] <= limit:
+        return None
+    actual_amount = (actual or {}).get(name)
+    band = None if actual_amount is None else actual_amount - planned[name]
+    return ClampedResource(name, wanted[name], limit, band)
