@@ -22,7 +22,7 @@ from hooks import names
 from hooks.app.routes import WsgiApp
 from hooks.cluster.connection import Connection, connect
 from hooks.cluster.credentials import unauthenticated_access
-from hooks.cluster.errors import DeadlineExceeded
+from hooks.cluster.errors import OutOfTime
 from hooks.settings import Only, Settings, read_settings
 from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster
 from simulator.cluster.httpapi import ApiServer
@@ -91,7 +91,7 @@ class _InProcess(ABC):
         # Asked before each call: threads that outlive the server send nothing more, not even the
         # repeat of a read whose connection was cut.
         if self._killed:
-            raise DeadlineExceeded("this server was killed, nothing more is sent")
+            raise OutOfTime("this server was killed, nothing more is sent")
         return time.monotonic()
 
     @abstractmethod

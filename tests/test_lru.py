@@ -45,4 +45,4 @@ def test_what_is_forgotten_was_never_there() -> None:
 
 def test_a_flood_leaves_no_more_than_the_bound() -> None:
     cache = noted(*(str(number) for number in range(10_000)), most=100)
-    assert len(pickle.dumps(vars(cache)["_kept"])) < 5_000
+    assert len(pickle.dumps(vars(cache)["_entries"])) < 5_000

@@ -292,7 +292,10 @@ VERBS = {
 """What each verb of hooks/cluster/drain.py needs; an Event is one of events.k8s.io/v1."""
 
 
-BY_WAY_OF = VERBS | {"send": VERBS["patch_deployment"], "EventRecorder": VERBS["create_event"]}
+BY_WAY_OF = VERBS | {
+    "send_deployment_patch": VERBS["patch_deployment"],
+    "EventRecorder": VERBS["create_event"],
+}
 """The same, with what makes such a call for others."""
 
 

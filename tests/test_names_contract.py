@@ -116,7 +116,7 @@ def log_lines() -> dict[str, set[str]]:
     found: dict[str, set[str]] = {}
     for path in (ROOT / "hooks" / "rotation").rglob("*.py"):
         for node in ast.walk(ast.parse(path.read_text())):
-            if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "Report":
+            if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "LogLine":
                 event = ast.literal_eval(node.args[0])
                 found.setdefault(event, set()).update(levels(node))
     return found

@@ -6,6 +6,7 @@ NodeClaim. The maintenance windows, the start checks and the order of rotations 
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import click
@@ -118,20 +119,23 @@ def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> 
     The request annotation is already written at this point. A failure to read the cluster is therefore
     reported in the result and does not fail the command.
     """
+    notes: list[str] = []
     try:
-        fleet = read_cluster(cluster, []).fleet
+        fleet = read_cluster(cluster, notes, need_nodes=True).fleet
     except (ClusterError, InputError) as error:
         return RequestEstimate((f"what is in the way can't be read: {error}",))
     node_pool = fleet.pool(pool)
     if node_pool is None:
         return RequestEstimate((f"NodePool {pool} does not exist",))
-    return estimate_request(fleet, node_pool, frozenset(requested), datetime.now(UTC))
+    estimate = estimate_request(fleet, node_pool, frozenset(requested), datetime.now(UTC))
+    return replace(estimate, notes=tuple(notes))
 
 
 def _as_json(forecast: RequestEstimate) -> Json:
     return {
         "obstacles": forecast.obstacles,
         "doneBy": forecast.done_by and format_timestamp(forecast.done_by),
+        **({"notes": forecast.notes} if forecast.notes else {}),
     }
 
 
@@ -140,6 +144,7 @@ def _as_text(forecast: RequestEstimate) -> str:
     lines += [f"  {obstacle}" for obstacle in forecast.obstacles]
     if forecast.done_by is not None:
         lines.append(f"done by about {format_timestamp(forecast.done_by)}, if no attempt fails")
+    lines += [f"note: {note}" for note in forecast.notes]
     return "\n".join(lines)
 
 

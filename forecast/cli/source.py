@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import gc
 import time
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -134,29 +134,33 @@ class Source:
                 raise click.ClickException(error.message) from error
 
 
-def read_cluster(cluster: AdminClient, notes: list[str]) -> Snapshot:
+def read_cluster(cluster: AdminClient, notes: list[str], *, need_nodes: bool = False) -> Snapshot:
     """List the objects that a forecast needs from the API server, and return them as a snapshot.
 
-    RotationPolicies, NodePools and NodeClaims are required. If the user lacks permission to list another
-    kind, that kind is skipped and a message is appended to ``notes``.
+    RotationPolicies, NodePools and NodeClaims are required, and with ``need_nodes`` Nodes are too. If the
+    user lacks permission to list another kind, that kind is skipped and a message is appended to
+    ``notes``.
     """
     with _gc_disabled():
-        return parse_snapshot(_list_objects(cluster, notes))
+        required = {*_REQUIRED_KINDS, "Node"} if need_nodes else _REQUIRED_KINDS
+        return parse_snapshot(_list_objects(cluster, notes, required))
 
 
-def _list_objects(cluster: AdminClient, notes: list[str]) -> Iterator[Document]:
+def _list_objects(
+    cluster: AdminClient, notes: list[str], required: Container[str]
+) -> Iterator[Document]:
     for kind, resource in (_REQUIRED_KINDS | _OPTIONAL_KINDS).items():
         version = resource.group_path.split("/", 2)[2]
         try:
             for item in cluster.connection.items(resource.collection_path()):
                 yield Document("the cluster", {**item, "kind": kind, "apiVersion": version})
         except NotServed as error:
-            if kind in _REQUIRED_KINDS:
+            if kind in required:
                 raise NotServed(
                     f"the cluster does not serve {resource.plural} of {version}"
                 ) from error
         except Refused as error:
-            if kind in _REQUIRED_KINDS or error.status != HTTPStatus.FORBIDDEN:
+            if kind in required or error.status != HTTPStatus.FORBIDDEN:
                 raise
             notes.append(f"you may not list {resource.plural}, so they are left out")
 

@@ -37,6 +37,8 @@ class RequestEstimate:
 
     obstacles: tuple[str, ...] = ()
     done_by: datetime | None = None
+    notes: tuple[str, ...] = ()
+    """The kinds of objects that the estimate could not take into account, one sentence for each."""
 
 
 def estimate_request(
@@ -62,6 +64,9 @@ def estimate_request(
     nodes = [node for state in initial_states for node in state.lives if is_requested(node)]
     lasting_obstacles = (*_blocking_findings(pool, policy, now), *_never_rotated(nodes))
     obstacles = (*(pause.why for pause in pauses), *lasting_obstacles)
+    leaving = sorted(set(asked) - {node.claim.name for node in nodes})
+    if leaving and not pool.deleting:
+        obstacles += (f"these NodeClaims are already being removed: {format_name_list(leaving)}",)
     if lasting_obstacles or not nodes or any(pause.until is None for pause in pauses):
         return RequestEstimate(obstacles)
     results = simulate_until(initial_states, now, Assumptions(span=HORIZON), is_requested)

@@ -23,7 +23,7 @@ from hooks.admission.memory import DenialMemory
 from hooks.admission.reading import EvictionReader
 from hooks.admission.response import render
 from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
-from hooks.cluster.errors import ClusterError, Conflict, DeadlineExceeded
+from hooks.cluster.errors import ClusterError, Conflict, OutOfTime
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.drain.consequences import Verdict
 from hooks.drain.model import DrainContext, EvictionCase, Kind, Read, Review, Unread
@@ -101,7 +101,7 @@ class EvictionReview:
             )
         try:
             return self._decide_and_patch(review, self.within(deadline))
-        except DeadlineExceeded:
+        except OutOfTime:
             return allow_after_failure(Reason.OUT_OF_TIME, "there was no time left to look at it")
         except ClusterError as error:
             return allow_after_failure(Reason.INTERNAL_ERROR, str(error))
@@ -123,7 +123,7 @@ class EvictionReview:
                 break
             try:
                 send_deployment_patch(api, verdict.patch, reads.deployment)
-            except DeadlineExceeded:
+            except OutOfTime:
                 raise
             except Conflict:
                 # A concurrent request for this Pod may have patched the Deployment first.
@@ -157,6 +157,6 @@ class EvictionReview:
 
     def _emit_events(self, verdict: Verdict) -> None:
         recorder = EventRecorder(self.within(math.inf), self.events)
-        with suppress(DeadlineExceeded):
+        with suppress(OutOfTime):
             for event in verdict.announcements:
                 recorder.create(event_body(event))

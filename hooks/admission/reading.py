@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final, TypeVar
 
 from hooks.cluster.drain import DrainApi
-from hooks.cluster.errors import ClusterError, DeadlineExceeded
+from hooks.cluster.errors import ClusterError, OutOfTime
 from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.responses import Json
 from hooks.drain.model import Deployment, EvictionCase, Kind, Node, Read, ReadFailure, ReplicaSet
@@ -98,7 +98,7 @@ class EvictionReader:
 def _try_read(read: Callable[[], Value]) -> Value | ReadFailure:
     try:
         return read()
-    except DeadlineExceeded:
+    except OutOfTime:
         raise
     except ClusterError as error:
         return ReadFailure(str(error))

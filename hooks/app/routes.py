@@ -20,7 +20,7 @@ from werkzeug.exceptions import NotFound, ServiceUnavailable
 from hooks import names
 from hooks.app.checks import HookToken, check_content_type, check_token, read_body
 from hooks.app.errors import JSON, error_response, json_response
-from hooks.cluster.errors import DeadlineExceeded
+from hooks.cluster.errors import OutOfTime
 from hooks.settings import Settings
 from hooks.telemetry.metrics import CONTENT_TYPE, Metrics
 
@@ -96,7 +96,7 @@ def create_app(
         g.size = len(body)
         deadline = arrival + settings.write_time.total_seconds()
         if clock() >= deadline:
-            raise DeadlineExceeded("the request had waited too long when its turn came")
+            raise OutOfTime("the request had waited too long when its turn came")
         answer = handlers[path](body, deadline=deadline, request_id=g.request_id)
         return Response(answer, mimetype=JSON)
 

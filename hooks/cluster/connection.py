@@ -25,7 +25,7 @@ from kubernetes.client.rest import RESTClientObject
 from urllib3.exceptions import HTTPError, ReadTimeoutError
 
 from hooks.cluster.credentials import Authorization, ClusterAccess
-from hooks.cluster.errors import Conflict, DeadlineExceeded, Refused, Unavailable
+from hooks.cluster.errors import Conflict, OutOfTime, Refused, Unavailable
 from hooks.cluster.patches import failed_test
 from hooks.cluster.responses import Json, error_of, json_object
 from hooks.cluster.transport import Request, Response, TooSlowError, is_safe_to_retry, send_request
@@ -153,14 +153,14 @@ class Connection:
             request = replace(request, headers={**request.headers, "Authorization": authorization})
         remaining = self.deadline - self.clock()
         if remaining <= 0:
-            raise DeadlineExceeded("the time of this pass is over, nothing more is sent")
+            raise OutOfTime("the time of this pass is over, nothing more is sent")
         try:
             return send_request(self.http, request, min(remaining, CALL_TIMEOUT), self.clock)
         except (HTTPError, OSError, ValueError) as error:
             if not repeated and is_safe_to_retry(request.method, error):
                 # OutOfTime would mean that nothing was sent, but one attempt has already failed. If
                 # there is no time for a retry, report that failure as Unavailable.
-                with suppress(DeadlineExceeded):
+                with suppress(OutOfTime):
                     return self._send(request, repeated=True)
             raise Unavailable(
                 f"cannot reach the API server at {self.host}: {_describe_error(error)}"

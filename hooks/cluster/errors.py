@@ -76,5 +76,5 @@ class Unavailable(ClusterError):
         self.retry_after = retry_after
 
 
-class DeadlineExceeded(ClusterError):
+class OutOfTime(ClusterError):
     """The API call was not sent, because the deadline of the sync or webhook request had passed."""

@@ -15,7 +15,7 @@ from datetime import datetime
 from typing import Final, Protocol
 
 from hooks import names
-from hooks.cluster.errors import ClusterError, DeadlineExceeded, Unavailable
+from hooks.cluster.errors import ClusterError, OutOfTime, Unavailable
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import EVENT_TIMEOUT
 from hooks.lru import LRUCache
@@ -135,7 +135,7 @@ class EventRecorder:
             for event in due[:MAX_EVENTS_PER_SYNC]:
                 if not self._create(api, event_body(event)):
                     return
-        except DeadlineExceeded:
+        except OutOfTime:
             return
 
     def _create(self, api: EventApi, body: Json) -> bool:
@@ -147,7 +147,7 @@ class EventRecorder:
         try:
             created = api.create_event(body["metadata"]["namespace"], body)
             self._cache.remember(name)
-        except DeadlineExceeded:
+        except OutOfTime:
             raise
         except Unavailable:
             self._cache.fail(name)

@@ -19,7 +19,7 @@ from datetime import UTC, datetime
 
 from hooks import names
 from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
-from hooks.cluster.errors import Conflict, DeadlineExceeded, NotFound
+from hooks.cluster.errors import Conflict, NotFound, OutOfTime
 from hooks.cluster.events import EVENT_CACHE_SIZE, EVENT_RETRY_SYNCS, EventCache, EventRecorder
 from hooks.cluster.parsing import parse_api_object
 from hooks.drain.model import Deployment, DrainContext, RemainingPod
@@ -117,7 +117,7 @@ class DeploymentSync:
         recorder = EventRecorder(api, self.events)
         # Running out of time is harmless here: the patch has succeeded, and the webhook has already
         # reported the request.
-        with suppress(DeadlineExceeded):
+        with suppress(OutOfTime):
             for event in step.announcements:
                 recorder.create(event_body(event))
 

@@ -16,7 +16,7 @@ from datetime import UTC, datetime, timedelta
 from threading import Lock
 
 from hooks.cluster.apply import Applier
-from hooks.cluster.errors import DeadlineExceeded, Unavailable
+from hooks.cluster.errors import OutOfTime, Unavailable
 from hooks.cluster.events import EVENT_RETRY_SYNCS, EventCache, EventRecorder
 from hooks.cluster.reader import ApiReader, VolumeCache
 from hooks.cluster.verbs import Api
@@ -104,7 +104,7 @@ class NodePoolSync:
         for lane in lanes:
             try:
                 decisions.append(self._sync_lane(lane, api, request_id))
-            except (DeadlineExceeded, Unavailable):
+            except (OutOfTime, Unavailable):
                 # All lanes share one deadline. The decisions of earlier lanes must still reach
                 # Metacontroller, so only fail the sync if there are none.
                 if not decisions:

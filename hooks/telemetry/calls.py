@@ -26,7 +26,7 @@ RESULTS: Final = (
     (errors.Conflict, "conflict"),
     (errors.NotServed, "notServed"),
     (errors.Refused, "refused"),
-    (errors.DeadlineExceeded, "outOfTime"),
+    (errors.OutOfTime, "outOfTime"),
     (errors.ClusterError, "unavailable"),
 )
 """The value of the ``result`` label for each exception class. The first matching entry is used."""

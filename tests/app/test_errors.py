@@ -9,7 +9,7 @@ from structlog.testing import capture_logs
 from werkzeug.exceptions import Gone
 
 from hooks.app.errors import problem_of
-from hooks.cluster.errors import Conflict, DeadlineExceeded, Refused, Unavailable
+from hooks.cluster.errors import Conflict, OutOfTime, Refused, Unavailable
 from hooks.protocol.errors import ShapeError
 from tests.app.world import HEADERS, World, error
 
@@ -23,7 +23,7 @@ from tests.app.world import HEADERS, World, error
         ),
         (Unavailable("no answer", 7), (503, error("ClusterUnavailable", "", "no answer"))),
         (Conflict("it changed"), (503, error("ClusterUnavailable", "", "it changed"))),
-        (DeadlineExceeded("too late"), (503, error("ClusterUnavailable", "", "too late"))),
+        (OutOfTime("too late"), (503, error("ClusterUnavailable", "", "too late"))),
         (
             Refused(403, "no"),
             (503, error("ClusterUnavailable", "", "the API server refused it (403): no")),

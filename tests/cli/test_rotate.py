@@ -185,3 +185,21 @@ def test_a_request_stands_without_the_right_to_read_policies(server: StandIn, ru
     done = run("rotate", "--claim", "api-1")
     assert (done.exit_code, annotations_of(server, CLAIM)) == (0, ours(due="true"))
     assert "what is in the way can't be read" in done.stdout
+
+
+def test_no_time_is_promised_without_the_permission_to_list_nodes(
+    server: StandIn, run: Run
+) -> None:
+    _govern(server)
+    server.rules.append(forbidding("GET", NODES))
+    told = json.loads(run("rotate", "--claim", "api-1", "--output", "json").stdout)
+    assert told["doneBy"] is None
+    assert "can't be read" in told["obstacles"][0]
+
+
+def test_an_estimate_without_pods_says_so(server: StandIn, run: Run) -> None:
+    _govern(server)
+    server.rules.append(forbidding("GET", "/api/v1/pods"))
+    *_, estimate, note = run("rotate", "--claim", "api-1").stdout.splitlines()
+    assert estimate.startswith("done by about ")
+    assert note == "note: you may not list pods, so they are left out"

@@ -14,8 +14,8 @@ from hooks.cluster.apply import Applier
 from hooks.cluster.errors import (
     ClusterError,
     Conflict,
-    DeadlineExceeded,
     NotFound,
+    OutOfTime,
     Refused,
     Unavailable,
 )
@@ -220,8 +220,8 @@ def test_a_failing_event_api_counts_and_fails_nothing(error: ClusterError) -> No
 
 def test_an_event_out_of_time_ends_the_pass() -> None:
     live = _live(running())
-    live.fault = _raising("create events", DeadlineExceeded("late"))
-    with pytest.raises(DeadlineExceeded):
+    live.fault = _raising("create events", OutOfTime("late"))
+    with pytest.raises(OutOfTime):
         _applied(live, ANNOUNCE)
 
 

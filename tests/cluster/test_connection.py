@@ -12,8 +12,8 @@ from hooks.cluster.connection import Connection, connect
 from hooks.cluster.credentials import find_access
 from hooks.cluster.errors import (
     Conflict,
-    DeadlineExceeded,
     NotFound,
+    OutOfTime,
     Refused,
     Unavailable,
 )
@@ -165,9 +165,9 @@ def test_nothing_is_sent_from_the_deadline_on(
     server: StandIn, connection: Connection, verb: str, call: Call
 ) -> None:
     at = replace(connection, clock=lambda: 50.0)
-    with pytest.raises(DeadlineExceeded):
+    with pytest.raises(OutOfTime):
         call(at.within(50.0))
-    with pytest.raises(DeadlineExceeded):
+    with pytest.raises(OutOfTime):
         call(at.within(49.0))
     assert server.seen == []
     call(at.within(60.0))

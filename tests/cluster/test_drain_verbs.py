@@ -13,7 +13,7 @@ import pytest
 from hooks import names
 from hooks.cluster.connection import Connection
 from hooks.cluster.drain import DrainApi, DrainApiClient, event_body, send_deployment_patch
-from hooks.cluster.errors import Conflict, DeadlineExceeded, NotFound, Refused
+from hooks.cluster.errors import Conflict, NotFound, OutOfTime, Refused
 from hooks.cluster.responses import Json
 from hooks.drain.model import Deployment
 from hooks.drain.writes import build_event, build_patch
@@ -127,7 +127,7 @@ def test_all_of_them_keep_the_deadline(server: StandIn, verbs: DrainApiClient) -
         lambda: late.create_event("shop", EVENT),
     ]
     for call in calls:
-        with pytest.raises(DeadlineExceeded):
+        with pytest.raises(OutOfTime):
             call()
     assert server.seen == []
 

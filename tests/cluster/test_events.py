@@ -9,7 +9,7 @@ import pytest
 from typing_extensions import override
 
 from hooks.cluster import events as module
-from hooks.cluster.errors import ClusterError, DeadlineExceeded, Refused, Unavailable
+from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder, event_body
 from hooks.rotation.model.writes import EmitEvent
 from tests.support.live import Live
@@ -99,7 +99,7 @@ def test_while_events_are_not_available_a_pass_asks_once_and_none_is_lost(pause:
 
 def test_what_there_was_no_time_for_is_due_again() -> None:
     live, cache = Live({}), EventCache()
-    live.fault = raising(DeadlineExceeded("over"), lambda name: name == "b")
+    live.fault = raising(OutOfTime("over"), lambda name: name == "b")
     early = EventRecorder(live, cache)
     early.record_best_effort([event("a"), event("b"), event("c")])
     live.fault = lambda _verb, _name: None
@@ -110,8 +110,8 @@ def test_what_there_was_no_time_for_is_due_again() -> None:
 
 def test_a_write_of_its_own_is_told_when_the_time_is_over() -> None:
     live, cache = Live({}), EventCache()
-    live.fault = raising(DeadlineExceeded("over"))
-    with pytest.raises(DeadlineExceeded):
+    live.fault = raising(OutOfTime("over"))
+    with pytest.raises(OutOfTime):
         EventRecorder(live, cache).record(event("a"))
     assert cache.is_done("a") is False
 
@@ -125,8 +125,8 @@ def test_an_event_that_was_made_elsewhere_counts_by_the_same_rule() -> None:
     other = EventRecorder(live, EventCache())
     other.create(body)
     assert (first.counted, again.counted, other.counted) == ({"a"}, set(), set())
-    live.fault = raising(DeadlineExceeded("over"))
-    with pytest.raises(DeadlineExceeded):
+    live.fault = raising(OutOfTime("over"))
+    with pytest.raises(OutOfTime):
         first.create(event_body(event("b")))
 
 

@@ -13,9 +13,9 @@ from hooks.cluster.connection import Connection
 from hooks.cluster.errors import (
     ClusterError,
     Conflict,
-    DeadlineExceeded,
     NotFound,
     NotServed,
+    OutOfTime,
     Refused,
 )
 from hooks.cluster.resources import PODDISRUPTIONBUDGETS
@@ -217,10 +217,10 @@ def test_all_of_them_keep_the_deadline(server: StandIn, verbs: ApiClient) -> Non
         lambda: late.create_event("default", EVENT),
     ]
     for call in calls:
-        with pytest.raises(DeadlineExceeded):
+        with pytest.raises(OutOfTime):
             call()
     assert server.seen == []
 
 
 def test_every_error_is_of_one_family() -> None:
-    assert all(issubclass(error, ClusterError) for error in (Conflict, NotFound, DeadlineExceeded))
+    assert all(issubclass(error, ClusterError) for error in (Conflict, NotFound, OutOfTime))

@@ -104,7 +104,7 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
         allowed(Reason.POD_NOT_READ, f"{WHO}no answer within 1 s, for too long; not protected"),
     ),
     ("the Pod is gone", replace(CASE, pod=None), 1, allowed(Reason.POD_GONE)),
-    ("a namesake of the Pod", review(uid_wanted="pod-0"), 1, allowed(Reason.ANOTHER_POD)),
+    ("a namesake of the Pod", review(precondition_uid="pod-0"), 1, allowed(Reason.ANOTHER_POD)),
     ("terminating", pod(terminating=True), 1, allowed(Reason.POD_TERMINATING)),
     ("succeeded", pod(phase="Succeeded"), 1, allowed(Reason.POD_FINISHED)),
     ("failed", pod(phase="Failed"), 1, allowed(Reason.POD_FINISHED)),

@@ -28,8 +28,8 @@ from tests.support.stage import CREATE, REMOVE, UPDATE
 EVERY = os.environ.get("NODEROTATION_CRASH_POINTS") == "all"
 FLOOR = 200
 
-CLAIM, FREEZE, UNFREEZE = "PatchClaim", "Freeze", "Unfreeze"
-CANDIDATE, REAP, EVENT = "DeleteCandidate", "Reap", "Announce"
+CLAIM, FREEZE, UNFREEZE = "PatchClaim", "ProtectNode", "UnprotectNode"
+CANDIDATE, REAP, EVENT = "DeleteRotatedClaim", "DeleteUnusedClaim", "EmitEvent"
 BEGINNING = (
     names.ROTATION_STARTED,
     names.SURGE_CLAMP_BAND_EXCEEDED,

@@ -10,7 +10,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from hooks import names
-from hooks.cluster.errors import DeadlineExceeded
+from hooks.cluster.errors import OutOfTime
 from hooks.sync.nodepool import NodePoolSync
 from tests.support.calls import call, hook_of, live_of, settings_from
 from tests.support.fixtures import NODEPOOL, every, load
@@ -228,7 +228,7 @@ def test_slow_reads_do_not_keep_the_last_in_line_from_its_turn(count: int) -> No
 
     def slow(verb: str, name: str) -> None:
         if verb == "get nodes" and name != "node-old" and len(live.reads) > 18:
-            raise DeadlineExceeded("the time is over")
+            raise OutOfTime("the time is over")
 
     live.fault = slow
     hook = NodePoolSync(settings_from({}), live.within, lambda: now)

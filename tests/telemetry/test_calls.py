@@ -66,7 +66,7 @@ def test_an_object_that_is_not_there_is_an_answer() -> None:
         (errors.AlreadyExists("x"), "alreadyExists"),
         (errors.NotServed("x"), "notServed"),
         (errors.Refused(403, "x"), "refused"),
-        (errors.DeadlineExceeded("x"), "outOfTime"),
+        (errors.OutOfTime("x"), "outOfTime"),
         (errors.Unavailable("x"), "unavailable"),
     ],
 )

@@ -88,7 +88,7 @@ def test_long_words_cost_no_memory() -> None:
     log = DrainLog()
     told = Verdict(Answer.ALLOW, Reason.MALFORMED_REVIEW, warnings=("x" * 1_000_000,))
     assert len(lines_of(told, told, log=log)) == 1
-    assert len(pickle.dumps(vars(vars(log)["_last"])["_kept"])) < 1000
+    assert len(pickle.dumps(vars(vars(log)["_last"])["_entries"])) < 1000
 
 
 def test_a_rollout_that_began() -> None:

@@ -6,14 +6,14 @@ from collections import Counter
 from datetime import datetime
 
 from hooks.rotation.checks.start import Situation, claim_blocker
-from hooks.rotation.model.objects import Claim, Observation
+from hooks.rotation.model.objects import Claim, Observation, StartBlocker
 from hooks.rotation.model.reasons import SkipReason
 from hooks.rotation.policy.due import due_at, is_due, is_due_only_to_drift, order_key
 
 
 def is_eligible(obs: Observation, situation: Situation, claim: Claim) -> bool:
     """Return whether the NodeClaim passes its own checks, and its Node is not known to be opted out."""
-    return claim_blocker(situation, claim) is None and not _known_as_opted_out(obs, claim)
+    return _blocker(obs, situation, claim) is None
 
 
 def rotation_queue(
@@ -29,12 +29,9 @@ def rotation_queue(
     times: list[datetime] = []
     queue: list[Claim] = []
     for claim in obs.claims:
-        blocker = claim_blocker(situation, claim)
+        blocker = _blocker(obs, situation, claim)
         if blocker is None:
-            if _known_as_opted_out(obs, claim):
-                skipped[SkipReason.OPTED_OUT.value] += 1
-            else:
-                queue.append(claim)
+            queue.append(claim)
             continue
         skipped[blocker.counted_as] += 1
         young = blocker.skip is SkipReason.TOO_YOUNG
@@ -45,9 +42,10 @@ def rotation_queue(
     return queue, skipped, min(times, default=None)
 
 
-def _known_as_opted_out(obs: Observation, claim: Claim) -> bool:
+def _blocker(obs: Observation, situation: Situation, claim: Claim) -> StartBlocker | None:
     known = obs.examined.get(claim.uid)
-    return known is not None and known.is_opted_out
+    opted_out = known.blocker if known is not None and known.is_opted_out else None
+    return claim_blocker(situation, claim) or opted_out
 
 
 def near_deadline_hosts(obs: Observation, situation: Situation, candidate: str) -> tuple[str, ...]:

@@ -121,8 +121,10 @@ class _Search:
     def examine(self, claim: Claim) -> NodeCheckResult | None:
         """Return the result of the NodeClaim's Node checks, or None if this sync has read enough."""
         known = self._obs.examined.get(claim.uid)
-        if known is not None and self.blocker(claim, known) is not None:
-            return known
+        still_blocked = known is not None and self.blocker(claim, known) is not None
+        return known if still_blocked else self._read_if_in_time(claim)
+
+    def _read_if_in_time(self, claim: Claim) -> NodeCheckResult | None:
         if not self.results:
             # The first read may use all the time of the sync, so each sync progresses or fails visibly.
             self.results[claim.uid] = self._read(claim, self._reader)

@@ -47,7 +47,7 @@ BROKEN = Mutant(
     (
         Substitution(
             "hooks/rotation/reconcile.py",
-            "    view = View(obs, Once(reader))\n",
+            "    view = View(obs, CachingReader(reader))\n",
             "    raise RuntimeError(TABLE)\n",
         ),
     ),

@@ -103,6 +103,10 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (_pool(static=True), "can't surge"),
         (_pool(limits={"cpu": Fraction(0)}), "raise spec.limits"),
         (_first(ready=False), "not Ready: a"),
+        (
+            replace(SEEN, nodes=(Node("a", deleting=True), Node("b", deleting=True))),
+            "already being removed: a, b",
+        ),
     ],
 )
 def test_no_end_is_promised_while_something_is_in_the_way(seen: Observation, says: str) -> None:
