@@ -61,10 +61,11 @@ A timestamp that lies further in the future is treated as invalid.
 
 
 class View:
-    """A NodePool and its related objects, as the sync request shows them to one lane.
+    """The input of a rotation step: a NodePool and its related objects, as the sync request shows them.
 
-    ``pod`` is the lane's placeholder Pod, if there is one. A step returns ``kept_placeholder`` as its
-    placeholder to keep that Pod. ``reader`` reads current objects from the API server.
+    A NodePool can run several rotations at once, and each has its own view. ``pod`` is this rotation's
+    placeholder Pod, if there is one. ``kept_placeholder`` is the manifest that a step puts in its decision
+    to keep that Pod. ``reader`` reads current objects from the API server.
     """
 
     def __init__(self, obs: Observation, reader: Reader) -> None:
@@ -96,10 +97,10 @@ class View:
 
     @lazy
     def claim(self) -> Claim | None:
-        """The NodeClaim being rotated, or None if the lane has no rotation or the NodeClaim is gone.
+        """The old NodeClaim of this rotation, or None if there is no rotation or the NodeClaim is gone.
 
-        The ``active-rotation`` annotation names the NodeClaim. If the sync request lacks the NodeClaim,
-        it is read from the API server, because Metacontroller's cache may lag behind.
+        The NodePool's ``active-rotation`` annotation names the NodeClaim. If the sync request lacks the
+        NodeClaim, it is read from the API server, because Metacontroller's cache may lag behind.
         """
         return None if self.pool.anchor is None else self._find_active_claim(self.pool.anchor)
 
@@ -125,12 +126,16 @@ class View:
     def node_named(self, name: str) -> Node | None:
         """Return the Node with this name from the sync request, or None if the request has none.
 
-        The request contains only Nodes that have noderotation's ``surge-for`` label.
+        The request contains only Nodes with the ``surge-for`` label, which noderotation sets on the Nodes
+        that take part in a rotation.
         """
         return next((node for node in self.obs.nodes if node.name == name), None)
 
     def marked_nodes(self, claim: str) -> tuple[str, ...]:
-        """Return the names of the request's Nodes that are marked for the rotation of this NodeClaim."""
+        """Return the names of the Nodes that noderotation has labeled for rotating the NodeClaim ``claim``.
+
+        Only the Nodes in the sync request are considered.
+        """
         return tuple(
             node.name for node in self.obs.nodes if node.marked and marked_for(node, claim)
         )
@@ -142,7 +147,10 @@ class View:
 
     @lazy
     def strays(self) -> OrphanCleanup:
-        """The annotations and labels that noderotation set in the NodePool and that no rotation uses."""
+        """The plan for removing leftover annotations and labels that belong to no current rotation.
+
+        It covers those that noderotation set on the objects of this NodePool.
+        """
         return plan_orphan_cleanup(self.obs, self.reader)
 
 
@@ -155,7 +163,7 @@ class Governed:
 
     @property
     def schedule(self) -> Schedule:
-        """The timing values computed from the policy and the NodePool, such as the age threshold."""
+        """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
         return self.situation.schedule
 
     @lazy
@@ -172,11 +180,14 @@ class Governed:
 
     @lazy
     def pool_blocker(self) -> StartBlocker | None:
-        """The first start check of the NodePool that blocks, or None if all of them pass."""
+        """The reason why the NodePool may not start any rotation now, or None if it may."""
         return pool_blocker(self.situation)
 
     def candidate(self, reader: Reader, claim: Claim, mode: Mode) -> Candidate:
-        """Return the input of the start checks for rotating ``claim`` in ``mode``."""
+        """Return ``claim`` wrapped with the data that is needed to check whether its rotation may start.
+
+        ``mode`` is how the node would be replaced.
+        """
         reservations = Reservations(self.obs, reader)
         return Candidate(self.obs, self.situation, reader, reservations, claim, mode)
 
@@ -239,7 +250,11 @@ class Rotation:
 
     @property
     def successor(self) -> str | None:
-        """The name of the NodeClaim of the placeholder Pod's Node, or None if the request lacks it."""
+        """The name of the new node's NodeClaim, or None if the sync request does not contain that NodeClaim.
+
+        The new node is the Node that the placeholder Pod is bound to. The value is also None if there is no
+        such Node yet.
+        """
         owner = None if self.host is None else self.view.claim_of(self.host)
         return None if owner is None else owner.name
 
@@ -251,11 +266,12 @@ class Rotation:
         return PatchClaim.of(self.pool, self.claim, changes)
 
     def claim_precondition(self) -> PatchClaim:
-        """Return an empty patch that stops the sync if the NodeClaim's rotation state has changed.
+        """Return an empty patch of the old NodeClaim, which stops the sync if the sync request was stale.
 
-        Steps send this write before they end a rotation based on the sync request. Metacontroller checks
-        only the NodePool for conflicts when it applies the hook response. Without this write, a stale
-        request could end the rotation, and a second rotation could start while the first node drains.
+        The patch is refused if the NodeClaim's rotation state has changed since the request. Steps send it
+        before they end a rotation, because Metacontroller checks only the NodePool for conflicts when it
+        applies the hook response. Without the patch, a stale request could end the rotation, and a second
+        rotation could start while the first node drains.
         """
         return self.patch({})
 
@@ -294,10 +310,11 @@ class GovernedRotation(Rotation):
 
     @property
     def objection(self) -> Objection | None:
-        """The problem that blocks deleting the old node although the successor node is up, or None.
+        """The problem that blocks deleting the old node although the new node is up, or None.
 
-        The API server is asked only if nothing else blocks the deletion: the placeholder Pod is running,
-        the NodeClaim is ``pending``, and the NodePool is not frozen. Otherwise the value is None.
+        An example is a Pod that does not fit on the new node. To save API calls, the value is None without
+        a check unless the placeholder Pod is running, the old NodeClaim is ``pending``, and the user has
+        not paused the NodePool.
         """
         worth_checking = (
             self.placeholder_is_running
@@ -308,18 +325,18 @@ class GovernedRotation(Rotation):
 
     @property
     def awaits_handover(self) -> bool:
-        """Whether the deletion waits only for a workload to move a role off the old node.
+        """Whether the only obstacle to the drain is a Pod with a special role, such as a database primary.
 
-        An example is a database primary that its PodDisruptionBudget protects. Cordoning the node may
-        make the database's operator promote another Pod. See :attr:`Objection.awaits_handover`.
+        A PodDisruptionBudget protects that Pod. Cordoning the old node may make the database's operator
+        promote another Pod, which removes the obstacle. See :attr:`Objection.awaits_handover`.
         """
         return self.objection is not None and self.objection.awaits_handover
 
     @lazy
     def not_up_reason(self) -> Reason | None:
-        """The reason why the placeholder Pod is not running on a usable Node, or None if it is.
+        """The reason why the new node is not up yet, or None if the placeholder Pod runs on a healthy Node.
 
-        This is the part of :attr:`not_ready_reason` that does not examine the old node's Pods.
+        Unlike :attr:`not_ready_reason`, this does not check whether the old node's Pods can move there.
         """
         return surge_ready(self.reader, self.pool.name, self.claim, self.successor)
 
@@ -329,15 +346,19 @@ class GovernedRotation(Rotation):
 
     @property
     def awaits_cordon(self) -> bool:
-        """Whether the policy has ``cordon: WhenReady`` and the request shows no cordon on the old node."""
+        """Whether the old node has yet to be cordoned because the policy delays that (``cordon: WhenReady``).
+
+        The value is based on the sync request.
+        """
         node = self.view.node_named(self.claim.node_name)
         return not self.policy.cordon_at_once and (node is None or not node.unschedulable)
 
     @lazy
     def conflicting_reservations(self) -> tuple[WorkloadReservation, ...]:
-        """The reservations of other rotations that include a workload of this rotation.
+        """The other rotations that are moving, or have just moved, Pods of the same workloads as this one.
 
-        The other NodePools are read from the API server.
+        Each is described by its :class:`WorkloadReservation`. The other NodePools are read from the API
+        server.
         """
         reservations = reservations_of_others(
             self.reader, self.pool, self.view.obs.policies, self.now
@@ -373,12 +394,12 @@ class GovernedRotation(Rotation):
 
     @lazy
     def retry_blocker(self) -> StartBlocker | None:
-        """The start check that blocks another attempt for the failed NodeClaim, or None."""
+        """The reason why the old NodeClaim's failed rotation may not be retried now, or None if it may."""
         return start_blocker(self.governed.candidate(self.reader, self.claim, self.pool.mode))
 
 
 def placeholder_of(obs: Observation) -> Pod | None:
-    """Return the placeholder Pod of the lane's rotation from the sync request, or None if it has none."""
+    """Return the current rotation's placeholder Pod from the sync request, or None if there is none."""
     anchor = obs.pool.anchor
     name = placeholder_name_for(anchor) if anchor is not None else None
     return next((pod for pod in obs.placeholders if pod.name == name), None)

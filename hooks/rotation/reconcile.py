@@ -121,9 +121,10 @@ def _is_marked_draining(rotation: Rotation) -> bool:
 
 
 def _has_not_begun(rotation: GovernedRotation) -> bool:
-    """Return whether the rotation has reserved workloads but has not begun an attempt yet.
+    """Return whether the rotation is recorded on the NodePool but has not begun work on the old node yet.
 
-    That is the case if the NodeClaim has no ``state`` annotation, or has failed and finished its backoff.
+    The NodePool must list the workloads that the rotation will move. The old NodeClaim must either have no
+    ``state`` annotation, or be ``failed`` with its retry delay over.
     """
     backoff = backoff_is_over(rotation.governed.situation, rotation.claim)
     may_retry = rotation.is_state(ClaimState.FAILED) and backoff is None
@@ -136,7 +137,7 @@ def _may_decide_to_delete(rotation: GovernedRotation) -> bool:
 
 
 def _needs_rollback(rotation: GovernedRotation) -> bool:
-    """Return whether a surge that still waits for its successor node has timed out or been aborted."""
+    """Return whether a rotation that still waits for its new node has timed out or been aborted."""
     if isinstance(rotation.claim.state, Malformed):
         # A rollback is the only way out of an invalid state annotation.
         waiting = not rotation.claim.deleting
@@ -150,10 +151,10 @@ def _is_delete_decided(rotation: GovernedRotation) -> bool:
 
 
 def _already_failed(rotation: GovernedRotation) -> bool:
-    """Return whether an earlier sync marked the NodeClaim ``failed`` during this rotation.
+    """Return whether an earlier sync marked the old NodeClaim ``failed`` during this rotation.
 
-    This happens when a rotation without a successor node was aborted, and the hook response that should
-    have ended the rotation was lost.
+    This happens when the user aborts a rotation that does not wait for a new node. The sync marks the
+    NodeClaim, but its hook response, which should end the rotation, can be lost.
     """
     failed_at, since = rotation.claim.failed_at, rotation.pool.draining_at
     if not isinstance(failed_at, datetime) or not isinstance(since, datetime):
@@ -175,10 +176,10 @@ def _successor_is_ready(rotation: GovernedRotation) -> bool:
 
 
 def _successor_is_up(rotation: GovernedRotation) -> bool:
-    """Return whether the placeholder Pod is running on a usable successor node.
+    """Return whether the placeholder Pod is running on a Ready, schedulable Node that can be the new node.
 
-    The old node's Pods are not examined here. The sync that decided to delete the NodeClaim examined them,
-    and :func:`delete_guard` examines them again just before the deletion.
+    Whether the old node's Pods can move there is not checked here. The sync that decided to delete the old
+    NodeClaim checked that, and :func:`delete_guard` checks it again just before the deletion.
     """
     return rotation.not_up_reason is None
 
@@ -188,10 +189,10 @@ def _may_resume_delete(rotation: GovernedRotation) -> bool:
 
 
 def _may_cancel_delete(rotation: GovernedRotation) -> bool:
-    """Return whether the rotation may be cancelled, because its NodeClaim is not about to be deleted.
+    """Return whether the planned deletion of the old NodeClaim can still be cancelled.
 
-    A NodeClaim that is marked ``draining`` qualifies only if :func:`delete_guard` refuses the deletion for
-    one of the reasons in ``STEP_BACK_REASONS``.
+    It can if the NodeClaim is not marked ``draining`` yet. After that, it can be cancelled only if the last
+    check (:func:`delete_guard`) refuses the deletion for one of the ``STEP_BACK_REASONS``.
     """
     return not _is_marked_draining(rotation) or rotation.delete_refusal in STEP_BACK_REASONS
 
@@ -363,9 +364,10 @@ def _choose_step(view: View) -> Decision:
 
 
 def _no_match_reason(view: View) -> Reason:
-    """Return the reason to report when no row of ``TABLE`` matches.
+    """Return the reason to report when no row of the state machine (``TABLE``) applies to this sync.
 
-    Usually :func:`delete_guard` has refused the deletion for a reason that does not cancel the deletion.
+    Usually the last check before the deletion (:func:`delete_guard`) has refused for a reason that only
+    stops the sync. That reason is returned. Otherwise the state of the rotation is reported as unknown.
     """
     rotation = _if_governed(view)
     refusal = (

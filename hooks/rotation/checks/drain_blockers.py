@@ -44,8 +44,8 @@ def describe_blocking_pods(
     """Return a description of each Pod that blocks the drain now, sorted by namespace and name.
 
     ``pods`` are the Pods on the draining Node. A Pod blocks the drain if a PodDisruptionBudget or the
-    ``do-not-disrupt`` annotation prevents its eviction, or for one minute after its grace period has
-    ended.
+    ``do-not-disrupt`` annotation prevents its eviction. A Pod that is stuck in Terminating is also listed,
+    during the first minute after its grace period ends.
     """
     all_budgets = tuple(budgets)
     checked = ((pod, _blockers_of_pod(pod, all_budgets, now)) for pod in pods_to_drain(pods))
@@ -201,10 +201,11 @@ def why_drain_cannot_finish(
 
 
 def pdbs_after_cordon(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
-    """Return the PodDisruptionBudgets (PDBs) that will still apply after the Node of ``pods`` is cordoned.
+    """Return the PodDisruptionBudgets (PDBs) that are expected to still matter once a Node is cordoned.
 
-    This leaves out a PDB that never allows an eviction and protects one role, such as a database's
-    primary. The database's operator moves that role to another Pod when the Node is cordoned.
+    ``pods`` are the Pods on that Node. Some PDBs never allow an eviction and select only the Pod that has a
+    special role, such as a database's primary. Such a PDB is left out if its Pod is in ``pods``, because
+    the database's operator moves the role to another Pod when the Node is cordoned.
     """
     return [
         budget
@@ -214,10 +215,11 @@ def pdbs_after_cordon(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
 
 
 def _is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
-    """Return whether the PodDisruptionBudget selects only this Pod among several of the same controller.
+    """Return whether the PodDisruptionBudget seems to protect a role of ``pod``, such as a database primary.
 
-    Such a PDB is taken to protect a role, such as a database's primary. Return False for a Pod of a
-    ReplicaSet, for a Pod without a controller, and if the namespace has too many Pods to list.
+    That is assumed if the PDB selects only this Pod, although the Pod's controller has other Pods. Return
+    False for a Pod of a ReplicaSet, for a Pod without a controller, and if the namespace has too many Pods
+    to list.
     """
     alone = budget.expected == 1 and pdb_selects_pod(budget, pod)
     if not alone or pod.controller_kind in {"", "ReplicaSet"}:
@@ -239,10 +241,11 @@ def describe_unevictable_pods(
     is_rolled: Callable[[str, str], bool],
     expiry: datetime | None = None,
 ) -> list[str]:
-    """Return a description of each Pod that a drain could never evict, or not before the node's ``expiry``.
+    """Return a description of each Pod that a drain could not evict, ever or before the node expires.
 
-    ``is_rolled(namespace, deployment)`` returns whether the graceful drain webhook would replace that
-    Deployment's Pod with a rollout. A PodDisruptionBudget cannot block such a Pod.
+    ``expiry`` is the time at which the node expires. ``is_rolled(namespace, deployment)`` returns whether
+    noderotation's eviction webhook would restart that Deployment instead of evicting its only Pod. A
+    PodDisruptionBudget cannot block such a restart.
     """
     to_evict = (pod for pod in pods_to_drain(pods) if not pod.deleting and pod.surge_for is None)
     checked = (
@@ -253,9 +256,11 @@ def describe_unevictable_pods(
 
 
 def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:
-    """Return a message if the Pod's time-limited ``do-not-disrupt`` lasts past the node's expiry, or else "".
+    """Return a message if the Pod's ``do-not-disrupt`` annotation still blocks eviction at ``expiry``.
 
-    Draining such a node would achieve nothing, and would block the NodePool's other rotations.
+    ``expiry`` is the time at which the node expires, and the annotation's value can be a duration. Draining
+    such a node would achieve nothing, and would block the NodePool's other rotations. Return "" if the
+    annotation ends earlier, or if ``expiry`` or the Pod's start time is unknown.
     """
     blocker = (
         do_not_disrupt_blocker(pod, expiry) if expiry and isinstance(pod.started, datetime) else ""

@@ -81,14 +81,14 @@ def is_being_removed(host: Node, claim: Claim | None) -> bool:
 def surge_ready(
     reader: Reader, pool: str, claim: Claim, successor: str | None = None
 ) -> Reason | None:
-    """Return why the successor node for ``claim`` is not up yet, or None if it is up.
+    """Return why the new node that replaces ``claim`` is not up yet, or None if it is up.
 
-    The successor is up when the placeholder Pod runs on a Node of the NodePool that is Ready,
-    schedulable, not being removed, and not the old node. The Pod and the Node are read from the API
-    server.
+    The new node is the Node on which the placeholder Pod runs. It is up if it belongs to the NodePool, is
+    Ready and schedulable, is not being removed, and is not the old node. The Pod and the Node are read from
+    the API server.
 
-    ``successor`` is the name of that Node's NodeClaim according to the hook request. It is used if the
-    Node does not name its NodeClaim.
+    ``successor`` is the name of the new node's NodeClaim according to the sync request. It is used if the
+    Node has no owner reference to its NodeClaim.
     """
     pod = reader.placeholder(placeholder.placeholder_name_for(claim.name))
     if pod is None:
@@ -131,12 +131,15 @@ def may_delete_without_successor(situation: Situation, claim: Claim) -> bool:
 def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | None, Claim | None]:
     """Check against the API server whether the NodeClaim being rotated may be deleted now.
 
-    Return the reason for refusing, or None if the delete may proceed, together with the NodeClaim as it
-    was read. The caller uses the NodeClaim's UID and resourceVersion as preconditions of the delete.
+    Return the reason for refusing (None if the delete may proceed), together with the NodeClaim as it was
+    read. The caller uses the NodeClaim's UID and resourceVersion as preconditions of the delete.
 
-    The order of the checks matters. Refusals that only stop the sync come first, then those in
-    :data:`STEP_BACK_REASONS`. The last check is that the NodePool has ``active-rotation-state: draining``. If
-    only that annotation is missing, the ``resume-delete`` step restores it.
+    Only the first refusal is returned, so the order of the checks matters:
+
+    1. Refusals that only stop this sync, such as a NodeClaim that is already gone.
+    2. Refusals that cancel the decision to delete (:data:`STEP_BACK_REASONS`).
+    3. A NodePool that lacks the ``active-rotation-state: draining`` annotation. If only that is missing,
+       the ``resume-delete`` step restores the annotation.
     """
     reader = CachingReader(reader)
     pool = lane_of(reader.pool(write.pool), write.claim)

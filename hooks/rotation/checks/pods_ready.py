@@ -35,7 +35,7 @@ The nodes created closest to the end of the rotation are chosen.
 
 @dataclass(frozen=True, slots=True)
 class PendingReplacement:
-    """A node or Pod that the next rotation has to wait for.
+    """A node or Pod that is not ready yet, and that delays the next rotation until it is.
 
     ``what`` describes the problem to the user, and ``since`` is when the wait began.
     """
@@ -45,10 +45,10 @@ class PendingReplacement:
 
 
 def replacement_blocker(obs: Observation, policy: Policy, reader: Reader) -> StartBlocker | None:
-    """Return a start blocker if a node or Pod from the NodePool's latest rotations is not replaced yet.
+    """Return a reason to wait if the nodes or Pods that the NodePool last rotated are not replaced yet.
 
-    Another lane that is rotating a node without a successor also blocks. Return None if everything has
-    been replaced, or if there was no rotation.
+    Also return a reason while the NodePool has a concurrent rotation that deletes its node before a new
+    node exists. Return None if everything has been replaced, or if there was no rotation.
     """
     lanes = lanes_of(obs.pool)
     return _to_start_blocker(
@@ -61,10 +61,10 @@ def replacement_blocker(obs: Observation, policy: Policy, reader: Reader) -> Sta
 def unscheduled_pod_blocker(
     policy: Policy, reader: Reader, workloads: frozenset[str], now: datetime
 ) -> StartBlocker | None:
-    """Return a start blocker if the strategy is Recreate and one of ``workloads`` has an unscheduled Pod.
+    """Return a reason to wait if one of ``workloads`` has an unscheduled Pod, or None otherwise.
 
-    Such a workload must not lose another Pod, whatever made the first one unschedulable. Return None if
-    nothing blocks.
+    This applies only to the Recreate strategy, which deletes a node before a new node exists. Such a
+    workload must not lose another Pod, whatever made the first one unschedulable.
     """
     pods = _pending_pods(reader, workloads) if policy.recreate else ()
     missing = (
@@ -76,12 +76,14 @@ def unscheduled_pod_blocker(
 
 
 def should_verify_replacement(pool: Pool, policy: Policy, now: datetime) -> bool:
-    """Return whether it is time to verify that the node and Pods of the last Recreate rotation were replaced.
+    """Return whether it is time to verify that the last rotation's node and Pods have been replaced.
 
-    That is the case once ``readyTimeout`` and the cooldown have passed, for as long as the NodePool has
-    the ``last-workloads`` annotation. The caller verifies even if no other node is due. It then either
-    emits a warning or removes the annotation, so that later problems of those workloads are not blamed
-    on the rotation.
+    This applies only to the Recreate strategy, which deletes a node before a new node exists. It is time
+    once both ``readyTimeout`` and ``cooldownAfter`` have passed since the rotation ended. The NodePool must
+    also still have the ``last-workloads`` annotation, which lists the workloads that were moved.
+
+    The caller verifies even if no other node needs rotating. It then either emits a warning or removes the
+    annotation, so that later problems of those workloads are not blamed on the rotation.
     """
     ended = pool.last_rotation_at
     if not policy.recreate or not pool.last_workloads or not isinstance(ended, datetime):

@@ -61,9 +61,9 @@ class Objection:
 def find_delete_objection(
     reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim
 ) -> Objection | None:
-    """Return the first reason not to delete the NodeClaim now, or None if all checks pass.
+    """Return the first reason not to delete the old NodeClaim ``claim`` now, or None if all checks pass.
 
-    Call this function once the successor node is up, or if the rotation does not use a successor.
+    Call this function once the new node is up, or if the rotation does not wait for a new node.
     """
     node = reader.node(claim.node_name)
     if node is not None and node.opted_out:
@@ -97,10 +97,11 @@ def blocking_reservation(
     policies: tuple[Policy | InvalidPolicy, ...],
     now: datetime,
 ) -> WorkloadReservation | None:
-    """Return another rotation's reservation of a workload that has a Pod on the NodeClaim's Node, or None.
+    """Return another rotation that blocks the drain of ``claim`` because of a shared workload, or None.
 
-    A reservation counts if the other rotation is evicting Pods of that workload, is about to, or has just
-    done so. Two rotations must not evict Pods of one workload at the same time.
+    Two rotations must not evict Pods of one workload at the same time. Another rotation blocks if it is
+    evicting Pods of a workload on this Node, is about to, or has just done so. The result is that
+    rotation's :class:`WorkloadReservation`, which lists its workloads.
     """
     reservations = reservations_of_others(reader, pool, policies, now)
     blocking = [reservation for reservation in reservations if reservation.blocks_deletion_by(pool)]
@@ -176,8 +177,8 @@ def is_successor_due(
 def read_claim_of_node(reader: Reader, host: Node, successor: str | None) -> Claim | None:
     """Return the NodeClaim of the Node ``host`` from the API server, or None if none is found.
 
-    The NodeClaim in the Node's owner reference is preferred. Failing that, the NodeClaim named
-    ``successor`` is returned if its status names this Node.
+    The NodeClaim is looked up by the Node's owner reference. ``successor`` is the NodeClaim name that the
+    caller expects. It is tried if the first lookup fails, and accepted if its status names this Node.
     """
     owner = reader.claim(host.owner_claim) if host.owner_claim else None
     if owner is not None or successor is None:

@@ -74,9 +74,10 @@ from hooks.rotation.successor.template_checks import find_template_problem, find
 
 @dataclass(frozen=True)
 class Situation:
-    """A NodePool and its policy at one moment, as one lane sees them.
+    """The input of the checks that decide whether a NodePool may start a rotation at the time ``now``.
 
-    ``still_drains`` names a NodeClaim that noderotation deleted and that Karpenter is still draining.
+    ``pool`` shows the state of one lane (one of the NodePool's concurrent rotations). ``still_drains``
+    names a NodeClaim that noderotation deleted and that Karpenter is still draining.
     """
 
     now: datetime
@@ -87,17 +88,21 @@ class Situation:
 
     @lazy
     def schedule(self) -> Schedule:
-        """The timing figures that follow from the policy and the NodePool."""
+        """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
         return compute_schedule(self.policy, self.pool, self.now)
 
     @lazy
     def claims_of_other_lanes(self) -> frozenset[str]:
-        """The names of the NodeClaims that the NodePool's other lanes are rotating."""
+        """The names of the old NodeClaims in the NodePool's other concurrent rotations."""
         return other_rotating_claims(self.pool)
 
 
 class Reservations:
-    """The workloads that other rotations have reserved, computed once for all candidates of a sync."""
+    """A cache of the workloads that other rotations are moving or have just moved.
+
+    A node with Pods of such a workload has to wait. The workloads are looked up once and reused for all
+    NodeClaims that a sync considers.
+    """
 
     def __init__(self, obs: Observation, reader: Reader) -> None:
         self._obs = obs
@@ -105,22 +110,26 @@ class Reservations:
 
     @lazy
     def in_pool(self) -> tuple[WorkloadReservation, ...]:
-        """The reservations of the NodePool's other lanes."""
+        """The workloads that each other rotation of this NodePool is moving or has just moved."""
         obs = self._obs
         return reservations_of(self.reader, obs.pool.siblings, obs.policies, obs.now)
 
     @lazy
     def in_cluster(self) -> tuple[WorkloadReservation, ...]:
-        """The reservations of all other lanes and NodePools. Computing them lists the NodePools."""
+        """The workloads that each other rotation in the cluster is moving or has just moved.
+
+        The first access lists the NodePools from the API server.
+        """
         obs = self._obs
         return reservations_of_others(self.reader, obs.pool, obs.policies, obs.now)
 
 
 @dataclass(frozen=True)
 class Candidate:
-    """A NodeClaim that might be rotated in ``mode``, with access to its Node, its Pods and the cluster.
+    """A NodeClaim that is considered for rotation, as the input of the checks that read the cluster.
 
-    ``known_workloads`` are the Node's workloads if the caller has read them already.
+    ``mode`` is how the node would be replaced. ``known_workloads`` are the workloads with Pods on the Node,
+    if the caller has read them already.
     """
 
     obs: Observation
@@ -138,7 +147,10 @@ class Candidate:
 
     @property
     def node(self) -> Node:
-        """The NodeClaim's Node, for the checks that follow :func:`node_exists`."""
+        """The NodeClaim's Node, or an empty Node of that name if it does not exist.
+
+        Checks that run after :func:`node_exists` use this property, so that they need not handle None.
+        """
         return self.found_node or Node(self.claim.node_name)
 
     @lazy
@@ -148,7 +160,10 @@ class Candidate:
 
     @lazy
     def workloads(self) -> frozenset[str]:
-        """The hashes of the workloads that lose a Pod when the Node is drained."""
+        """The workloads that lose a Pod when the Node is drained, each identified by a short hash.
+
+        A workload is a Pod's controller or a PodDisruptionBudget that selects the Pod.
+        """
         if self.known_workloads is not None:
             return self.known_workloads
         return workloads_on(self.reader, self.claim.node_name)
@@ -165,9 +180,10 @@ class _Check(Generic[_Function]):
 
 
 class PoolCheck(_Check[Callable[[Situation], StartBlocker | None]]):
-    """A check of the NodePool and its policy. If the check blocks, nothing starts in the lane.
+    """A start check that examines the NodePool and its policy. If it blocks, no NodeClaim is selected.
 
-    A rotation without a successor must pass these checks again immediately before its delete.
+    A rotation that deletes the old node before a new node exists must pass these checks again immediately
+    before the deletion.
     """
 
 
@@ -176,23 +192,26 @@ class ClaimCheck(_Check[Callable[[Situation, Claim], StartBlocker | None]]):
 
 
 class NodeCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
-    """A check that reads the Node and its Pods. If the check blocks, the next NodeClaim is tried.
+    """A start check that reads a NodeClaim's Node and Pods. If it blocks, the next NodeClaim is tried.
 
-    The selection remembers a blocked Node for a minute, so that a steady state causes few reads.
+    A blocking result is cached for a minute, so that the same Node is not read in every sync.
     """
 
 
 class WorkloadCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
-    """A check of the Node's workloads against the cluster. If it blocks, the next NodeClaim is tried.
+    """A start check of whether the workloads on a Node may be disrupted now.
 
-    These checks run in every sync, also for a Node whose workloads are remembered from an earlier sync.
+    If the check blocks, the next NodeClaim is tried. The result is never cached: the check runs in every
+    sync, even if the Node's list of workloads comes from an earlier sync.
     """
 
 
 class CapacityCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
-    """A check of the NodeClaim that was selected. If the check blocks, the lane waits.
+    """A start check of whether a new node can be provisioned now for the NodeClaim that was selected.
 
-    Only after ``NoHeadroom`` are a few later NodeClaims tried, because a smaller node may fit.
+    If the check blocks, no rotation starts and no other NodeClaim is tried. The exception is the reason
+    ``NoHeadroom`` (the NodePool's limits would be exceeded). A few more NodeClaims are then tried, because
+    a smaller node may fit.
     """
 
 
@@ -203,7 +222,7 @@ StartCheck: TypeAlias = PoolCheck | ClaimCheck | NodeCheck | WorkloadCheck | Cap
 
 
 def no_fatal_finding(situation: Situation) -> StartBlocker | None:
-    """Block while the policy cannot work for this NodePool."""
+    """Return a blocker if a configuration error makes the policy unusable for this NodePool, else None."""
     fatal = fatal_findings(situation.policy, situation.pool, situation.schedule)
     if not fatal:
         return None
@@ -212,7 +231,7 @@ def no_fatal_finding(situation: Situation) -> StartBlocker | None:
 
 
 def not_suspended(situation: Situation) -> StartBlocker | None:
-    """Block while the hook server or the policy is suspended."""
+    """Return a blocker if ``NODEROTATION_SUSPEND`` or the policy suspends rotations, else None."""
     if situation.suspended:
         return StartBlocker(Reason.SUSPENDED, detail="NODEROTATION_SUSPEND is set")
     if situation.policy.suspend:
@@ -221,7 +240,10 @@ def not_suspended(situation: Situation) -> StartBlocker | None:
 
 
 def not_frozen(situation: Situation) -> StartBlocker | None:
-    """Block while the NodePool's ``freeze`` annotation is in the future, or is invalid."""
+    """Return a blocker if the user has paused rotations with the NodePool's ``freeze`` annotation, else None.
+
+    The annotation is the time at which the pause ends. An invalid value also blocks.
+    """
     freeze = situation.pool.freeze
     if isinstance(freeze, Malformed):
         return StartBlocker(Reason.MALFORMED_STATE, detail=f"freeze is unreadable: {freeze.text!r}")
@@ -231,7 +253,7 @@ def not_frozen(situation: Situation) -> StartBlocker | None:
 
 
 def window_is_open(situation: Situation) -> StartBlocker | None:
-    """Block outside the policy's maintenance windows."""
+    """Return a blocker if none of the policy's maintenance windows is open, else None."""
     windows, now = situation.policy.windows, situation.now
     if open_occurrence(windows, now) is not None:
         return None
@@ -239,7 +261,7 @@ def window_is_open(situation: Situation) -> StartBlocker | None:
 
 
 def not_excluded(situation: Situation) -> StartBlocker | None:
-    """Block during one of the policy's exclusions."""
+    """Return a blocker during one of the policy's exclusions (periods without rotations), else None."""
     exclusion = active_exclusion(situation.policy, situation.now)
     if exclusion is None:
         return None
@@ -247,20 +269,26 @@ def not_excluded(situation: Situation) -> StartBlocker | None:
 
 
 def no_untracked_drain(situation: Situation) -> StartBlocker | None:
-    """Block while Karpenter drains a NodeClaim that noderotation deleted and that no lane tracks."""
+    """Return a blocker while a node that noderotation deleted earlier is still draining, else None.
+
+    A node does not count if its rotation is still recorded on the NodePool as in progress.
+    """
     if situation.still_drains is None:
         return None
     return StartBlocker(Reason.DRAINING, detail=f"{situation.still_drains} still drains")
 
 
 def cooldown_is_over(situation: Situation) -> StartBlocker | None:
-    """Block for ``cooldownAfter`` after the lane's last successful rotation."""
+    """Return a blocker until the policy's ``cooldownAfter`` has passed since the last success, else None.
+
+    Each lane (one of the NodePool's concurrent rotations) counts from its own last successful rotation.
+    """
     last, pause = situation.pool.last_rotation_at, situation.policy.cooldown_after
     return _paused(last, pause, situation.now, Reason.COOLING_DOWN, "last-rotation-at")
 
 
 def failure_pause_is_over(situation: Situation) -> StartBlocker | None:
-    """Block for ``failurePause`` after the NodePool's last failed attempt."""
+    """Return a blocker until ``failurePause`` has passed since the NodePool's last failure, else None."""
     last, pause = situation.pool.last_failure_at, failure_pause(situation.policy)
     return _paused(last, pause, situation.now, Reason.FAILURE_PAUSE, "last-failure-at")
 
@@ -276,21 +304,23 @@ def _paused(
 
 
 def pool_is_ready(situation: Situation) -> StartBlocker | None:
-    """Block while Karpenter cannot provision a successor or a replacement in the NodePool."""
+    """Return a blocker if Karpenter is unlikely to provision a new node in the NodePool, else None."""
     problem = provisioning_problem(situation.pool, recreate=situation.policy.recreate)
     return None if problem is None else StartBlocker(Reason.NODE_POOL_NOT_READY, detail=problem)
 
 
 def provisioning_problem(pool: Pool, *, recreate: bool) -> str | None:
-    """Return why the NodePool is unlikely to get a new node, or None.
+    """Return why the NodePool is unlikely to get a new node, or None if no problem is known.
 
-    Nodes that fail to register matter only under Recreate. A surge may still try, because it risks no Pod.
+    A NodePool that is not Ready is always a problem. Nodes that fail to register are a problem only with
+    ``recreate``, the strategy that deletes the old node first. A rotation that waits for the new node first
+    may still try, because no Pod is evicted if the node never registers.
     """
     return pool.not_ready or (pool.not_registering if recreate else None)
 
 
 def not_a_dry_run(situation: Situation) -> StartBlocker | None:
-    """Block while the policy is a dry run."""
+    """Return a blocker if the policy is a dry run, else None."""
     if not situation.policy.dry_run:
         return None
     return StartBlocker(Reason.DRY_RUN, detail=f"policy {situation.policy.name} is a dry run")
@@ -303,12 +333,15 @@ _SKIP: Final = {why: StartBlocker(Reason.NO_CANDIDATE, skip=why) for why in Skip
 
 
 def not_in_another_lane(situation: Situation, claim: Claim) -> StartBlocker | None:
-    """Skip a NodeClaim that another lane is rotating."""
+    """Return a blocker if a concurrent rotation of the NodePool is already rotating ``claim``, else None."""
     return _SKIP[SkipReason.IN_FLIGHT] if claim.name in situation.claims_of_other_lanes else None
 
 
 def claim_is_idle(_: Situation, claim: Claim) -> StartBlocker | None:
-    """Skip a NodeClaim that is being deleted or rotated, or whose ``state`` annotation is invalid."""
+    """Return a blocker if the NodeClaim is already being deleted or rotated, else None.
+
+    An invalid ``state`` annotation on the NodeClaim also blocks.
+    """
     state = claim.state
     if claim.deleting or state is ClaimState.EXPIRED:
         return _SKIP[SkipReason.DELETING]
@@ -318,20 +351,23 @@ def claim_is_idle(_: Situation, claim: Claim) -> StartBlocker | None:
 
 
 def claim_is_ready(_: Situation, claim: Claim) -> StartBlocker | None:
-    """Skip a NodeClaim that has no Node or is not Ready."""
+    """Return a blocker if the NodeClaim has no Node or is not Ready, else None."""
     if not claim.node_name:
         return _SKIP[SkipReason.NO_NODE]
     return None if claim.ready else _SKIP[SkipReason.NOT_READY]
 
 
 def claim_is_due(situation: Situation, claim: Claim) -> StartBlocker | None:
-    """Skip a NodeClaim that is not yet due for rotation."""
+    """Return a blocker if the NodeClaim does not need to be rotated yet, else None.
+
+    A NodeClaim usually needs rotating because of its age. :func:`is_due` lists the other causes.
+    """
     due = is_due(situation.policy, situation.pool, claim, situation.schedule, situation.now)
     return None if due else _SKIP[SkipReason.TOO_YOUNG]
 
 
 def backoff_is_over(situation: Situation, claim: Claim) -> StartBlocker | None:
-    """Skip a NodeClaim until the backoff after its failed attempt is over.
+    """Return a blocker until the retry delay after the NodeClaim's failed attempt has passed, else None.
 
     An invalid ``failed-at`` annotation blocks the NodeClaim until the user fixes the annotation.
     """
@@ -349,26 +385,26 @@ def backoff_is_over(situation: Situation, claim: Claim) -> StartBlocker | None:
 
 
 def node_exists(candidate: Candidate) -> StartBlocker | None:
-    """Skip a NodeClaim whose Node is gone or is being deleted."""
+    """Return a blocker if the NodeClaim's Node is gone or is being deleted, else None."""
     if candidate.found_node is None:
         return _SKIP[SkipReason.NO_NODE]
     return _SKIP[SkipReason.DELETING] if candidate.node.deleting else None
 
 
 def not_opted_out(candidate: Candidate) -> StartBlocker | None:
-    """Skip a Node on which the user has set ``karpenter.sh/do-not-disrupt``."""
+    """Return a blocker if the user has set ``karpenter.sh/do-not-disrupt`` on the Node, else None."""
     return _SKIP[SkipReason.OPTED_OUT] if candidate.node.opted_out else None
 
 
 def node_is_ready(candidate: Candidate) -> StartBlocker | None:
-    """Skip a Node that Karpenter is disrupting, or that is not Ready."""
+    """Return a blocker if Karpenter is disrupting the Node or the Node is not Ready, else None."""
     if any(taint.key == names.DISRUPTED_TAINT for taint in candidate.node.taints):
         return _SKIP[SkipReason.DISRUPTED]
     return None if candidate.node.ready else _SKIP[SkipReason.NOT_READY]
 
 
 def not_a_successor(candidate: Candidate) -> StartBlocker | None:
-    """Skip a Node that another lane uses, usually as its successor."""
+    """Return a blocker if the Node takes part in another rotation, usually as the new node, else None."""
     return (
         _SKIP[SkipReason.IN_FLIGHT]
         if belongs_to_other_lane(candidate.obs.pool, candidate.node)
@@ -377,7 +413,7 @@ def not_a_successor(candidate: Candidate) -> StartBlocker | None:
 
 
 def new_node_can_run_the_pods(candidate: Candidate) -> StartBlocker | None:
-    """Skip a Node whose Pods could not run on any node that the NodePool provisions today."""
+    """Return a blocker if no new node from the NodePool could run this Node's Pods, else None."""
     pool, claim, mode = candidate.obs.pool, candidate.claim, candidate.mode
     reader = candidate.reader
     problem = find_template_problem(pool, candidate.node, candidate.pods, mode, reader.daemon_sets)
@@ -392,7 +428,7 @@ def new_node_can_run_the_pods(candidate: Candidate) -> StartBlocker | None:
 
 
 def drain_can_end(candidate: Candidate) -> StartBlocker | None:
-    """Skip a Node with a Pod that Karpenter could never evict."""
+    """Return a blocker if the Node has a Pod that Karpenter could never evict, else None."""
     surge = candidate.mode is Mode.SURGE
     problem = why_drain_cannot_finish(candidate.reader, candidate.claim, before_cordon=surge)
     if problem is None:
@@ -404,7 +440,10 @@ def drain_can_end(candidate: Candidate) -> StartBlocker | None:
 
 
 def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
-    """Skip a Node that shares a workload with a rotation that is in flight or cooling down."""
+    """Return a blocker if another rotation is moving Pods of a workload that runs on this Node, else None.
+
+    A finished rotation still blocks until its policy's ``cooldownAfter`` has passed.
+    """
     wanted, reservations = candidate.workloads, candidate.reservations
     if not wanted:
         return None
@@ -419,7 +458,11 @@ def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
 
 
 def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
-    """Skip a Node that shares a workload with a more urgent node of another NodePool."""
+    """Return a blocker if a node of another NodePool must be rotated before this Node, else None.
+
+    The other node goes first if it expires earlier and is already waiting for its turn to move Pods of a
+    workload that also runs on this Node.
+    """
     obs, wanted = candidate.obs, candidate.workloads
     others = other_pools(candidate.reader, obs.pool) if wanted else ()
     ahead = find_pool_with_priority(others, candidate.claim, wanted, obs.now)
@@ -430,7 +473,10 @@ def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
 
 
 def no_unscheduled_pods(candidate: Candidate) -> StartBlocker | None:
-    """Under Recreate, skip a Node while one of its workloads has a Pod without a node."""
+    """Return a blocker if a workload on this Node already has an unscheduled Pod, else None.
+
+    This applies only to the Recreate strategy, which deletes a node before a new node exists.
+    """
     situation = candidate.situation
     blocker = unscheduled_pod_blocker(
         situation.policy, candidate.reader, candidate.workloads, situation.now
@@ -442,7 +488,10 @@ def no_unscheduled_pods(candidate: Candidate) -> StartBlocker | None:
 
 
 def pool_can_surge(candidate: Candidate) -> StartBlocker | None:
-    """Block a surge in a static NodePool, where a placeholder Pod cannot make Karpenter add a node."""
+    """Return a blocker if the rotation needs the new node first but the NodePool is static, else None.
+
+    A static NodePool has ``spec.replicas``, so a pending placeholder Pod cannot make Karpenter add a node.
+    """
     if candidate.mode is not Mode.SURGE or not candidate.obs.pool.static:
         return None
     detail = "spec.replicas is set: only a fallback, or strategy Recreate, may rotate it"
@@ -450,7 +499,11 @@ def pool_can_surge(candidate: Candidate) -> StartBlocker | None:
 
 
 def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
-    """Block a surge while another lane rolls back, so that the rollback can identify its unused node."""
+    """Return a blocker while another rotation of the NodePool is rolled back after a timeout, else None.
+
+    The rollback has to identify the unused node that it caused Karpenter to provision. A second new node
+    would make that ambiguous. Only rotations that provision the new node first are blocked.
+    """
     others = other_claims_awaiting_successor(candidate.obs) if candidate.mode is Mode.SURGE else ()
     policy, now = candidate.situation.policy, candidate.obs.now
     if not any(is_overdue(policy, other.started_at, now) for other in others):
@@ -459,16 +512,20 @@ def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
 
 
 def last_replacement_is_ready(candidate: Candidate) -> StartBlocker | None:
-    """Block a rotation without a successor until the previous node and its Pods have been replaced."""
+    """Return a blocker until the previously rotated node and its Pods have been replaced, else None.
+
+    Only rotations that delete the old node before a new node exists are blocked.
+    """
     if candidate.mode is Mode.SURGE:
         return None
     return replacement_blocker(candidate.obs, candidate.situation.policy, candidate.reader)
 
 
 def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
-    """Block while the NodePool's ``spec.limits`` do not allow the new node.
+    """Return a blocker if the new node would exceed the NodePool's ``spec.limits``, else None.
 
-    A fallback is never blocked, because its node is about to expire anyway.
+    A forceful fallback is never blocked. It deletes a node that is about to expire anyway, without waiting
+    for a new node.
     """
     obs, reader, claim = candidate.obs, candidate.reader, candidate.claim
     if candidate.mode is Mode.FALLBACK:
@@ -485,7 +542,11 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
 
 
 def _with_pending_successors(obs: Observation, reader: Reader) -> Observation:
-    """Return the observation as it will be when the other lanes have their successors."""
+    """Return a copy of ``obs`` whose NodePool usage includes the nodes that other rotations still need.
+
+    The caller compares this usage with ``spec.limits``, so that concurrent rotations do not count on the
+    same free capacity.
+    """
     pool = obs.pool
     claims = (
         reader.claim(claim.name) for claim in other_claims_awaiting_successor(obs) if pool.limits
@@ -585,7 +646,7 @@ def start_blocker(candidate: Candidate) -> StartBlocker | None:
 def still_draining(claims: tuple[Claim, ...], tracked: Container[str] = ()) -> str | None:
     """Return the name of a NodeClaim that noderotation deleted and that still exists, or None.
 
-    NodeClaims whose names are in ``tracked`` are ignored, because other lanes wait for them.
+    ``tracked`` names the NodeClaims to ignore, because other rotations in progress already wait for them.
     """
     for claim in claims:
         if claim.deleting and claim.state is ClaimState.DRAINING and claim.name not in tracked:

@@ -12,17 +12,24 @@ from hooks.rotation.policy.due import due_at, is_due, is_due_only_to_drift, orde
 
 
 def is_eligible(obs: Observation, situation: Situation, claim: Claim) -> bool:
-    """Return whether the NodeClaim passes its own checks, and its Node is not known to be opted out."""
+    """Return whether the NodeClaim qualifies for rotation, as far as is known without API calls.
+
+    It must pass ``CLAIM_CHECKS``: for example, it is Ready and needs rotating. It does not qualify if an
+    earlier sync found the user's ``do-not-disrupt`` annotation on its Node.
+    """
     return _blocker(obs, situation, claim) is None
 
 
 def rotation_queue(
     obs: Observation, situation: Situation
 ) -> tuple[list[Claim], Counter[str], datetime | None]:
-    """Return the eligible NodeClaims in the order in which they are rotated.
+    """Return the NodeClaims that qualify for rotation, in the order in which they should be rotated.
 
-    Also return how many NodeClaims were skipped for each reason, and the next time at which a skipped
-    NodeClaim becomes eligible. NodeClaims that have only drifted come last, and the rest by deadline.
+    The NodeClaim that expires first comes first. NodeClaims that need rotating only because they have
+    drifted come after all others.
+
+    The second result counts the skipped NodeClaims by reason. The third is the next time at which a skipped
+    NodeClaim will qualify, or None if no such time is known.
     """
     policy, pool, schedule, now = situation.policy, obs.pool, situation.schedule, obs.now
     skipped: Counter[str] = Counter()
@@ -49,7 +56,10 @@ def _blocker(obs: Observation, situation: Situation, claim: Claim) -> StartBlock
 
 
 def near_deadline_hosts(obs: Observation, situation: Situation, candidate: str) -> tuple[str, ...]:
-    """Return the host names of the other nodes that are due, which a placeholder Pod should avoid."""
+    """Return the hostnames of the nodes that need rotating, except the node of the NodeClaim ``candidate``.
+
+    The placeholder Pod should avoid these nodes, because Pods that moved there would soon move again.
+    """
     due = (
         claim
         for claim in obs.claims

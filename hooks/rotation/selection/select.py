@@ -1,7 +1,8 @@
-"""Selects the NodeClaim to rotate next: the first in the queue that passes the Node and workload checks.
+"""Select the NodeClaim to rotate next: the most urgent one whose Node and workloads pass the start checks.
 
-One sync reads Nodes for a short time only. The results for skipped Nodes are remembered, so the next sync
-continues behind them. A NodeClaim is never selected from a remembered result: its Node is read again.
+The checks read Nodes from the API server, and one sync has only a short time for that. The results for
+skipped Nodes are therefore cached, so that the next sync can continue with the remaining Nodes. A cached
+result can only skip a NodeClaim. Before a NodeClaim is selected, its Node is always read again.
 """
 
 from __future__ import annotations
@@ -37,7 +38,11 @@ MAX_NODE_READS: Final = 100
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """The NodeClaim that was selected, if any, and what was learned about the skipped NodeClaims."""
+    """The result of the search for the next NodeClaim to rotate.
+
+    ``claim`` is the selected NodeClaim, or None. Most other fields describe the NodeClaims that were
+    skipped.
+    """
 
     claim: Claim | None = None
     workloads: frozenset[str] = frozenset()
@@ -62,7 +67,11 @@ def select(
     reader: Reader,
     ignore: Callable[[Claim], bool] = lambda _: False,
 ) -> Selection:
-    """Return the first NodeClaim of the queue that may be rotated, leaving out those to ``ignore``."""
+    """Select the most urgent NodeClaim that may be rotated now, and record why others were skipped.
+
+    The result's ``claim`` is None if no NodeClaim was found. A NodeClaim is not considered if ``ignore``
+    returns True for it.
+    """
     queue, census, next_change = rotation_queue(obs, situation)
     search = _Search(obs, situation, reader)
     found, blocked = Selection(next_change=next_change), []
@@ -103,7 +112,7 @@ def select(
 
 
 class _Search:
-    """The reads and the intermediate results of one selection."""
+    """A helper for one call of :func:`select`, which runs the checks on each Node and keeps the results."""
 
     def __init__(self, obs: Observation, situation: Situation, reader: Reader) -> None:
         self._obs = obs
@@ -119,7 +128,11 @@ class _Search:
         return self._reader.briefly()
 
     def examine(self, claim: Claim) -> NodeCheckResult | None:
-        """Return the result of the NodeClaim's Node checks, or None if this sync has read enough."""
+        """Check whether the NodeClaim's Node can be rotated, and return the result.
+
+        A cached result is reused if it still blocks the NodeClaim. Return None if the Node was not read,
+        because this sync has reached its limit of reads or the read failed.
+        """
         known = self._obs.examined.get(claim.uid)
         still_blocked = known is not None and self.blocker(claim, known) is not None
         return known if still_blocked else self._read_if_in_time(claim)
@@ -150,10 +163,11 @@ class _Search:
         return Candidate(obs, situation, reader, self._reservations, claim, mode, workloads)
 
     def reserve(self, claim: Claim, examined: NodeCheckResult) -> None:
-        """Keep later NodeClaims away from the workloads of the first NodeClaim that has to wait.
+        """Give ``claim`` priority for its workloads, if it is the first to wait for another rotation.
 
-        Without this, that NodeClaim could wait forever. If every waiting NodeClaim reserved its workloads,
-        few lanes would be busy.
+        Less urgent NodeClaims with Pods of the same workloads then wait too. Otherwise they could keep
+        overtaking ``claim`` forever. Only the first waiting NodeClaim gets this priority, because otherwise
+        few rotations could run concurrently.
         """
         if self._first_waiting is not None:
             return
@@ -167,7 +181,10 @@ class _Search:
             self.awaited = (claim, examined.workloads)
 
     def blocker(self, claim: Claim, examined: NodeCheckResult) -> StartBlocker | None:
-        """Return the blocker from the Node checks, or else from the workload checks, or None."""
+        """Return why the NodeClaim cannot be rotated now, or None if its Node and workloads pass the checks.
+
+        ``examined`` is the result of the Node checks. The workload checks run only if those passed.
+        """
         if examined.blocker is not None:
             return examined.blocker
         wanted, first = examined.workloads, self._first_waiting

@@ -1,1 +1,4 @@
-"""The steps of a rotation. Each step is a function that returns the decision of one sync."""
+"""The steps of a rotation, which replaces one Karpenter node over several syncs of its NodePool.
+
+Each step is a function that returns a :class:`Decision`: the writes and the hook response of one sync.
+"""

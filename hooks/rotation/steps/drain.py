@@ -65,7 +65,10 @@ def delete(rotation: GovernedRotation) -> Decision:
 def delete_without_successor(rotation: GovernedRotation) -> Decision:
     """Delete the old NodeClaim without waiting for a successor node (forceful fallback or Recreate).
 
-    As in a surge, the NodeClaim is marked ``draining`` first, and both writes are checked against the API
+    Such a rotation deletes the old node before a new node exists. The policy allows that either for a node
+    that is about to expire (forceful fallback) or for every node (the Recreate strategy).
+
+    The NodeClaim is marked ``draining`` first and then deleted. Both writes are checked against the API
     server just before they are sent.
     """
     claim = rotation.claim
@@ -114,7 +117,9 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 def step_back(rotation: GovernedRotation) -> Decision:
     """Return the NodeClaim from ``draining`` to ``pending``, because it may no longer be deleted.
 
-    The NodeClaim has not been deleted, so no Pod has been evicted and the surge can safely wait again.
+    This step changes the ``state`` annotation of the old NodeClaim when a last check refuses the deletion.
+    The NodeClaim has not been deleted, so no Pod has been evicted. The rotation can safely wait for its new
+    node again.
     """
     return Decision(
         Step.STEP_BACK,
@@ -128,7 +133,11 @@ def step_back(rotation: GovernedRotation) -> Decision:
 
 
 def withdraw_fallback(rotation: GovernedRotation) -> Decision:
-    """Cancel a forceful fallback or Recreate rotation that is no longer allowed, and keep the old node."""
+    """Cancel a forceful fallback or Recreate rotation that is no longer allowed, and keep the old node.
+
+    Both kinds of rotation delete the old node before a new node exists. They stop being allowed when, for
+    example, the maintenance window closes before the old NodeClaim is deleted.
+    """
     marked_draining = rotation.is_state(ClaimState.DRAINING)
     reset: Write = (
         rotation.patch({names.STATE: None}) if marked_draining else rotation.claim_precondition()
@@ -147,7 +156,9 @@ def withdraw_fallback(rotation: GovernedRotation) -> Decision:
 def draining(rotation: Rotation) -> Decision:
     """Wait for Karpenter to drain the old node, and keep the lane occupied however long that takes.
 
-    The drain is reported as stuck once it exceeds the NodeClaim's termination grace period plus a margin.
+    A lane is one of the NodePool's concurrent rotations, so no other node is rotated in its place
+    meanwhile. The drain is reported as stuck once it exceeds the old NodeClaim's termination grace period
+    plus a margin.
     """
     claim, pool, now = rotation.claim, rotation.pool, rotation.now
     since = claim.deleting_since or now
@@ -173,10 +184,11 @@ def draining(rotation: Rotation) -> Decision:
 
 
 def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
-    """Return the write that protects and labels the successor node, or nothing if that is already done.
+    """Return the write that protects the new node from disruption and labels it as part of this rotation.
 
-    A rotation that the original Go controller started has no ``surge-for`` label on its Nodes. Once the old
-    NodeClaim is gone, that label is the only way to find the successor node and remove its protection.
+    The result is empty if that is already done. The write is needed for a rotation started by the Go
+    controller that preceded noderotation, which set no ``surge-for`` label. Once the old NodeClaim is gone,
+    that label is the only way to find the new node and remove its protection.
     """
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
     return protect(rotation, successor.node_name) if successor is not None else ()

@@ -30,9 +30,10 @@ from hooks.rotation.steps.start import NOT_GOVERNED
 
 
 def stand_down(view: View) -> Decision:
-    """Remove the rotation's protection and cordon from its Nodes, because the NodePool is being deleted.
+    """Release the Nodes of the current rotation, because their NodePool is being deleted.
 
-    No rotation starts and no NodeClaim is deleted in such a NodePool.
+    The step removes the ``do-not-disrupt`` annotation and the cordon that noderotation set. No rotation
+    starts and no NodeClaim is deleted in such a NodePool.
     """
     anchor, writes = view.pool.anchor, unprotect(view)
     return Decision(Step.STAND_DOWN, Reason.POOL_DELETING, claim=anchor, writes=writes)
@@ -57,7 +58,11 @@ def completed(view: View) -> Decision:
 
 
 def vanished(view: View) -> Decision:
-    """End the rotation as expired, because the NodeClaim is gone before noderotation decided to delete it."""
+    """End the rotation as expired, because the NodeClaim is gone before noderotation decided to delete it.
+
+    Something else removed the old NodeClaim, for example Karpenter when the node expired. The outcome is
+    counted as "expired" whatever the cause was.
+    """
     changed = _outcome_changed(view)
     if changed is not None:
         return view.stop(changed)
@@ -75,8 +80,9 @@ def vanished(view: View) -> Decision:
 def deleted_by_others(rotation: Rotation) -> Decision:
     """End the rotation as expired, because a user or another controller is deleting the NodeClaim.
 
-    The Event that counts the outcome is created before the NodeClaim is marked ``expired``, so that a crash
-    between the two writes cannot lose the Event.
+    "Expired" is the outcome of any rotation whose old NodeClaim is deleted by something other than
+    noderotation. An Event counts that outcome. The Event is created before the NodeClaim is marked
+    ``expired``, so that a crash between the two writes cannot lose the Event.
     """
     announce = events.expired_event(rotation.view)
     end_attempt = rotation.patch(record_attempt_end(ClaimState.EXPIRED, rotation.now))
@@ -93,7 +99,8 @@ def deleted_by_others(rotation: Rotation) -> Decision:
 def expired(rotation: Rotation) -> Decision:
     """Finish cleaning up after a NodeClaim that an earlier sync marked ``expired``.
 
-    That sync (:func:`deleted_by_others`) has already counted the outcome, so no Event is emitted here.
+    That sync (:func:`deleted_by_others`) found that a user or another controller was deleting the old
+    NodeClaim, and has already emitted the Event. This step only releases the Nodes and ends the rotation.
     """
     return Decision(
         Step.EXPIRED,
@@ -107,7 +114,8 @@ def expired(rotation: Rotation) -> Decision:
 def governance_lost(rotation: Rotation) -> Decision:
     """Roll back the rotation, because no valid RotationPolicy applies to the NodePool any more.
 
-    A NodeClaim whose previous attempt failed keeps its backoff.
+    If the old NodeClaim is marked ``failed`` from an earlier attempt, the mark stays. The delay before its
+    next attempt therefore still applies.
     """
     claim, view = rotation.claim, rotation.view
     has_new_node = any(
@@ -173,10 +181,11 @@ def _rotation_state(pool: Pool) -> tuple[str | None, str | None, bool, Mode]:
 
 
 def _fallback_events(view: View) -> tuple[EmitEvent, ...]:
-    """Return the Event for a recent deletion without a successor node, or nothing if there was none.
+    """Return the Event that reports that the old node was recently deleted before a new node existed.
 
-    The sync that deleted the NodeClaim may have crashed before it emitted this Event, and the NodeClaim may
-    be gone by the next sync. The Event is therefore attempted again when the rotation completes.
+    The result is empty if the rotation provisioned the new node first, or if the deletion is not recent.
+    The sync that deleted the old NodeClaim may have crashed before it emitted this Event, and the NodeClaim
+    may be gone by the next sync. The Event is therefore attempted again when the rotation completes.
     """
     pool = view.pool
     since = pool.draining_at

@@ -1,11 +1,15 @@
-"""Decide whether a sync creates, keeps or deletes the placeholder Pod of a surge.
+"""Decide whether a sync creates, keeps or deletes the placeholder Pod of a rotation.
 
-Metacontroller creates the Pod if the hook response lists it, and deletes the Pod if the response omits it.
+The placeholder Pod requests capacity for the old node's Pods, so that Karpenter provisions a new node
+before the old one is drained. Metacontroller creates the Pod if the hook response lists it, and deletes the
+Pod if the response omits it.
 
-The placeholder Pod is created only when the old NodeClaim is ``pending``, its Node is marked, and the
-sync has nothing else to write. By then a cordoned Node accepts no new Pods, so the placeholder Pod can be
-sized from the Pods that are there. The placeholder Pod is recreated if it was preempted, has terminated,
-or is bound to a Node that cannot be the successor. :mod:`hooks.rotation.successor` builds its manifest.
+The Pod is created only when the old NodeClaim's ``state`` is ``pending``, the old Node is cordoned or has
+the ``avoid`` label, and the sync has nothing else to write. A cordoned Node accepts no new Pods, so the
+placeholder Pod can be sized from the Pods that are there.
+
+The placeholder Pod is recreated if it was preempted, has terminated, or is bound to a Node that cannot
+replace the old node. :mod:`hooks.rotation.successor` builds its manifest.
 """
 
 from __future__ import annotations
@@ -36,7 +40,11 @@ from hooks.rotation.successor.scheduling_warnings import pending_pod_warning
 
 @dataclass(frozen=True, slots=True)
 class DesiredPlaceholder:
-    """The placeholder Pod for the hook response, with the reason, log lines and Events that go with it."""
+    """The result of deciding whether a placeholder Pod should exist, which a step copies into its decision.
+
+    A placeholder Pod makes Karpenter provision the new node. The result has the Pod's manifest (or None),
+    the reason to report, and the log lines and Events to emit.
+    """
 
     placeholder: Manifest | None
     """The manifest of the Pod to create or keep, or None if there should be no placeholder Pod."""
@@ -49,8 +57,9 @@ class DesiredPlaceholder:
 
 
 def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> DesiredPlaceholder:
-    """Return the placeholder Pod, if any, that the hook response should list while a surge waits.
+    """Decide whether to create, keep or delete the placeholder Pod while the rotation waits for a new node.
 
+    The result has the manifest to list in the hook response, or no manifest if there should be no Pod.
     ``settled`` means that the sync has no other writes to send. Only then can a new Pod be created.
     """
     pod = rotation.view.pod
@@ -67,11 +76,16 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
 
 
 def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
-    """Return the time after which a missing placeholder Pod counts as rejected by the API server.
+    """Return the time after which a missing placeholder Pod is assumed to be rejected by the API server.
 
-    The timeout runs from the latest of three times: the start of the attempt, the end of the NodePool's
-    freeze, and the last sync in which this process saw that the Pod existed or was not requested. The third
-    covers a freeze that was lifted early, and a Pod that existed and has to be recreated.
+    Metacontroller creates the Pod, so the hook can detect a rejection only by a timeout. The timeout starts
+    at the latest of these times:
+
+    - the start of the rotation attempt
+    - the end of the user's pause (the NodePool's ``freeze`` annotation)
+    - the last sync in which this process saw that the Pod existed or was not requested
+
+    The third time covers a pause that was lifted early, and a Pod that existed and has to be recreated.
     """
     view = rotation.view
     # The remembered time matters only while the placeholder Pod is missing.
@@ -87,7 +101,10 @@ def _is_unschedulable(pod: Pod) -> bool:
 
 
 def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredPlaceholder:
-    """Return the result for a surge without a placeholder Pod: a new Pod, or the reason not to create one."""
+    """Return a new placeholder Pod for a rotation that has none, or the reason not to create one now.
+
+    ``settled`` means that the sync has no other writes to send. Only then can the Pod be created.
+    """
     if rotation.view.frozen:
         return DesiredPlaceholder(None, Reason.FROZEN)
     claim = rotation.claim
@@ -114,9 +131,10 @@ def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredP
 def _new_placeholder(
     rotation: GovernedRotation, pool: Pool, claim: Claim, node: Node
 ) -> DesiredPlaceholder:
-    """Build a new placeholder Pod for the Pods on ``node``, and return it with its log line and Events.
+    """Build the placeholder Pod that requests capacity for the Pods on the old Node, ``node``.
 
-    If no successor node is possible, the result has no Pod, and its ``detail`` explains why.
+    The result includes the log line and Events about the Pod. If no new node could replace the old one, the
+    result has no Pod, and its ``detail`` explains why.
     """
     obs = rotation.view.obs
     old_hostname = claim.hostname or claim.node_name
@@ -153,7 +171,8 @@ def _created_line(built: Placeholder, attempt: str, none_missing_at: datetime | 
     """Return the "placeholder created" log line, which describes the size of the placeholder Pod.
 
     Every sync returns this line until the Pod exists, but the line is logged only when it changes.
-    ``none_missing_at`` is part of the comparison, so that a replacement Pod of the same size is logged too.
+    ``none_missing_at`` is the last time at which the Pod existed or was not requested. A different time
+    also counts as a change, so that a recreated Pod of the same size is logged too.
     """
     requests = ",".join(f"{k}={format_quantity(v)}" for k, v in sorted(built.requests.items()))
     fields: list[tuple[str, LogValue]] = [("requests", requests)]

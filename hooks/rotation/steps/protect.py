@@ -1,8 +1,10 @@
 """Choose the Nodes that a rotation protects from Karpenter, and the Nodes to release when it ends.
 
-Protecting a Node means setting ``karpenter.sh/do-not-disrupt`` and noderotation's own markers on it.
-:mod:`hooks.rotation.state.node_marks` defines those annotations and labels, and distinguishes them from
-the user's. This module also judges whether the placeholder Pod's Node can be the successor node.
+Protecting a Node means setting ``karpenter.sh/do-not-disrupt`` on it, together with labels and annotations
+that record what noderotation changed. :mod:`hooks.rotation.state.node_marks` defines those, and
+distinguishes them from the user's.
+
+This module also judges whether the Node that the placeholder Pod was scheduled on can replace the old node.
 """
 
 from __future__ import annotations
@@ -22,11 +24,11 @@ from hooks.rotation.successor.node_fit import AvoidReason
 
 
 def unprotect(view: View) -> tuple[Write, ...]:
-    """Return the writes that remove noderotation's protection and cordon from the rotation's Nodes.
+    """Return the writes that remove noderotation's ``do-not-disrupt`` and cordon from a rotation's Nodes.
 
-    These are the Nodes marked for the rotation, the old node, the successor node and the placeholder Pod's
-    Node. The last three are included even without a ``surge-for`` label, because a rotation that the
-    original Go controller started has no such labels.
+    The writes cover every Node that is labeled for the rotation (``surge-for``). They also cover the old
+    node, the new node and the placeholder Pod's Node even without that label. The Go controller that
+    preceded noderotation did not set the label, and may have started the rotation.
     """
     anchor = view.pool.anchor
     if anchor is None:
@@ -61,15 +63,20 @@ def protect(
 
 
 def protect_successor(rotation: Rotation) -> tuple[Write, ...]:
-    """Return the write that protects the placeholder Pod's Node, if that Node can be the successor."""
+    """Return the write that keeps Karpenter from disrupting the new node, where the placeholder Pod is bound.
+
+    The result is empty if there is no such Node, if it cannot replace the old node, or if it is already
+    protected.
+    """
     host = successor_node(rotation)
     return protect(rotation, host.name) if host is not None else ()
 
 
 def successor_node(rotation: Rotation) -> Node | None:
-    """Return the placeholder Pod's Node if that Node can be the successor, or None otherwise.
+    """Return the Node that is to replace the old node, or None if there is no suitable Node yet.
 
-    The Node must belong to the same NodePool, and :func:`placeholder_is_on_unusable_node` must not reject it.
+    This is the Node that the placeholder Pod is bound to. It must belong to the same NodePool, and
+    :func:`placeholder_is_on_unusable_node` must not reject it.
     """
     host = rotation.host
     if host is None or placeholder_is_on_unusable_node(rotation):
@@ -80,8 +87,9 @@ def successor_node(rotation: Rotation) -> Node | None:
 def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
     """Return whether the placeholder Pod is bound to a Node that cannot replace the old node.
 
-    Such a Node is the old node itself, is gone or being removed, has the ``avoid`` label, or belongs to
-    another rotation.
+    That is the case if the Node is the old node itself, is gone or being removed, or belongs to another
+    rotation. It is also the case if the Node has the ``avoid`` label, which noderotation sets to keep
+    placeholder Pods off a Node.
     """
     pod = rotation.view.pod
     if pod is None or not pod.node_name:
@@ -95,13 +103,15 @@ def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
 
 
 def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | None:
-    """Return the write that labels the placeholder Pod's Node as unsuitable, or None to keep that Node.
+    """Return the write that rejects the intended new node if it is unsuitable, or None to keep that node.
 
-    A Node is unsuitable if it is due for rotation itself, or if the old node's Pods do not fit on it. The
-    ``avoid`` label keeps the next placeholder Pod off the Node.
+    The intended new node is the Node that the placeholder Pod is bound to. It is unsuitable if it is due
+    for rotation itself, or if the old node's Pods do not fit on it. The write sets the ``avoid`` label,
+    which keeps the next placeholder Pod off the Node.
 
-    A newly provisioned Node is kept while it may still be starting up. An attempt also rejects at most one
-    new Node. Otherwise a fault that all new Nodes share would make Karpenter provision one after another.
+    A Node that was provisioned during this attempt is kept while it may still be starting up. An attempt
+    also rejects at most one such Node. Otherwise a fault that all new Nodes share would make Karpenter
+    provision one after another.
     """
     view, claim, host = rotation.view, rotation.claim, successor_node(rotation)
     owner = None if host is None else view.claim_of(host)
@@ -123,9 +133,10 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
 
 
 def record_successor(rotation: Rotation) -> dict[str, str | None]:
-    """Return the annotation change that records the successor in the old NodeClaim's ``surge-claim``.
+    """Return the annotation change that records the new node's NodeClaim name on the old NodeClaim.
 
-    The result is empty if the successor's NodeClaim is not known yet or is already recorded.
+    The annotation is ``surge-claim``. The result is empty if the new NodeClaim is not known yet or is
+    already recorded.
     """
     host = successor_node(rotation)
     owner = rotation.view.claim_of(host) if host is not None else None
@@ -136,11 +147,12 @@ def record_successor(rotation: Rotation) -> dict[str, str | None]:
 
 
 def record_freeze(rotation: Rotation) -> Changes:
-    """Return the NodeClaim annotation change that records that a NodePool freeze delayed this attempt.
+    """Return the annotation change that records on the old NodeClaim that the user paused this attempt.
 
-    A timeout of such an attempt is not a failure. The record is needed because the user may remove the
-    ``freeze`` annotation, which leaves no other trace. The result is empty if the NodePool is not frozen,
-    the freeze is already recorded, or the attempt is in its first minute.
+    The user pauses rotations with the NodePool's ``freeze`` annotation. If a paused attempt times out, that
+    is not a failure. The record is needed because the user may remove ``freeze``, which leaves no other
+    trace. The result is empty if the NodePool is not paused, the pause is already recorded, or the attempt
+    is in its first minute.
     """
     started_at = rotation.started_at
     if started_at is None or not rotation.view.frozen or rotation.claim.was_frozen:

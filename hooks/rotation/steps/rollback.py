@@ -36,9 +36,12 @@ MAX_RETRY_COUNT: Final = 999_999
 def roll_back(rotation: GovernedRotation) -> Decision:
     """Roll back a surge that timed out or that the user aborted, starting with the placeholder Pod.
 
-    The first sync only removes the placeholder Pod. A later sync deletes unused new nodes, removes the
-    protection from the Nodes and records the failure. If a freeze or another rotation caused the timeout,
-    the attempt is postponed instead, and does not count as a failure.
+    A surge is a rotation that provisions the new node first. The first sync only removes the placeholder
+    Pod. A later sync deletes unused new nodes, removes ``do-not-disrupt`` and the cordon from the Nodes,
+    and records the failure.
+
+    A timeout does not count as a failure if the user's pause (``freeze``) or another rotation caused it.
+    The attempt is then postponed instead.
     """
     claim = rotation.claim
     timeout_reason = Reason.FROZEN if _was_frozen(rotation) else Reason.ROTATION_FAILED
@@ -81,14 +84,19 @@ def roll_back(rotation: GovernedRotation) -> Decision:
 def abort_fallback(rotation: GovernedRotation) -> Decision:
     """Record a forceful fallback or Recreate rotation that the user aborted as a failed attempt.
 
-    The failure gives the NodeClaim a backoff, as a timeout does. Without the backoff, the next sync would
-    start the same rotation again.
+    Both kinds of rotation delete the old node before a new node exists. The recorded failure delays the
+    next attempt for the old NodeClaim, as a timeout does. Without that delay, the next sync would start the
+    same rotation again.
     """
     return _fail_attempt(rotation, Step.ABORT_FALLBACK, Reason.ABORTED, ABORTED)
 
 
 def retry(rotation: GovernedRotation) -> Decision:
-    """Start a new attempt for a ``failed`` NodeClaim, which waits for a successor with a fresh timeout."""
+    """Start a new attempt for a ``failed`` NodeClaim, which waits for a successor with a fresh timeout.
+
+    The old NodeClaim's ``state`` annotation goes back to ``pending``. The new attempt has the policy's full
+    ``readyTimeout`` to get a new node (the successor).
+    """
     unreported = _unreported_failure(rotation) or ()
     changes: Changes = {
         names.STATE: ClaimState.PENDING,
@@ -113,8 +121,9 @@ def retry(rotation: GovernedRotation) -> Decision:
 def rest(rotation: GovernedRotation) -> Decision:
     """End the rotation of a ``failed`` NodeClaim that cannot be retried yet, which frees the lane.
 
-    The NodePool's ``last-failure-at`` annotation is brought up to date and never moved back, so that the
-    pause after a failure always applies.
+    A lane is one of the NodePool's concurrent rotations. Once it is free, it can rotate another node. The
+    NodePool's ``last-failure-at`` annotation is advanced to the time of the failure and never moved back,
+    so that the policy's ``failurePause`` always applies.
     """
     claim, last = rotation.claim, rotation.pool.last_failure_at
     unreported = _unreported_failure(rotation) or ()
@@ -207,9 +216,10 @@ def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> 
 
 
 def _blocking_reservation(rotation: GovernedRotation) -> WorkloadReservation | None:
-    """Return the reservation of another rotation that blocks deleting the old node, or None.
+    """Return another rotation that blocks deleting the old node because both move Pods of one workload.
 
-    The result is also None if the API server does not respond quickly, so that the rollback is not delayed.
+    The other rotation is described by its :class:`WorkloadReservation`. Return None if there is none. Also
+    return None if the API server does not respond quickly, so that the rollback is not delayed.
     """
     reservation, policies = None, rotation.view.obs.policies
     with suppress(ReadError):
@@ -220,7 +230,7 @@ def _blocking_reservation(rotation: GovernedRotation) -> WorkloadReservation | N
 
 
 def _was_frozen(rotation: GovernedRotation) -> bool:
-    """Return whether the NodePool was frozen during part of the current attempt."""
+    """Return whether the NodePool's ``freeze`` annotation paused rotations during part of this attempt."""
     until, started_at = rotation.pool.freeze, rotation.started_at or rotation.now
     freeze_overlapped = isinstance(until, datetime) and until > started_at
     return rotation.view.frozen or freeze_overlapped or rotation.claim.was_frozen

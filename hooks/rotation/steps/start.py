@@ -1,4 +1,4 @@
-"""The steps that start a rotation in an idle lane of a NodePool, or report why no rotation starts."""
+"""The steps that start a rotation if the NodePool can run another one, or report why none starts."""
 
 from __future__ import annotations
 
@@ -57,8 +57,8 @@ _MAX_TRIED_PER_TYPE: Final = 2
 def begin(view: View) -> Decision:
     """Start rotating the next NodeClaim if all start checks pass, or report why no rotation starts.
 
-    A dry run is treated as the last check. It still selects a NodeClaim, in order to report which one would
-    be rotated.
+    If the policy is a dry run, a NodeClaim is still selected and checked. The decision then only reports
+    which NodeClaim would be rotated.
     """
     governed = view.governed
     if governed is None:
@@ -92,7 +92,10 @@ def begin(view: View) -> Decision:
 
 
 def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBlocker | None:
-    """Run the capacity checks for the selected NodeClaim, and return the first blocker, or None."""
+    """Return why a new node cannot be provisioned for ``claim`` now, or None if nothing prevents it.
+
+    This runs ``CAPACITY_CHECKS``, which include the NodePool's ``spec.limits``.
+    """
     candidate = governed.candidate(view.reader, claim, mode_for(governed.policy, claim, view.now))
     return candidate_blocker(candidate, CAPACITY_CHECKS)
 
@@ -100,10 +103,11 @@ def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBloc
 def _select_within_limits(
     view: View, governed: Governed, first: Claim
 ) -> tuple[Claim, Selection] | None:
-    """Return a NodeClaim later in the queue whose successor fits the NodePool's limits, or None.
+    """Find another NodeClaim to rotate when the new node for ``first`` would exceed the NodePool's limits.
 
-    The NodeClaim is returned with its selection result. ``first`` is the NodeClaim whose successor did not
-    fit. Only a few NodeClaims of each instance type, and a few in total, are tried.
+    Return the next NodeClaim that may be rotated and whose new node fits, together with its
+    :class:`Selection`. Return None if none is found. Only a few NodeClaims of each instance type, and a few
+    in total, are tried.
     """
     tried = [first]
 
@@ -148,9 +152,11 @@ def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decisi
 def give_way(rotation: GovernedRotation) -> Decision:
     """Cancel a rotation that has not begun, because of a freeze or another rotation of the same workload.
 
-    No Node has been marked at this point. Two NodePools can start rotations that share a workload at the
-    same moment, and neither continues while it sees the other. The NodePool whose name sorts first keeps
-    its ``active-rotation`` annotation, and waits for the other NodePool to cancel.
+    A freeze is the user's pause on the NodePool. No Node has been changed at this point.
+
+    Two NodePools can start rotations at the same moment on nodes that run Pods of the same workload.
+    Neither rotation may continue while the other exists. The NodePool whose name sorts later cancels its
+    rotation. The other NodePool keeps its rotation and waits for that.
     """
     rivals = () if rotation.view.frozen else rotation.conflicting_reservations
     if rivals and all(_will_give_way(rotation, rival) for rival in rivals):
@@ -166,16 +172,20 @@ def give_way(rotation: GovernedRotation) -> Decision:
 
 
 def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bool:
-    """Return whether the rival rotation will cancel itself: its NodePool sorts later and it has not begun."""
+    """Return whether ``rival``, another rotation that affects the same workload, will cancel itself.
+
+    It will if the name of its NodePool sorts after this NodePool's name, and it has not begun an attempt.
+    """
     later = rival.pool.name > rotation.pool.name
     claim = rotation.reader.claim(rival.pool.anchor) if later and rival.pool.anchor else None
     return claim is not None and claim.state in {None, ClaimState.FAILED}
 
 
 def _selection_blocker(selection: Selection) -> StartBlocker:
-    """Return the reason why no NodeClaim was selected: the blocker of the first blocked one in the queue.
+    """Return the reason to report when no NodeClaim was selected for rotation.
 
-    The result's ``until`` is the earliest time at which any of the blockers ends.
+    The reason is that of the first blocked NodeClaim in rotation order, or ``NoCandidate`` if none is
+    blocked. The result's ``until`` is the earliest time at which the block on any NodeClaim ends.
     """
     if not selection.blocked:
         return StartBlocker(Reason.NO_CANDIDATE)
@@ -223,10 +233,14 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
 
 
 def _awaited_annotation(view: View, selection: Selection) -> str | None:
-    """Return the ``awaited`` annotation, which asks other NodePools to leave a node's workloads free.
+    """Return the value of the ``awaited`` annotation, which asks other NodePools to let a node go first.
 
-    Return None if no node waits for another NodePool. Also return None if the waiting node fails the
-    capacity checks, because other NodePools should yield only to a node that could then be rotated.
+    A node has to wait while another NodePool rotates a node with Pods of the same workload. The value lists
+    the waiting node's expiry time and workloads.
+
+    Return None if no node waits for another NodePool, or if the waiting node never expires. Also return
+    None if the waiting node fails the capacity checks, because other NodePools should yield only to a node
+    that could then be rotated.
     """
     if selection.awaited is None or view.governed is None:
         return None
@@ -239,9 +253,10 @@ def _awaited_annotation(view: View, selection: Selection) -> str | None:
 
 
 def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
-    """Return the Event that warns that replacement Pods or nodes are not ready after ``readyTimeout``.
+    """Return the Event that warns that a deleted node or its Pods still have no ready replacement.
 
-    The Event is emitted once a day for each rotation whose replacement is overdue.
+    The warning applies once the wait exceeds the policy's ``readyTimeout``. The Event is emitted once a day
+    for each such rotation.
     """
     pool, day = view.pool, view.now.date().isoformat()
     name = event_name(pool.uid, blocker.reason, str(pool.last_rotation_at), day)
@@ -252,7 +267,7 @@ def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
 
 
 def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
-    """Return the decision to start no rotation, with ``blocker`` as its reason and the next sync time."""
+    """Return the decision to start no rotation, which reports ``blocker`` and schedules the next sync."""
     resync_times: list[datetime | None] = [selection.next_change, blocker.until]
     missing, replaced = None, False
     if view.governed is not None:

@@ -1,4 +1,7 @@
-"""The steps of a surge that wait for the successor node, up to the decision to delete the old node."""
+"""The steps that wait for the new node to be ready, up to the decision to delete the old node.
+
+They apply to a surge, which is a rotation that provisions the new node (the successor) first.
+"""
 
 from __future__ import annotations
 
@@ -93,10 +96,10 @@ def await_successor(rotation: GovernedRotation) -> Decision:
 
 
 def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
-    """Return the write that protects the old node and keeps the placeholder Pod off that node.
+    """Return the write that protects the old node from disruption and keeps the placeholder Pod off it.
 
-    Normally the node is cordoned at once. With ``cordon: WhenReady``, the node gets the ``avoid`` label
-    instead, and is cordoned only once the successor node is ready.
+    Normally the node is cordoned at once. If the policy has ``cordon: WhenReady``, the node first gets only
+    the ``avoid`` label, which placeholder Pods stay away from. It is cordoned once the new node is ready.
     """
     claim = rotation.claim
     if rotation.policy.cordon_at_once:
@@ -139,7 +142,8 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
 def wait_again(rotation: GovernedRotation) -> Decision:
     """Cancel the decision to delete the old NodeClaim, because its conditions are no longer met.
 
-    The surge goes back to waiting, provided that the NodeClaim is still ``pending`` on the API server.
+    For example, the new node is no longer ready, or the user has paused rotations. The rotation goes back
+    to waiting for its new node, provided that the old NodeClaim is still ``pending`` on the API server.
     """
     return _cancel_delete_decision(rotation, Step.WAIT_AGAIN, _cancel_reason(rotation))
 
@@ -147,17 +151,19 @@ def wait_again(rotation: GovernedRotation) -> Decision:
 def begin_again(rotation: GovernedRotation) -> Decision:
     """Restart a surge whose NodeClaim lost its ``state`` annotation after the decision to delete it.
 
-    This happens when the RotationPolicy stops applying to the NodePool and returns before the rollback is
-    complete.
+    A surge is a rotation that provisions the new node first. If the RotationPolicy stops applying to the
+    NodePool, a rollback removes the annotation from the old NodeClaim. If the policy applies again before
+    that rollback is complete, the NodePool still records the decision to delete. This step removes that
+    record, so that the rotation starts over.
     """
     return _cancel_delete_decision(rotation, Step.BEGIN_AGAIN, Reason.RETRYING)
 
 
 def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reason) -> Decision:
-    """Return the decision that removes the record of the planned deletion from the NodePool.
+    """Cancel the planned deletion of the old NodeClaim by removing its record from the NodePool.
 
-    The sync stops instead if the API server shows that the NodeClaim is gone, is being deleted, or has
-    another state than in the request.
+    The returned decision changes nothing if the API server shows that the old NodeClaim is gone or is being
+    deleted, or that its ``state`` annotation differs from the sync request.
     """
     claim = rotation.claim
     current = rotation.reader.claim(claim.name)
@@ -186,10 +192,11 @@ def _cancel_reason(rotation: GovernedRotation) -> Reason:
 
 
 def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...]:
-    """Return the patch that updates the old NodeClaim's annotations while the surge waits, if any differ.
+    """Return the patch that updates the old NodeClaim's annotations while the rotation waits for a new node.
 
-    ``has_host`` is False if the placeholder Pod's Node has just been rejected as the successor. The
-    ``surge-claim`` annotation is removed in that case.
+    The result is empty if the annotations are up to date. ``has_host`` is False if the intended new node
+    has just been rejected as unsuitable. The ``surge-claim`` annotation, which names that node's NodeClaim,
+    is then removed.
     """
     claim = rotation.claim
     # A freeze delays the attempt only if there is no placeholder Pod. Karpenter provisions a node for an
@@ -231,8 +238,9 @@ def _report_start(
 ) -> tuple[tuple[EmitEvent, ...], tuple[LogLine, ...]]:
     """Return the Event and the log line that report the start of the attempt, or two empty tuples.
 
-    An earlier sync may have crashed before it emitted the Event. Syncs therefore try again for a limited
-    time, until the successor is recorded on the NodeClaim.
+    ``at`` is the start time. An earlier sync may have crashed before it emitted the Event, so later syncs
+    return the Event again. They stop once the new node is recorded on the old NodeClaim, or once
+    ``EVENT_REPEAT_PERIOD`` has passed.
     """
     claim = rotation.claim
     started_earlier = rotation.started_at is None and rotation.view.pod is not None
