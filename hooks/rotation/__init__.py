@@ -1,5 +1,5 @@
-"""The decision logic of node rotation: windows, schedules, start checks, node selection, sizing and steps.
+"""The logic that decides when to rotate a node, which node to rotate, and what each sync does next.
 
-The code in this package takes values and returns values. It does not use the clock, the network,
+The code in this package only computes results from its arguments. It does not use the clock, the network,
 environment variables, Flask, pydantic or the Kubernetes client.
 """

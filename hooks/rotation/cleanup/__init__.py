@@ -1,1 +1,1 @@
-"""The removal of what a rotation left behind: orphaned markers and unused nodes."""
+"""Removes what rotations left behind: stale annotations and labels, and new nodes that were never used."""

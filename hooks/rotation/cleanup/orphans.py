@@ -1,8 +1,8 @@
-"""Cleans up orphaned markers: noderotation's annotations and labels for a rotation that no longer exists.
+"""Cleans up the annotations and labels that noderotation set for a rotation that no longer exists.
 
-Every NodePool sync does this cleanup. Markers on Nodes are removed silently. A NodeClaim that still
-appears to be in rotation is marked as failed. That is logged, because even a crash cannot lead to that
-state.
+Every NodePool sync does this cleanup. Nodes are cleaned up without a log line. A NodeClaim whose
+annotations still show a rotation in progress is marked as failed. That case is logged as a warning, because
+noderotation never leaves a NodeClaim in that state, even if it crashes.
 """
 
 from __future__ import annotations
@@ -21,10 +21,11 @@ from hooks.rotation.state.node_marks import marked_for
 
 
 def is_orphaned_claim(claim: Claim, pools: Sequence[Pool]) -> bool:
-    """Return whether the NodeClaim's state is pending or draining although no NodePool is rotating it.
+    """Return whether the NodeClaim's annotations show a rotation that none of ``pools`` is running.
 
-    A failed or expired NodeClaim is meant to keep its annotations, so it does not count. Neither does a
-    NodeClaim that is being deleted, which is left to Karpenter.
+    Only the values ``pending`` and ``draining`` of the ``state`` annotation count. The values ``failed``
+    and ``expired`` are meant to remain after a rotation. Return False for a NodeClaim that is being
+    deleted, which is left to Karpenter.
     """
     in_progress = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
     if not in_progress or claim.deleting:

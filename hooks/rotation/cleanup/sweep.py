@@ -44,11 +44,13 @@ The retry backoff state is included, because it has no use after noderotation is
 
 @dataclass(frozen=True, slots=True)
 class RotationMarker:
-    """Identifies the rotation that a Node or a placeholder Pod belongs to, from its annotations and labels.
+    """The annotation and label values that show which rotation a Node or a placeholder Pod belongs to.
 
-    ``claim`` is the full name of the NodeClaim being rotated, from the ``surge-for`` annotation.
-    ``label`` is the value of the ``surge-for`` label, in which a long name is truncated and hashed.
-    ``pool`` is the name of the NodePool. A field is None if the object does not have that information.
+    A placeholder Pod is the Pod that reserves capacity on a rotation's new node.
+
+    ``claim`` is the full name of the NodeClaim being rotated, from the ``surge-for`` annotation. ``label``
+    is the value of the ``surge-for`` label, in which a long name is truncated and hashed. ``pool`` is the
+    name of the NodePool. A field is None if the object does not have that information.
     """
 
     claim: str | None
@@ -64,13 +66,13 @@ def marker_of(node: Node) -> RotationMarker:
 
 
 def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
-    """Return whether the rotation that a Node or placeholder Pod is marked for is no longer in progress.
+    """Return whether the rotation that ``mark`` refers to has ended, so its Node or Pod can be cleaned up.
 
-    ``pools`` must be read after the marked object, so that a rotation that starts in between is seen.
+    ``mark`` has the annotation and label values of that Node or Pod. ``pools`` must be read after the Node
+    or Pod, so that a rotation that starts between the two reads is seen.
 
-    When in doubt, the object is not stale. A mark that names no NodeClaim is stale only if its NodePool
-    has no rotation in progress. A mark that names no NodePool either is stale only if no NodePool has
-    one.
+    When in doubt, return False. If ``mark`` names only a NodePool and no NodeClaim, that NodePool must have
+    no rotation in progress. If ``mark`` names neither, no NodePool may have a rotation in progress.
     """
     rotating = [pool.anchor for pool in pools if pool.anchor is not None]
     if mark.claim is not None:

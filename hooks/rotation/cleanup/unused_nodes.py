@@ -44,10 +44,14 @@ def unused_node_deletions(
 
 
 def is_new_node_ambiguous(obs: Observation, claim: Claim) -> bool:
-    """Return whether a node that is starting could belong to this rotation or to a concurrent one.
+    """Return whether it is unclear which rotation a node that is still starting was provisioned for.
 
-    That is the case if the rotation of ``claim`` has not recorded its replacement node, a placeholder Pod
-    is still unscheduled, and a NodeClaim that was created during the attempt is not initialized yet.
+    The node could belong to the rotation of ``claim`` or to a concurrent one. Three conditions must be
+    true:
+
+    - The rotation of ``claim`` has not recorded its replacement node.
+    - A placeholder Pod (which makes Karpenter provision a replacement node) is still unscheduled.
+    - A NodeClaim that was created during this rotation attempt is not initialized yet.
     """
     unscheduled = any(not pod.node_name and not pod.deleting for pod in obs.placeholders)
     successor_unknown = unscheduled and claim.surge_claim is None
@@ -61,11 +65,11 @@ def _is_starting(claim: Claim) -> bool:
 
 
 def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | None:
-    """Return the unused NodeClaim that may be deleted after a failed rotation attempt, or None.
+    """Return the new NodeClaim that a failed rotation left unused, if it is safe to delete, or else None.
 
-    All objects are read from the API server. The attempt must have timed out, been aborted or lost its
-    policy, its placeholder Pod must be gone or terminating, and the unused node must be empty. When in
-    doubt, return None.
+    All objects are read from the API server. The rotation attempt must have timed out or been aborted, or
+    the NodePool must no longer have a RotationPolicy. The placeholder Pod that reserved capacity on the new
+    node must be gone or terminating, and that node must be empty. When in doubt, return None.
     """
     pool = lane_of(reader.pool(write.pool), write.claim)
     if pool is None or pool.delete_decided or not is_rotating_claim(pool, write.claim, write.uid):
@@ -85,11 +89,12 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
 
 
 def _placeholder_exists(reader: Reader, write: DeleteUnusedClaim) -> bool:
-    """Return whether the rotation's placeholder Pod still exists and is not terminating.
+    """Return whether the Pod that reserves capacity on the rotation's new node exists and is not terminating.
 
-    The timeout comes from the hook request, which could be forged. The Pod is deleted only when
-    Metacontroller applies a hook response, so its absence shows that the rotation is really being rolled
-    back.
+    The new node must not be deleted while this placeholder Pod exists. An expired timeout is not enough
+    proof that the rotation failed, because the timeout comes from the hook request, which could be forged.
+    The Pod is deleted only when Metacontroller applies a hook response, so its absence shows that the
+    rotation is really being rolled back.
     """
     pod = reader.placeholder(placeholder.placeholder_name_for(write.claim))
     return pod is not None and not pod.deleting
@@ -120,9 +125,11 @@ def _infer_unused_claim(
 ) -> Claim | None:
     """Return the NodeClaim in ``new_claims`` that a failed rotation most likely left unused, or None.
 
-    This is needed for nodes that the rotation did not record as its replacement. Return None while a
-    concurrent rotation has an unscheduled placeholder Pod, because that rotation may need the node. Also
-    return None if there are more unused nodes than the rotations explain, at one node each.
+    This is needed for new nodes that the rotation did not record as its replacement. Return None while a
+    concurrent rotation is waiting for a node for its placeholder Pod, because it may need this node.
+
+    Each rotation is assumed to leave at most one unused node. If there are more unused nodes than that,
+    something else may have provisioned them, so return None.
     """
     waiting = (lane.anchor for lane in pool.siblings if lane.anchor and not lane.delete_decided)
     pods = [reader.placeholder(placeholder.placeholder_name_for(name)) for name in waiting]
@@ -152,11 +159,13 @@ def _is_opted_out_or_cordoned(reader: Reader, claim: Claim) -> bool:
 
 
 def _is_unusable(reader: Reader, write: DeleteUnusedClaim, pool: Pool, claim: Claim) -> bool:
-    """Return whether a new node was rejected by this rotation, or has been unable to accept Pods too long.
+    """Return whether the new node of ``claim`` is of no use as a replacement, and so may be deleted.
 
-    A node is unable to accept Pods if it is not initialized or has a taint that is not in the NodePool's
-    template. The limit is half of ``readyTimeout``. Karpenter never consolidates an uninitialized node,
-    so such a node would otherwise remain.
+    That is the case if this rotation rejected the node. It is also the case if the NodeClaim is older than
+    half of ``readyTimeout`` and its node still cannot accept Pods. A node cannot accept Pods if it is not
+    initialized, or has a taint that is not in the NodePool's template.
+
+    Karpenter never consolidates an uninitialized node, so such a node would otherwise remain.
     """
     node = reader.node(claim.node_name)
     if node is None or _is_opted_out_or_cordoned(reader, claim):

@@ -14,9 +14,10 @@ Severity: TypeAlias = Literal["fatal", "warning"]
 
 
 class ObjectCode(StrEnum):
-    """The codes for problems with a RotationPolicy or a NodePool as an object, apart from its schedule.
+    """The codes for configuration problems of a RotationPolicy or NodePool that are not about timing.
 
-    These findings are not reported as Events.
+    Examples are an unknown field and a conflict between two policies. These problems are not reported as
+    Events.
     """
 
     POLICY_INVALID = "PolicyInvalid"
@@ -32,10 +33,10 @@ class ObjectCode(StrEnum):
 
 
 class Code(StrEnum):
-    """The codes for problems that arise when a RotationPolicy is applied to a NodePool.
+    """The codes for configuration problems that arise when a RotationPolicy is applied to a NodePool.
 
-    Findings are reported in the order of this list, which has the fatal ones first. The code of a warning
-    is also used as the reason of an Event.
+    Problems are reported in the order of the members, with those that prevent rotation first. The others
+    are warnings. The code of a warning is also used as the reason of an Event.
     """
 
     NO_WINDOWS = "NoWindows"
@@ -88,5 +89,5 @@ _ORDER: Final = {code.value: place for place, code in enumerate(Code)}
 
 
 def finding_sort_key(finding: Finding) -> int:
-    """Return the sort key of a finding, which is the position of its code in :class:`Code`."""
+    """Return a key that sorts configuration problems in the order of :class:`Code`, fatal ones first."""
     return _ORDER[finding.code]

@@ -160,7 +160,7 @@ class Decision:
 
 
 def delay_until_next_sync(now: datetime, *times: datetime | None) -> timedelta:
-    """Return the delay until the next sync, which is the time until the earliest future time given.
+    """Return how long to wait before the next sync, so that it runs at the earliest of ``times``.
 
     Times that are None or have passed are ignored. The result is at least one second and at most
     :data:`DEFAULT_RESYNC_DELAY`.

@@ -134,7 +134,10 @@ class Claim:
 
     @property
     def was_frozen(self) -> bool:
-        """Whether a freeze of the NodePool delayed the current rotation attempt, even if it has ended."""
+        """Whether a user's pause (the NodePool's ``freeze`` annotation) delayed this rotation attempt.
+
+        The value stays true for the rest of the attempt, even after the pause has ended.
+        """
         return self.frozen_attempt is not None and self.frozen_attempt == self.started_at
 
     @property
@@ -145,7 +148,11 @@ class Claim:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """A Kubernetes Node, with fields that distinguish noderotation's changes from an administrator's."""
+    """A Kubernetes Node, reduced to the fields that rotation needs.
+
+    The fields also show whether noderotation or an administrator cordoned the Node or set
+    ``karpenter.sh/do-not-disrupt`` on it.
+    """
 
     name: str
     uid: str = ""
@@ -171,7 +178,11 @@ class Node:
 
     @property
     def avoided(self) -> str | None:
-        """The reason why placeholder Pods must not run on this Node (its ``avoid`` label), or None."""
+        """The reason why this Node must not serve as a rotation's replacement node, or None.
+
+        The reason is the value of the Node's ``avoid`` label. That label keeps placeholder Pods, which
+        reserve capacity for a rotation, off the Node.
+        """
         return self.labels.get(names.AVOID)
 
     @property
@@ -202,9 +213,10 @@ class Container:
 
 @dataclass(frozen=True, slots=True)
 class Toleration:
-    """A toleration of a Pod. An empty ``key``, an empty ``effect`` or a ``value`` of None matches any.
+    """A toleration from a Pod's spec.
 
-    ``timed`` is true if the toleration sets ``tolerationSeconds``.
+    An empty ``key`` matches every taint key, an empty ``effect`` matches every effect, and a ``value`` of
+    None matches every value. ``timed`` is true if the toleration sets ``tolerationSeconds``.
     """
 
     key: str = ""
@@ -257,8 +269,8 @@ class Volume:
 class Pod:
     """A Kubernetes Pod, reduced to the fields that rotation needs.
 
-    The fields are used to size the placeholder Pod, to check readiness, and to check that an unused node
-    is safe to delete.
+    The fields are used to work out how much capacity to reserve on the new node, to check readiness, and to
+    check that an unused node is safe to delete.
     """
 
     name: str
@@ -319,8 +331,8 @@ class Pod:
 class Pool:
     """A Karpenter NodePool: the rotation state from its annotations, and parts of its spec and status.
 
-    A NodePool can run several rotations concurrently, each in its own lane. One ``Pool`` has the rotation
-    state of one lane, and lists the other lanes in ``siblings``.
+    A NodePool can run several rotations concurrently. Each rotation stores its state in a numbered slot,
+    called a lane. One ``Pool`` has the state of one lane, and lists the other lanes in ``siblings``.
     """
 
     name: str
@@ -407,7 +419,7 @@ class Exclusion:
 
 @dataclass(frozen=True, slots=True)
 class Selector:
-    """A Kubernetes label selector. The more constraints a selector has, the more specific it is."""
+    """A Kubernetes label selector, with its ``matchLabels`` and ``matchExpressions``."""
 
     match_labels: tuple[tuple[str, str], ...] = ()
     match_expressions: tuple[Requirement, ...] = ()
@@ -475,10 +487,11 @@ class Policy:
 
 @dataclass(frozen=True, slots=True)
 class InvalidPolicy:
-    """An invalid RotationPolicy, with all the problems that were found in it.
+    """A RotationPolicy that failed validation, with all the problems that were found in it.
 
-    ``selector`` is None if the NodePool selector is invalid too. Otherwise the selector still competes
-    with those of other policies, so an invalid policy can be the one that is chosen for a NodePool.
+    ``selector`` is the policy's NodePool selector, or None if the selector is invalid too. When several
+    policies select a NodePool, the most specific selector wins. An invalid policy with a valid selector
+    takes part in that comparison, and can win it.
     """
 
     name: str
@@ -490,7 +503,7 @@ class InvalidPolicy:
 
 @dataclass(frozen=True, slots=True)
 class StartBlocker:
-    """The result of a start check that failed: why a rotation may not start, and until when."""
+    """An obstacle that prevents a rotation from starting, with its reason and the time to check again."""
 
     reason: Reason
     until: datetime | None = None
@@ -504,13 +517,17 @@ class StartBlocker:
 
     @property
     def counted_as(self) -> str:
-        """The key under which the log counts a NodeClaim that was skipped because of this blocker."""
+        """The name of this obstacle in the log line that counts skipped NodeClaims, such as ``optedOut``."""
         return self.reason[0].lower() + self.reason[1:] if self.skip is None else self.skip.value
 
 
 @dataclass(frozen=True, slots=True)
 class NodeCheckResult:
-    """The result of the Node checks for one NodeClaim: a blocker, or else the workloads on the Node."""
+    """The result of checking whether a NodeClaim's Node can be rotated now.
+
+    If it cannot, ``blocker`` gives the reason. Otherwise ``workloads`` identifies the controllers and
+    PodDisruptionBudgets of the Node's Pods.
+    """
 
     blocker: StartBlocker | None = None
     workloads: frozenset[str] = frozenset()
@@ -523,7 +540,7 @@ class NodeCheckResult:
 
 @dataclass(frozen=True, slots=True)
 class Observation:
-    """The inputs of one NodePool sync: the objects from the request, the settings and the current time."""
+    """The inputs of one NodePool sync: the objects that Metacontroller sent, the settings and the time."""
 
     now: datetime
     pool: Pool

@@ -24,7 +24,7 @@ class ListTooLongError(ReadError):
 
 
 class Reader(Protocol):
-    """The reads from the API server that the rotation logic may make.
+    """The interface through which the rotation logic reads current objects from the API server.
 
     A method returns None if the object does not exist (404), and raises :class:`ReadError` if the read
     fails.
@@ -46,7 +46,10 @@ class Reader(Protocol):
         """Return the Pods of all namespaces that are bound to the named Node."""
 
     def placeholder(self, name: str) -> Pod | None:
-        """Return the named placeholder Pod from noderotation's namespace, or None if it does not exist."""
+        """Return the named placeholder Pod, which reserves capacity for a rotation, or None if it is absent.
+
+        The Pod is looked up in noderotation's namespace.
+        """
 
     def budgets(self) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of all namespaces."""
@@ -76,9 +79,10 @@ class Reader(Protocol):
         """
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether the eviction webhook would start a new Pod before this Deployment's Pod is evicted.
+        """Return whether noderotation's eviction webhook replaces this Deployment's Pods before eviction.
 
-        Return False if the webhook (the graceful drain) is not installed.
+        For such a Deployment, the webhook starts a new Pod before the old Pod is evicted. Return False if
+        the webhook (the graceful drain) is not installed.
         """
 
 
@@ -110,8 +114,8 @@ class CachingReader:
 def _cached(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:
     """Return a wrapper around ``read`` that caches the result for each set of arguments.
 
-    ``functools.cache`` is not used because creating its wrappers would take a sixth of the time of a
-    small sync.
+    ``functools.cache`` is too slow to set up. Creating its wrappers would take a sixth of the run time of a
+    small NodePool sync.
     """
     cache: dict[object, Answer] = {}
 

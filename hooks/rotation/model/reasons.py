@@ -84,7 +84,10 @@ class Reason(StrEnum):
 
 
 class SkipReason(StrEnum):
-    """Why a NodeClaim was not selected. The log line ``no candidate`` counts NodeClaims by these keys."""
+    """The reasons why a NodeClaim was not selected for rotation.
+
+    The log line ``no candidate`` shows how many NodeClaims were skipped for each reason.
+    """
 
     TOO_YOUNG = "tooYoung"
     DELETING = "deleting"

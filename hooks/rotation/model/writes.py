@@ -25,11 +25,14 @@ from hooks.rotation.model.objects import (
 
 @dataclass(frozen=True, slots=True)
 class ClaimGuard:
-    """The preconditions of a NodeClaim patch, which are checked against the API server before it is sent.
+    """The preconditions of a NodeClaim patch, which keep a sync from acting on stale data.
 
-    ``state``, ``started_at`` and ``deleting`` must still be as the sync saw them. If ``anchored`` is
-    true, the NodePool's ``active-rotation`` annotation must name the NodeClaim. If ``anchored`` is false,
-    the annotation must not name the NodeClaim, which is the case when orphaned markers are cleaned up.
+    They are checked against the API server before the patch is sent. The NodeClaim's ``state``,
+    ``started_at`` and ``deleting`` must still have the values given here.
+
+    If ``anchored`` is true, the NodePool's ``active-rotation`` annotation must name the NodeClaim. If
+    ``anchored`` is false, the annotation must not name it. The latter is for cleaning up after a rotation
+    that no longer exists.
     """
 
     pool: str
@@ -55,7 +58,12 @@ class PatchClaim:
     def of(
         cls, pool: Pool, claim: Claim, changes: Mapping[str, str | None], *, anchored: bool = True
     ) -> PatchClaim:
-        """Return a patch that applies only while the NodeClaim's rotation state is still as in ``claim``."""
+        """Return a request to apply the annotation ``changes`` to ``claim``, unless ``claim`` is stale.
+
+        The patch applies only while the NodeClaim's rotation state in the cluster is the same as in
+        ``claim``. ``anchored`` is whether ``pool`` must be rotating the NodeClaim (true) or must not be
+        (false).
+        """
         guard = ClaimGuard(pool.name, anchored, claim.state, claim.started_at, claim.deleting)
         return cls(claim.name, claim.uid, tuple(changes.items()), guard)
 
@@ -88,11 +96,12 @@ class UnprotectNode:
 
 @dataclass(frozen=True, slots=True)
 class DeleteRotatedClaim:
-    """A request to delete the NodeClaim being rotated, if a final check against the API server passes.
+    """A request to delete the old NodeClaim of a rotation, if a final check against the API server passes.
 
-    ``successor`` names the NodeClaim on whose node the placeholder Pod runs, according to
-    Metacontroller's request. ``still_drains`` names another NodeClaim that noderotation deleted and that
-    is still draining. ``policies`` are needed to compute the cooldowns of other NodePools.
+    ``successor`` names the replacement NodeClaim. According to Metacontroller's request, its node runs the
+    placeholder Pod that reserves capacity for the old node's Pods. ``still_drains`` names another NodeClaim
+    that noderotation deleted and that is still draining. ``policies`` are needed to compute how long other
+    NodePools pause after their rotations.
     """
 
     pool: str
@@ -109,13 +118,17 @@ class DeleteRotatedClaim:
 
 @dataclass(frozen=True, slots=True)
 class DeleteUnusedClaim:
-    """A request to delete the unused node that was provisioned for a failed rotation of NodeClaim ``claim``.
+    """A request to delete a new node that a failed rotation provisioned but did not use.
 
-    The NodeClaim to delete is ``suspect`` if that is set, or else the one named in the ``surge-claim``
-    annotation of ``claim``. Without either, it is the only NodeClaim in ``starting_claims`` that was created
-    during the attempt. ``starting_claims`` lists the NodeClaims in Metacontroller's request that are not
-    initialized. If ``policy`` is None, no policy governs the NodePool, so the attempt does not need to
-    time out first.
+    ``claim`` names the old NodeClaim, which is kept. The new NodeClaim to delete is the first that applies:
+
+    1. ``suspect``, if that is set.
+    2. The NodeClaim named in the old NodeClaim's ``surge-claim`` annotation.
+    3. The only NodeClaim in ``starting_claims`` that was created during the rotation attempt.
+
+    ``starting_claims`` lists the NodeClaims in Metacontroller's request that are not initialized.
+    ``policy`` supplies the attempt's timeout. If ``policy`` is None, the attempt does not need to time out
+    first.
 
     If the safety checks leave any doubt, nothing is deleted. This write never stops the sync.
     """
@@ -133,12 +146,12 @@ class DeleteUnusedClaim:
 class EmitEvent:
     """A request to create a Kubernetes Event, and to update the metrics for what the Event reports.
 
-    ``name`` is deterministic, and only the sync that first creates the Event updates the metrics. That
-    sync counts ``outcome``, unless it is empty, and records ``durations``, which has one entry for each
-    phase of the rotation.
+    Repeated syncs use the same ``name``, and only the sync that creates the Event updates the metrics. That
+    sync increments the counter for ``outcome`` (such as "success"), unless ``outcome`` is empty. It also
+    records ``durations``, the time that each phase of the rotation took.
 
-    An Event in a decision's ``writes`` is created in order with the other writes. An Event in a
-    decision's ``events`` is created after all writes.
+    An Event in ``Decision.writes`` is created in order with the other API writes. An Event in
+    ``Decision.events`` is created after all writes.
     """
 
     name: str

@@ -52,12 +52,13 @@ def event_name(*parts: str) -> str:
 
 
 def _final_event_name(view: View) -> str:
-    """Return the name that a rotation's RotationCompleted and RotationExpired Events share.
+    """Return the ``metadata.name`` for a rotation's final Event, RotationCompleted or RotationExpired.
 
-    Sharing the name ensures that only one of the two is created. The name is made from the NodeClaim's
-    UID as recorded on the NodePool. The original Go controller records no UID, and the UID cannot be
-    looked up once the NodeClaim is gone. For its rotations, the NodeClaim's name is always used
-    instead.
+    The two Events share the name, so that only one of them can be created. The name is made from the old
+    NodeClaim's UID as recorded on the NodePool.
+
+    The Go controller that preceded noderotation records no UID, and the UID cannot be looked up once the
+    NodeClaim is gone. For rotations that it started, the NodeClaim's name is always used instead.
     """
     return event_name(view.pool.uid, view.pool.anchor_uid or view.pool.anchor or "", "terminal")
 
@@ -79,10 +80,10 @@ def completed_event(view: View) -> EmitEvent:
 
 
 def phase_durations(pool: Pool, now: datetime) -> tuple[tuple[str, timedelta], ...]:
-    """Return how long the rotation that ends ``now`` waited for its successor node and for the drain.
+    """Return how long a rotation that ends ``now`` waited for its new node, and how long the drain took.
 
-    Each entry is a phase and its duration. A phase is left out if its annotation on the NodePool is
-    missing or invalid.
+    Each entry is the name of one of those two phases and its duration. A phase is left out if the NodePool
+    annotation that records its timing is missing or invalid.
     """
     phases: list[tuple[str, timedelta]] = []
     wait = _parse_optional_duration(pool.surge_wait)
@@ -101,9 +102,9 @@ def _parse_optional_duration(text: str | None) -> timedelta | None:
 
 
 def expired_event(view: View) -> EmitEvent:
-    """Return the RotationExpired Event, for a NodeClaim that something else deleted during its rotation.
+    """Return the RotationExpired Event, which reports that noderotation did not delete the old NodeClaim.
 
-    The ``vanished`` and ``deleted-by-others`` steps emit this Event.
+    Something else, such as Karpenter's expiry or a user, deleted the NodeClaim during its rotation.
     """
     uid = view.claim.uid if view.claim is not None else view.pool.anchor_uid
     return EmitEvent(
@@ -123,8 +124,8 @@ def expired_event(view: View) -> EmitEvent:
 def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
     """Return the RotationFailed Event for attempt number ``retry`` to rotate the NodeClaim.
 
-    The Event's name includes that number. The ``roll-back``, ``retry`` and ``rest`` steps can therefore
-    all emit the Event, and each failure is still counted once.
+    The Event's name includes that number. Several syncs can therefore report the same failure, and the
+    failure is still counted only once in the metrics.
     """
     return EmitEvent(
         name=event_name(view.pool.uid, claim.uid, "failure", str(retry)),
@@ -159,7 +160,7 @@ _CLAMP_MESSAGES: Final = {
 
 
 def pool_event(pool: Pool, name: str, reason: str, note: str, now: datetime) -> EmitEvent:
-    """Return an Event about the NodePool that is not counted in the metrics."""
+    """Return a request to create an Event about the NodePool, without updating any rotation metric."""
     return EmitEvent(
         name=name,
         reason=reason,
@@ -174,7 +175,7 @@ def pool_event(pool: Pool, name: str, reason: str, note: str, now: datetime) -> 
 
 
 def claim_event(claim: Claim, name: str, reason: str, note: str, now: datetime) -> EmitEvent:
-    """Return an Event about the NodeClaim that is not counted in the metrics."""
+    """Return a request to create an Event about the NodeClaim, without updating any rotation metric."""
     return EmitEvent(
         name=name,
         reason=reason,
@@ -191,8 +192,8 @@ def claim_event(claim: Claim, name: str, reason: str, note: str, now: datetime) 
 def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
     """Return the RotationStarted Event for an attempt to rotate the NodeClaim.
 
-    ``at`` is the attempt's ``started-at`` time, which gives each attempt its own Event. The
-    ``await-successor`` and ``retry`` steps emit this Event.
+    ``at`` is when the attempt started. The Event's name includes that time, so each attempt gets its own
+    Event.
     """
     name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_timestamp(at))
     note = f"the rotation of NodeClaim {claim.name} on Node {claim.node_name or '(none)'} begins"
@@ -200,10 +201,11 @@ def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
 
 
 def deleted_without_successor_event(view: View) -> EmitEvent:
-    """Return the Event that reports that the NodeClaim was deleted without a successor node.
+    """Return the Event that reports that the old NodeClaim was deleted without waiting for a new node.
 
-    The Event is RotationStarted under the Recreate strategy, and a ForcefulFallback warning otherwise.
-    Its name includes no time, because a NodeClaim is deleted only once.
+    If the policy's strategy is Recreate, that is normal, and the Event is RotationStarted. Otherwise the
+    node was about to expire, and the Event is a ForcefulFallback warning. The Event's name includes no
+    time, because a NodeClaim is deleted only once.
     """
     pool = view.pool
     reason = Reason.FORCEFUL_FALLBACK
@@ -251,8 +253,9 @@ def clamp_events(
 ) -> tuple[EmitEvent, ...]:
     """Return an Event if the old node's Pods request more than a new node of the same type offers.
 
-    The Event reports whether the placeholder Pod's requests were reduced to fit. The tuple is empty if no
-    reduction was needed.
+    A rotation reserves capacity for those Pods with a placeholder Pod. ``clamp`` is the result of trying to
+    reduce that Pod's requests to fit the new node, and the Event reports whether they were reduced. The
+    tuple is empty if no reduction was needed.
     """
     reason = _CLAMP_REASONS.get(clamp.outcome)
     if reason is None:

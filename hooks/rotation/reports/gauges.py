@@ -23,9 +23,10 @@ from hooks.rotation.state.lanes import active_lanes_of
 
 
 def claims_with_short_lead(view: View) -> list[Claim]:
-    """Return the NodeClaims whose own ``expireAfter`` leaves them too few maintenance windows.
+    """Return the NodeClaims that live too briefly to get the maintenance windows that the policy requires.
 
-    The list is empty if no valid RotationPolicy governs the NodePool.
+    The lifetime is the NodeClaim's own ``expireAfter``. The list is empty if no valid RotationPolicy
+    governs the NodePool.
     """
     governed = view.governed
     if governed is None:
@@ -35,10 +36,10 @@ def claims_with_short_lead(view: View) -> list[Claim]:
 
 
 def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim]) -> PoolGauges:
-    """Return the values of the NodePool's gauges after this sync.
+    """Return the values of the NodePool's Prometheus gauges after this sync.
 
-    If no valid RotationPolicy governs the NodePool, only the values about its state and its nodes' expiry
-    are set. Values that depend on an expiry time are zero if ``expireAfter`` is ``Never`` or invalid.
+    If no valid RotationPolicy governs the NodePool, the gauges that are derived from a policy are zero.
+    Gauges that depend on an expiry time are zero if ``expireAfter`` is ``Never`` or invalid.
     """
     pool, claims = view.pool, view.obs.claims
     deadlines = (deadline(claim) for claim in claims if not claim.deleting)
@@ -62,10 +63,11 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
 
 
 def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reason]:
-    """Return the NodePool's gauge values and the one reason to report, given the decision of each lane.
+    """Return the gauge values and the single reason to report for a NodePool with concurrent rotations.
 
-    The reason is ``DRAIN_STUCK`` if any lane's drain is stuck, and otherwise that of the first decision.
-    The values come from the last decision, which is the only one that computes them.
+    ``decisions`` has what this sync decided for each rotation. The reason is ``DRAIN_STUCK`` if any
+    rotation's drain is stuck, and otherwise the reason of the first decision. The gauge values come from
+    the last decision, because they are computed only once per sync.
     """
     stuck = any(decision.reason is Reason.DRAIN_STUCK for decision in decisions)
     reason = Reason.DRAIN_STUCK if stuck else decisions[0].reason

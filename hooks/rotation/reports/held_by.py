@@ -1,8 +1,8 @@
-"""Describes what prevents rotations from starting even in a maintenance window, such as a freeze.
+"""Describes what prevents rotations from starting even in a maintenance window, such as a user's pause.
 
-The RotationPolicy status and the ``check`` and ``rotate`` commands share these descriptions, and show
-all that apply. They are only for display: :mod:`hooks.rotation.checks.start` decides whether a rotation
-starts.
+The RotationPolicy status and the ``check`` and ``rotate`` commands use these descriptions to show every
+current obstacle. The descriptions are only for display: :mod:`hooks.rotation.checks.start` decides whether
+a rotation starts.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
 
 @dataclass(frozen=True, slots=True)
 class HeldBy:
-    """Something that prevents rotations from starting, such as a freeze or a suspended RotationPolicy.
+    """An obstacle that prevents rotations from starting, such as a suspended RotationPolicy.
 
-    ``word`` is a short label, and ``why`` is a clause for use in a message. ``until`` is when the
-    obstacle ends, or None if it has no end time.
+    ``word`` is a short label, and ``why`` is a clause for use in a message. ``until`` is when the obstacle
+    ends, or None if it has no end time.
     """
 
     word: str
@@ -53,8 +53,8 @@ def policy_held_by(policy: Policy, now: datetime, *, suspended: bool) -> Iterato
 def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> Iterator[HeldBy]:
     """Yield each problem or setting of the NodePool itself that prevents rotations from starting.
 
-    These are its deletion, a freeze, an invalid timestamp annotation, and being unable to provision
-    nodes.
+    The NodePool may be terminating, be paused by its ``freeze`` annotation, have an invalid timestamp
+    annotation, or be unable to provision nodes.
     """
     if pool.deleting:
         yield HeldBy("deletion", "it is being deleted")

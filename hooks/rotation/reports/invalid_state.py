@@ -1,7 +1,8 @@
 """Reports noderotation's annotations on a NodePool or NodeClaim whose values cannot be parsed.
 
 Each invalid value is logged once and gets one MalformedState Event. The code that uses an annotation
-decides what an invalid value means. For example, an invalid ``freeze`` counts as a freeze.
+decides what an invalid value means. For example, a ``freeze`` annotation with an invalid end time still
+pauses the NodePool's rotations.
 """
 
 from __future__ import annotations

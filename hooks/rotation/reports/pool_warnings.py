@@ -1,7 +1,8 @@
 """Builds the Warning Events about a NodePool's configuration, such as a conflict between RotationPolicies.
 
-Every sync returns these Events again, and :mod:`hooks.cluster.events` creates each name only once. The
-names include the RotationPolicy's generation, so a warning is repeated after the policy's spec changes.
+Every sync builds these Events again, but :mod:`hooks.cluster.events` creates only one Event with a given
+name. The names depend on the RotationPolicy's generation, so a warning is repeated after the policy's spec
+changes.
 """
 
 from __future__ import annotations

@@ -1,10 +1,11 @@
 """Computes the Ready condition of a RotationPolicy.
 
-The condition is True if the policy is valid and does not conflict with another policy. Otherwise its
-reason is Invalid or Conflict, in that order of precedence, and its message says what to change.
+The condition is True if the policy is valid and does not conflict with another policy. Otherwise its reason
+is Invalid or Conflict, in that order of precedence, and its message says what to change.
 
-A message must not change merely because time passes, except when an exclusion or a freeze begins or
-ends. :mod:`hooks.rotation.reports.status` computes the rest of the status.
+The message must not change merely because time passes. The exception is the start or end of a period in
+which rotations are paused (the policy's ``exclusions`` or a NodePool's ``freeze`` annotation).
+:mod:`hooks.rotation.reports.status` computes the rest of the status.
 """
 
 from __future__ import annotations
@@ -87,9 +88,11 @@ def group_selected_pools(
     policies: tuple[Policy | InvalidPolicy, ...],
     pools: tuple[Pool, ...],
 ) -> SelectedPools:
-    """Return which of the selected NodePools ``policy`` governs, ties for, or loses to another policy.
+    """Group the NodePools that ``policy`` selects by whether ``policy`` is the one that applies to them.
 
-    ``policies`` are all RotationPolicies, including ``policy``.
+    If several policies select a NodePool, the most specific selector wins. For each NodePool, ``policy``
+    therefore wins, ties with another policy, or loses. ``policies`` are all RotationPolicies, including
+    ``policy``.
     """
     if policy.selector is None:
         return SelectedPools(policy)
@@ -116,10 +119,10 @@ def compute_ready_condition(
     *,
     suspended: bool = False,
 ) -> ReadyCondition:
-    """Return the Ready condition of the RotationPolicy in ``standing``.
+    """Return the Ready condition to write to a RotationPolicy's status.
 
-    ``shown`` is the previous condition, if any. Its ``lastTransitionTime`` is kept unless the status
-    changes.
+    ``standing`` has the policy and the NodePools that it selects. ``shown`` is the previous condition, if
+    any. Its ``lastTransitionTime`` is kept unless the condition's status changes.
     """
     reason, message = _reason_and_message(standing, now)
     message = "; ".join([message, *_external_blockers(standing, now, suspended=suspended)])
@@ -145,10 +148,11 @@ def _reason_and_message(standing: SelectedPools, now: datetime) -> tuple[ReadyRe
 
 
 def _fatal_problems(policy: Policy, standing: SelectedPools, now: datetime) -> Iterator[str]:
-    """Yield a message for each fatal finding of the policy or, if it has none, of its NodePools.
+    """Yield a message for each configuration problem that prevents all rotations of a policy or NodePool.
 
-    A fatal finding prevents all rotations. NodePools for which the policy ties with another policy are
-    included, because the conflict may be resolved in favour of this policy.
+    If the policy itself has such problems, only those are reported. Otherwise each of its NodePools is
+    checked. That includes NodePools that another policy selects with an equally specific selector, because
+    the conflict may be resolved in favour of this policy.
     """
     fatal_in_policy = [
         finding for finding in policy_findings(policy, now) if finding.severity == "fatal"
@@ -201,7 +205,7 @@ def _policy_notes(policy: Policy, standing: SelectedPools, now: datetime) -> Ite
 
 
 def _external_blockers(standing: SelectedPools, now: datetime, *, suspended: bool) -> Iterator[str]:
-    """Yield a message about each obstacle to rotation that is not part of the policy, such as a freeze.
+    """Yield a message about each obstacle to rotation outside the policy, such as a paused NodePool.
 
     The messages are appended to the Ready condition whether or not the policy is valid.
     """

@@ -1,9 +1,11 @@
-"""Reports that a request to rotate all nodes created before a given time has been completed.
+"""Reports that a user's request to rotate all nodes created before a given time has been completed.
 
-The user makes the request with the NodePool's ``due-before`` annotation. That annotation stays, but an
-Event expires after an hour, so the ``renewed-before`` annotation records which request has been
-reported. The Event is created before that annotation is written. It is named after the request, so a
-repeated sync does not create a second Event.
+The user makes the request with the NodePool's ``due-before`` annotation, which is not removed afterwards.
+An Event reports the completion. Events expire after an hour, so the ``renewed-before`` annotation records
+that the request has been reported.
+
+The Event is created before ``renewed-before`` is written. The Event's name is derived from the requested
+time, so a repeated sync does not create a second Event.
 """
 
 from __future__ import annotations
@@ -20,10 +22,11 @@ from hooks.rotation.state.lanes import lanes_of
 
 
 def with_request_completed_event(obs: Observation, decision: Decision) -> Decision:
-    """Return ``decision``, with an Event added if the NodePool's ``due-before`` request just completed.
+    """Return ``decision``, with an Event added if all nodes that a user asked to rotate are now replaced.
 
-    The request is complete when no NodeClaim created before that time is left. The returned decision then
-    also sets the ``renewed-before`` annotation, so that the request is reported only once.
+    The user sets the NodePool's ``due-before`` annotation to a time. The request is complete when no
+    NodeClaim created before that time is left. The returned decision then also sets the ``renewed-before``
+    annotation, so that the completion is reported only once.
     """
     pool, due_before = obs.pool, obs.pool.due_before
     if not isinstance(due_before, datetime):

@@ -1,6 +1,7 @@
-"""Reports why a rotation is still waiting for its successor node.
+"""Reports why a rotation is still waiting for its replacement node.
 
-The cause is logged at once. A Warning Event is emitted only when the wait is no longer normal.
+The cause is logged at once. A Warning Event is emitted only if the cause is unusual, or if the wait has
+lasted longer than expected.
 """
 
 from __future__ import annotations
@@ -33,10 +34,11 @@ _NOT_CREATED_HINT: Final = "see the SyncError Events of the NodePool (quota, Lim
 
 
 def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) -> datetime:
-    """Return the time from which a rotation that waits for the reason ``why`` deserves a Warning Event.
+    """Return when to start warning that a rotation is still waiting for its replacement node.
 
-    For most reasons that is ``began``, the start of the attempt. A wait that is normal at first is
-    allowed the expected provisioning time. It gets at most half of ``readyTimeout``, so that an
+    ``why`` is the cause of the wait. For most causes the result is ``began``, the start of the attempt.
+    Some causes are normal at first, such as a node that is still starting. For those, the warning is
+    delayed by the expected provisioning time. The delay is at most half of ``readyTimeout``, so that an
     administrator can act before the attempt fails.
     """
     awaits_handover = why is Reason.DRAIN_CANNOT_END and rotation.awaits_handover
@@ -49,10 +51,11 @@ def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) 
 def report_surge_wait(
     rotation: GovernedRotation, why: Reason, detail: str, began: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
-    """Return the log lines and Events that explain why the rotation is still waiting for its successor node.
+    """Return the log lines and Events that explain why a rotation is still waiting for its new node.
 
-    The line is logged when the cause changes. A Warning Event is emitted once for each reason and
-    attempt, and only after the wait has become unusual. ``began`` is the start of the attempt.
+    A line is logged whenever the cause (``why``) changes. A Warning Event is emitted once for each cause in
+    each rotation attempt. For a cause that is normal at first, the Event is delayed. ``began`` is the start
+    of the attempt.
     """
     claim, now, pod = replace(rotation.claim, started_at=began), rotation.now, rotation.view.pod
     warning = why in names.EVENTS and now >= warning_starts_at(rotation, why, began)
@@ -84,10 +87,10 @@ def report_surge_wait(
 
 
 def _is_still_unscheduled(rotation: GovernedRotation, pod: Pod) -> bool:
-    """Return whether the placeholder Pod is still unscheduled according to the API server.
+    """Return whether the placeholder Pod (which reserves capacity on the new node) is still unscheduled.
 
-    This keeps a stale hook request from causing a warning about a rotation that has gone well. If the API
-    server does not respond, the Pod from the request is used.
+    ``pod`` comes from Metacontroller's request, which may be stale. The Pod is read again from the API
+    server, to avoid a warning about a rotation that has gone well. If the read fails, ``pod`` is used.
     """
     current_pod: Pod | None = pod
     with suppress(ReadError):

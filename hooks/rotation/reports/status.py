@@ -1,8 +1,10 @@
 """Computes the status of a RotationPolicy: its NodePools, its maintenance windows and its Ready condition.
 
 The status depends only on RotationPolicies and NodePools, so Metacontroller does not have to send every
-NodeClaim on each change. No rotation decision depends on the status. The passing of time changes the
-status only when a window or an exclusion begins or ends, or when a freeze ends.
+NodeClaim on each change. No rotation decision depends on the status.
+
+The passing of time changes the status only when a maintenance window or one of the policy's ``exclusions``
+begins or ends, or when a NodePool's ``freeze`` (a user's pause) ends.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Reports a drain that takes too long or can never finish: which Pods block it, and how far Karpenter is.
+"""Reports a drain that takes too long or can never finish, with the blocking Pods and Karpenter's progress.
 
-This module reads the Pods, the PodDisruptionBudgets and the NodeClaim from the API server. The reads
-serve only the report, so a read that gets no response never fails the sync. The report of a stuck drain
-says what could not be read. :mod:`hooks.rotation.checks.drain_blockers` decides which Pods are blocking.
+This module reads the Pods, the PodDisruptionBudgets and the NodeClaim from the API server. The reads serve
+only the report, so a read that gets no response never fails the sync. Instead, the report of a stuck drain
+names the reads that failed. :mod:`hooks.rotation.checks.drain_blockers` decides which Pods are blocking.
 """
 
 from __future__ import annotations
@@ -74,7 +74,8 @@ def _report_endless_drain(
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return a log line and an Event if the draining Node has Pods that can never be evicted.
 
-    The checks before the delete look for such Pods, so the cause must have appeared after the delete.
+    noderotation looks for such Pods before it deletes a NodeClaim. This report covers a cause that appeared
+    after the drain began. Both tuples are empty if there are no such Pods.
     """
     reader, claim = rotation.reader.briefly(), rotation.claim
     pods = _read_or_none(lambda: reader.pods_on(claim.node_name)) or ()

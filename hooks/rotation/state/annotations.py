@@ -23,8 +23,8 @@ _DELETE_DECISION_KEYS: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, 
 def record_rotation_start(pool: Pool, claim: Claim, mode: Mode, now: datetime) -> Changes:
     """Return the NodePool annotations that record the start of the rotation of ``claim``.
 
-    If ``mode`` does not wait for a replacement node, the annotations also record the decision to delete
-    the NodeClaim.
+    In every ``mode`` except ``SURGE``, the rotation does not wait for a replacement node. The annotations
+    then also record the decision to delete ``claim``.
     """
     changes = clear_rotation(pool) | {
         names.ACTIVE_ROTATION: claim.name,
@@ -40,10 +40,10 @@ def record_rotation_start(pool: Pool, claim: Claim, mode: Mode, now: datetime) -
 
 
 def reserve_workloads(pool: Pool, workloads: frozenset[str]) -> Changes:
-    """Return the NodePool annotation change that reserves ``workloads`` for the current rotation.
+    """Return the NodePool annotation change that keeps other rotations from disrupting ``workloads``.
 
-    Other rotations do not disrupt a reserved workload. The result is empty if all the workloads are
-    already reserved.
+    ``workloads`` are hashes of the controllers and PodDisruptionBudgets of the old node's Pods. They are
+    added to those that the current rotation has already recorded. The result is empty if none is new.
     """
     recorded = pool.workloads if pool.anchor is not None else frozenset()
     return (
@@ -54,9 +54,12 @@ def reserve_workloads(pool: Pool, workloads: frozenset[str]) -> Changes:
 def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) -> Changes:
     """Return the NodePool annotations to write after a successful rotation.
 
-    They clear the rotation's state and record the time, which starts the cooldown. The rotation's
-    workloads are kept in ``last-workloads`` only if later start checks need them: if the policy has a
-    cooldown, or may delete a node before its replacement is ready.
+    They clear the rotation's state and record the time, which starts the cooldown (the pause before the
+    next rotation).
+
+    The ``last-workloads`` annotation remembers which workloads had Pods on the old node, so that later
+    rotations can wait for them. It is filled only if the policy has a cooldown, or may delete a node before
+    its replacement is ready.
     """
     changes = clear_rotation(pool) | {names.LAST_ROTATION_AT: format_timestamp(now)}
     still_needed = policy is not None and (
@@ -69,11 +72,13 @@ def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) ->
 
 
 def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime) -> Changes:
-    """Return the NodePool annotation changes that remove state which finished rotations no longer need.
+    """Return the NodePool annotation changes that remove obsolete state of finished rotations.
 
-    Only idle lanes (slots for concurrent rotations) are cleaned up. The returned keys already have each
-    lane's prefix. The first lane keeps ``last-rotation-at``, and takes over the latest such time that is
-    removed from another lane.
+    Each of a NodePool's concurrent rotations stores its state in a numbered slot, called a lane. Only lanes
+    without a rotation in progress are cleaned up. The returned keys already have each lane's prefix.
+
+    Lane 1 always keeps its ``last-rotation-at`` annotation. If a later time is removed from another lane,
+    lane 1 gets that time, so the NodePool still shows when it was last rotated.
     """
     changes: Changes = {}
     end_times = []
@@ -98,10 +103,10 @@ def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime
 
 
 def with_lane_keys(lane: Pool, changes: Mapping[str, str | None]) -> Changes:
-    """Return ``changes`` with each annotation key replaced by the key that this lane uses on the NodePool.
+    """Return ``changes`` with the annotation keys renamed to those of one concurrent rotation, ``lane``.
 
-    A lane is one of a NodePool's concurrent rotations. Lane N, from 2 on, stores its state under the
-    prefix ``lane-N.noderotation.io/``.
+    A NodePool's concurrent rotations use numbered slots, called lanes, so that they do not overwrite each
+    other's state. Lane 1 uses the plain keys. Any other lane N uses the prefix ``lane-N.noderotation.io/``.
     """
     return {names.lane_key(lane.lane, key): value for key, value in changes.items()}
 
@@ -121,9 +126,11 @@ def merge_lane_changes(updates: Iterable[Mapping[str, str | None]]) -> Changes:
 def record_delete_decision(pool: Pool, started: datetime | None, now: datetime) -> Changes:
     """Return the NodePool annotations that record the decision to delete the NodeClaim being rotated.
 
-    This also restores the record if it was lost. Times that are already recorded are kept. ``started`` is
-    when the rotation began to wait for the replacement node. That wait is recorded only in surge mode,
-    because the other modes do not wait.
+    Callers also use this to restore those annotations if they were lost. Times that are already recorded
+    are kept.
+
+    ``started`` is when the rotation began to wait for the replacement node. The length of that wait is
+    recorded only in ``SURGE`` mode, because the other modes do not wait.
     """
     changes: Changes = {names.ACTIVE_ROTATION_STATE: names.DRAINING}
     if names.DRAINING_AT not in pool.leftovers:
@@ -147,9 +154,9 @@ def clear_rotation(pool: Pool) -> Changes:
 
 
 def record_attempt_end(state: ClaimState | None, now: datetime) -> Changes:
-    """Return the NodeClaim annotation changes that end a rotation attempt and leave it in ``state``.
+    """Return the annotation changes that end a rotation attempt on the old NodeClaim.
 
-    A ``state`` of None removes the ``state`` annotation.
+    The NodeClaim's ``state`` annotation is set to ``state``, or removed if ``state`` is None.
     """
     changes: Changes = {names.STATE: state}
     if state is ClaimState.FAILED:

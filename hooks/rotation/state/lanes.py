@@ -39,9 +39,10 @@ _EMPTY_LANE: Final = {field_name: getattr(Pool(""), field_name) for field_name i
 
 
 def lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Return one view of the NodePool for each lane (slot for a concurrent rotation), by lane number.
+    """Return one ``Pool`` for each lane (slot for a concurrent rotation) of the NodePool, in lane order.
 
-    The first lane is always included. Other lanes are included only if they have any stored state.
+    Each ``Pool`` has the rotation state of its own lane. Lane 1 is always included. Other lanes are
+    included only if they have any stored state.
     """
     if not pool.siblings:
         return (pool,)
@@ -49,14 +50,15 @@ def lanes_of(pool: Pool) -> tuple[Pool, ...]:
 
 
 def active_lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Return one view of the NodePool for each of its rotations that is in progress."""
+    """Return one ``Pool`` for each rotation in progress in the NodePool, with that rotation's state."""
     return tuple(lane for lane in lanes_of(pool) if lane.anchor is not None)
 
 
 def in_lane(pool: Pool, number: int) -> Pool:
-    """Return the NodePool with the rotation state of lane ``number``, one of its concurrent rotations.
+    """Return ``pool`` with the rotation state of lane ``number`` in place of its current rotation state.
 
-    If that lane has no stored state, the rotation state is empty.
+    A lane is a numbered slot for one of the NodePool's concurrent rotations. If that lane has no stored
+    state, the rotation state in the result is empty.
     """
     if number == pool.lane:
         return pool
@@ -66,9 +68,10 @@ def in_lane(pool: Pool, number: int) -> Pool:
 
 
 def lane_of(pool: Pool | None, claim: str) -> Pool | None:
-    """Return the NodePool with the state of the rotation that is replacing the NodeClaim named ``claim``.
+    """Return ``pool`` with the state of the rotation that is replacing the NodeClaim named ``claim``.
 
-    Return ``pool`` unchanged if it is None or if none of its lanes is rotating that NodeClaim.
+    A NodePool can run several rotations at once, but a ``Pool`` shows the state of only one. Return
+    ``pool`` unchanged if it is None or if none of its rotations is replacing that NodeClaim.
     """
     if pool is None:
         return None
@@ -96,10 +99,11 @@ def other_claims_awaiting_successor(obs: Observation) -> list[Claim]:
 
 
 def lanes_to_sync(obs: Observation) -> list[Observation]:
-    """Return one observation for each lane (concurrent rotation) that this sync processes, in order.
+    """Return a copy of the sync's inputs for each rotation to process, in the order of processing.
 
-    The lanes with a rotation in progress come first, beginning with those that are about to delete their
-    old node. If the policy allows another rotation, the free lane that has been idle longest comes last.
+    Each copy has the state of one lane (a slot for one of the NodePool's concurrent rotations). Rotations
+    in progress come first, beginning with those that are about to delete their old node. If the policy
+    allows another rotation, one free lane is added at the end: the lane that has been idle longest.
     """
     pool = obs.pool
     policy = resolve_governance(obs.policies, pool.labels).policy
@@ -118,18 +122,22 @@ def lanes_to_sync(obs: Observation) -> list[Observation]:
 
 
 def _is_ready_to_delete(obs: Observation, lane: Pool) -> bool:
-    """Return whether a rotation has decided to delete its old node and still has its placeholder Pod."""
+    """Return whether the rotation in ``lane`` is about to delete its old node.
+
+    That is the case if the decision to delete is recorded, and the placeholder Pod that reserves capacity
+    on the new node exists and is not terminating.
+    """
     name = placeholder_name_for(lane.anchor or "")
     return lane.delete_decided and any(p.name == name and not p.deleting for p in obs.placeholders)
 
 
 def must_end_sync(turn: Observation, decision: Decision) -> bool:
-    """Return whether the sync must end after this decision, leaving other rotations to the next sync.
+    """Return whether the sync must end after ``decision``, leaving other rotations to the next sync.
 
-    That is the case if the decision deletes the old node while the placeholder Pod still reserves
-    capacity on the new node. Metacontroller deletes the placeholder Pod only after it receives the hook
-    response. Pods that are evicted before then find no capacity, preempt the placeholder Pod of any
-    rotation, and make Karpenter provision an extra node.
+    That is the case if ``decision`` deletes the old node while a placeholder Pod still reserves capacity on
+    the new node. Metacontroller deletes that Pod only after it receives the hook response, so the response
+    must not be delayed. Otherwise the evicted Pods would find no capacity. They would preempt the
+    placeholder Pod of any rotation, and Karpenter would provision an extra node.
     """
     return _is_ready_to_delete(turn, turn.pool) and any(
         isinstance(write, DeleteRotatedClaim) for write in decision.writes

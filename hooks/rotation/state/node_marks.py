@@ -28,9 +28,10 @@ class NodeChange:
 
 
 def marked_for(node: Node, claim: str) -> bool:
-    """Return whether the Node is marked as part of the rotation of the NodeClaim named ``claim``.
+    """Return whether the Node is annotated or labelled as part of the rotation of NodeClaim ``claim``.
 
-    The ``surge-for`` annotation decides. The label of the same name is used if the annotation is missing.
+    The Node's ``surge-for`` annotation is compared with ``claim``. If the annotation is missing, the
+    ``surge-for`` label is compared instead.
     """
     if node.surge_for is not None:
         return node.surge_for == claim

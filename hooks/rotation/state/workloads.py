@@ -1,14 +1,14 @@
 """Prevents two rotations from disrupting the same workload at once, even in different NodePools.
 
 A workload is a Pod's controller or a PodDisruptionBudget (PDB). All ReplicaSets of a Deployment count as
-one workload. A rotation reserves the workloads on its old node by listing their hashes in an annotation
-on the NodePool. The reservation lasts until the cooldown after the rotation ends.
+one workload. A rotation reserves the workloads on its old node by listing their hashes in an annotation on
+the NodePool. Other rotations that would disrupt those workloads wait until that rotation and the pause
+after it (the cooldown) have ended.
 
-If two NodePools need the same workload, the node that expires first has priority. A sync cannot see the
-NodeClaims of other NodePools. So when a NodePool's next node is waiting for another NodePool, the sync
-publishes that node's expiry time and workloads in the ``awaited`` annotation. The annotation delays only
-nodes that expire later, so two NodePools never wait for each other. It is ignored once its expiry time
-has passed.
+If nodes of two NodePools share a workload, the node that expires first has priority. A sync cannot see the
+NodeClaims of other NodePools. A NodePool that has to wait therefore publishes its next node's expiry time
+and workloads in its ``awaited`` annotation. The annotation delays only nodes that expire later, so two
+NodePools never wait for each other. The annotation is ignored once the published expiry time has passed.
 """
 
 from __future__ import annotations
@@ -35,10 +35,10 @@ _REVISION_LABELS: Final = ("pod-template-hash", "rollouts-pod-template-hash")
 
 @dataclass(frozen=True, slots=True)
 class WorkloadReservation:
-    """The workloads that one rotation has reserved, so that no other rotation disrupts them.
+    """A record of the workloads whose Pods one rotation moves, so that no other rotation disrupts them.
 
-    ``until`` is None while the rotation is in progress. After the rotation, it is the end of the
-    cooldown.
+    ``until`` is None while the rotation is in progress. Afterwards, ``until`` is the end of the cooldown
+    (the pause after a rotation), during which other rotations still have to wait.
     """
 
     pool: Pool
@@ -46,12 +46,14 @@ class WorkloadReservation:
     until: datetime | None = None
 
     def blocks_deletion_by(self, other: Pool) -> bool:
-        """Return whether this reservation stops the rotation in ``other`` from deleting its old node.
+        """Return whether the rotation ``other`` must wait for this rotation before deleting its old node.
 
-        It does if the reserving rotation is in its cooldown or has decided to delete its node, because
-        its Pods have been evicted or may be at any moment. If neither rotation has decided yet, the one
-        that sorts first by NodePool name and lane number has priority. The caller checks whether the
-        workloads overlap.
+        The caller checks that the two rotations move Pods of the same workload. ``other`` must wait if this
+        rotation has just finished or has decided to delete its old node. In both cases, Pods have been
+        evicted or may be at any moment.
+
+        If neither rotation has decided to delete its node, they are ordered by NodePool name and then by
+        their number within the NodePool (``lane``). The first one has priority.
         """
         has_priority = (self.pool.name, self.pool.lane) < (other.name, other.lane)
         return (
@@ -62,13 +64,16 @@ class WorkloadReservation:
 
     @property
     def message(self) -> str:
-        """A message that explains why another node has to wait for this reservation."""
+        """A message that explains that a node must wait because it shares a workload with this rotation."""
         whose = f"NodeClaim {self.pool.anchor}" if self.until is None else "the node last rotated"
         return f"it shares a workload with {whose} in NodePool {self.pool.name}"
 
 
 def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[str]:
-    """Return short hashes of the controllers and PDBs that would lose a Pod if ``pods`` were evicted."""
+    """Return short hashes that identify the workloads that would lose a Pod if ``pods`` were evicted.
+
+    A workload is a Pod's controller, or a PodDisruptionBudget in ``budgets`` that selects the Pod.
+    """
     workloads: set[str] = set()
     for pod in pods:
         if pod_skip_reason(pod) in {None, PodSkipReason.NODE_PINNED}:
@@ -87,7 +92,10 @@ def _controller(pod: Pod) -> str:
 
 
 def workloads_on(reader: Reader, node: str) -> frozenset[str]:
-    """Return the hashes of the workloads that have Pods on the named Node, read from the API server."""
+    """Return hashes that identify the controllers and PodDisruptionBudgets of the named Node's Pods.
+
+    The Pods and the PodDisruptionBudgets are read from the API server.
+    """
     return workloads_of(reader.pods_on(node), reader.budgets())
 
 
@@ -103,10 +111,11 @@ def other_pools(reader: Reader, own: Pool) -> list[Pool]:
 def reservations_of_others(
     reader: Reader, own: Pool, policies: tuple[Policy | InvalidPolicy, ...], now: datetime
 ) -> tuple[WorkloadReservation, ...]:
-    """Return the workloads that are reserved by all rotations in the cluster except the one in ``own``.
+    """Return the workloads that other rotations are moving or have just moved, one entry per rotation.
 
-    This covers the other concurrent rotations of the same NodePool, and those of other NodePools, which
-    are read from the API server.
+    The rotation in ``own`` must not disrupt these workloads. The result covers the other concurrent
+    rotations of the same NodePool, and the rotations of other NodePools. Those NodePools are read from the
+    API server.
     """
     lanes = (lane for pool in other_pools(reader, own) for lane in lanes_of(pool))
     return reservations_of(reader, (*own.siblings, *lanes), policies, now)
@@ -118,7 +127,11 @@ def reservations_of(
     policies: tuple[Policy | InvalidPolicy, ...],
     now: datetime,
 ) -> tuple[WorkloadReservation, ...]:
-    """Return the workload reservation of each rotation in ``lanes`` that is in progress or in cooldown."""
+    """Return the workloads that the given rotations are moving or have just moved, one entry per rotation.
+
+    Each ``Pool`` in ``lanes`` has the state of one rotation. A finished rotation is included until its
+    cooldown (the policy's pause after a rotation) ends.
+    """
     reservations = []
     for pool in lanes:
         if pool.anchor is not None:
@@ -146,7 +159,11 @@ def _read_claim_workloads(reader: Reader, anchor: str) -> frozenset[str]:
 
 
 def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime | None:
-    """Return the end of the cooldown after the last rotation, or None if no cooldown is in effect."""
+    """Return when the pause after the NodePool's last rotation (the cooldown) ends.
+
+    Until then, other rotations must not disrupt the workloads that the rotation moved. Return None if no
+    cooldown is in effect.
+    """
     if policy is None or not isinstance(pool.last_rotation_at, datetime):
         return None
     until = add_clamped(pool.last_rotation_at, policy.cooldown_after)
@@ -156,16 +173,20 @@ def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime
 def find_overlapping_reservation(
     reservations: Iterable[WorkloadReservation], workloads: frozenset[str]
 ) -> WorkloadReservation | None:
-    """Return the first reservation that includes any of ``workloads``, or None if there is none."""
+    """Return the record of the first rotation that is moving, or has just moved, any of ``workloads``.
+
+    Return None if no entry in ``reservations`` includes any of ``workloads``.
+    """
     return next(
         (reservation for reservation in reservations if reservation.workloads & workloads), None
     )
 
 
 def awaited_annotation_for(claim: Claim, workloads: frozenset[str]) -> str | None:
-    """Return the ``awaited`` annotation value, which asks other NodePools to let this NodeClaim go first.
+    """Return the value of the NodePool's ``awaited`` annotation, which requests priority for ``claim``.
 
-    The value has the NodeClaim's expiry time and the hashes of its workloads. Return None if the
+    Other NodePools read the annotation, and postpone nodes that share a workload with ``claim`` and expire
+    later. The value has the NodeClaim's expiry time and the hashes in ``workloads``. Return None if the
     NodeClaim never expires, because it can wait indefinitely.
     """
     expiry = deadline(claim)
@@ -175,10 +196,10 @@ def awaited_annotation_for(claim: Claim, workloads: frozenset[str]) -> str | Non
 def find_pool_with_priority(
     others: Iterable[Pool], claim: Claim, workloads: frozenset[str], now: datetime
 ) -> Pool | None:
-    """Return a NodePool whose node has priority over ``claim`` for one of ``workloads``, or None.
+    """Return a NodePool in ``others`` that must rotate a node before ``claim`` is rotated, or None.
 
-    A node has priority if it is waiting for that workload, expires before ``claim``, and has not expired
-    yet.
+    Each NodePool publishes the node that it is waiting to rotate in its ``awaited`` annotation. That node
+    has priority if it runs any of ``workloads``, expires before ``claim``, and has not expired yet.
     """
     own_expiry = deadline(claim)
     for pool in others:
