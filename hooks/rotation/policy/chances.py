@@ -1,9 +1,9 @@
-"""Counts the chances to start a rotation between two times, taking the policy's exclusions into account.
+"""Counts the maintenance windows in which a rotation can start between two times.
 
-An exclusion is a period in which no rotation may start. A chance is one opening of the maintenance
-windows that has at least a minute outside all exclusions. An opening that lasts for weeks counts as one
-chance a day. If the windows never close, the time outside exclusions is divided by the maximum duration
-of one rotation.
+Each such window is called a chance. A window counts only if it is open for at least a minute outside
+the policy's exclusions (periods in which no rotation may start). A window that stays open for weeks
+counts as one chance a day. If the windows never close, the count is the time outside exclusions divided
+by the maximum duration of one rotation.
 
 This module only counts. :mod:`.due` and :mod:`.findings` decide what to do when a node has fewer
 chances than ``minRotationChances``.
@@ -43,10 +43,10 @@ MIN_OPEN_TIME: Final = timedelta(minutes=1)
 
 @dataclass(frozen=True, slots=True)
 class Chances:
-    """The maintenance windows in which a rotation can start, for a policy whose windows open and close.
+    """A timeline of the maintenance windows in which a rotation can start, used to count those windows.
 
-    Each such window is one chance. The two tuples are sorted by time and have one entry for each
-    chance.
+    Each such window is one "chance" to rotate a node. ``usable_from`` and ``ends`` are sorted by time
+    and have one entry for each window. The timeline is meaningless if the policy's windows never close.
     """
 
     usable_from: tuple[datetime, ...]
@@ -63,10 +63,10 @@ class Chances:
         return max(0, self.count_usable_by(until) - self.count_ended_by(after))
 
     def count_usable_by(self, until: datetime) -> int:
-        """Return the number of windows that have been open for at least a minute by ``until``.
+        """Return the number of maintenance windows that have been open for at least a minute by ``until``.
 
-        If two NodeClaims get the same number for their latest start times, they share the same last
-        window.
+        The number also identifies the last of those windows. Callers use it to group the NodeClaims
+        that have the same last window in which to start rotating.
         """
         return bisect_right(self.usable_from, until)
 
@@ -75,9 +75,10 @@ class Chances:
         return bisect_right(self.ends, at)
 
     def at_most_left_from(self, until: datetime, wanted: int) -> datetime | None:
-        """Return the time from which at most ``wanted`` windows remain before ``until``.
+        """Return the time at which only ``wanted`` maintenance windows are left before ``until``.
 
-        Return None if no more than ``wanted`` windows lie before ``until`` in the first place.
+        That is the end of the window just before those last ones. Return None if the timeline has no
+        more than ``wanted`` windows before ``until``.
         """
         index = self.count_usable_by(until) - wanted - 1
         return self.ends[index] if index >= 0 else None
@@ -97,10 +98,11 @@ def chances_between(
 
 
 def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
-    """Return the maintenance windows between two times in which a rotation can start despite exclusions.
+    """Return a timeline of the maintenance windows in which a rotation can start from ``after`` to ``until``.
 
-    The result covers a wider range, from the midnight before ``after`` to at least ``until``. It is
-    meaningful only for a policy whose windows close at some point.
+    Windows that the policy's exclusions (no-rotation periods) block are left out. The timeline covers
+    more than was asked for: it runs from the midnight before ``after`` to at least ``until``. It is
+    meaningless if the policy's windows never close.
     """
     day = _midnight(after)
     horizons = max(1, -(-(until - day) // HORIZON))
@@ -110,10 +112,13 @@ def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
 def last_chances_begin_at(
     policy: Policy, after: datetime, until: datetime, max_duration: timedelta
 ) -> datetime | None:
-    """Return the time from which at most ``minRotationChances`` usable windows remain before ``until``.
+    """Return the time at which only ``minRotationChances`` maintenance windows are left before ``until``.
 
-    Return None if that is already the case at ``after``. If the maintenance windows never close, each
-    ``max_duration`` (the longest that a rotation can take) outside exclusions counts as one window.
+    Return None if no more than that many are left at ``after``. Windows that the policy's exclusions
+    (no-rotation periods) block do not count.
+
+    If the windows never close, the time outside exclusions is divided into slots, and each slot counts
+    as one window. A slot lasts ``max_duration``, the longest that a rotation can take.
     """
     if is_continuous(policy.windows, after):
         return _open_time_runs_short_at(
@@ -155,9 +160,10 @@ def merge_exclusions(exclusions: Exclusions) -> tuple[Occurrence, ...]:
 def _open_time_runs_short_at(
     exclusions: Exclusions, after: datetime, until: datetime, wanted: timedelta
 ) -> datetime | None:
-    """Return the time from which less than ``wanted`` remains before ``until``, not counting exclusions.
+    """Return the moment at which the time left for rotations before ``until`` drops below ``wanted``.
 
-    Return None if that is already the case at ``after``.
+    Time inside ``exclusions`` is not available for rotations, so it does not count. Return None if less
+    than ``wanted`` is already left at ``after``.
     """
     for part in reversed(
         tuple(_subtract_exclusions(Occurrence(after, until), merge_exclusions(exclusions)))
@@ -193,7 +199,11 @@ def _cached_chances(
 
 
 def _usable_from(parts: tuple[Occurrence, ...]) -> datetime | None:
-    """Return the time at which the periods add up to one minute, or None if they are shorter in total."""
+    """Return the time at which a maintenance window has been open long enough for a rotation to start.
+
+    ``parts`` are the periods of one window that the policy's exclusions do not block. The window must
+    be open for one minute in total. Return None if the parts add up to less.
+    """
     missing = MIN_OPEN_TIME
     for part in parts:
         if part.end - part.start >= missing:

@@ -1,8 +1,9 @@
 """Decides when a NodeClaim becomes due for rotation, and in which order due NodeClaims are rotated.
 
-A NodeClaim becomes due some time before it expires, at an explicit ``ageThreshold``, on request, on
-drift, or ahead of an exclusion (a period in which no rotation may start). This module also finds the
-times at which maintenance windows and exclusions begin and end.
+A NodeClaim becomes due when it nears its expiry or reaches the policy's ``ageThreshold``, when a user
+requests its rotation, or when it drifts. It can also become due early, ahead of an exclusion (a period
+in which no rotation may start). This module also finds the times at which maintenance windows and
+exclusions begin and end.
 
 :mod:`hooks.rotation.policy.schedule` computes the durations used here.
 :mod:`hooks.rotation.selection.candidates` checks all other conditions for rotating a NodeClaim.
@@ -37,10 +38,13 @@ OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
 def is_due(policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime) -> bool:
     """Return whether the NodeClaim should be rotated as soon as a rotation is allowed to start.
 
-    A NodeClaim is due strictly after it reaches its age threshold, when a user has requested its
-    rotation, or when it has drifted and the policy rotates drifted nodes. It is also due when an
-    upcoming exclusion leaves it no more than ``minRotationChances`` maintenance windows before it
-    expires.
+    That is true in four cases:
+
+    - The NodeClaim is older than (not exactly at) the age at which the policy rotates nodes.
+    - A user has requested its rotation.
+    - It has drifted, and the policy rotates drifted nodes.
+    - An upcoming exclusion (a period in which no rotation may start) leaves at most
+      ``minRotationChances`` maintenance windows before the NodeClaim expires.
     """
     if is_requested(pool, claim) or (claim.drifted and policy.rotate_drifted):
         return True
@@ -85,9 +89,9 @@ def is_requested(pool: Pool, claim: Claim) -> bool:
 def is_due_only_to_drift(
     policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime
 ) -> bool:
-    """Return whether drift is the only reason why a due NodeClaim needs to be rotated.
+    """Return whether the NodeClaim has drifted and has no other reason, such as its age, to be rotated now.
 
-    Such NodeClaims are rotated after all other due NodeClaims.
+    Such NodeClaims are rotated after all others that need rotation.
     """
     return claim.drifted and not is_due(policy, pool, replace(claim, drifted=False), schedule, now)
 
@@ -137,9 +141,10 @@ def _next_window_boundary(policy: Policy, now: datetime) -> datetime | None:
 
 
 def _due_by_age_at(policy: Policy, claim: Claim, schedule: Schedule) -> datetime | None:
-    """Return the time at which the NodeClaim becomes due by age alone, or None if it never does.
+    """Return the time at which the NodeClaim is old enough to be rotated, or None if it never will be.
 
-    An explicit ``ageThreshold`` also applies to NodeClaims that never expire.
+    If the policy sets ``ageThreshold`` to a duration, that age applies even to NodeClaims that never
+    expire. Otherwise the time is counted back from the NodeClaim's expiry.
     """
     if policy.age_threshold is not None:
         return add_clamped(claim.created, policy.age_threshold)
@@ -150,11 +155,12 @@ def _due_by_age_at(policy: Policy, claim: Claim, schedule: Schedule) -> datetime
 def _due_by_exclusions_at(
     policy: Policy, claim: Claim, schedule: Schedule, now: datetime
 ) -> datetime | None:
-    """Return the time at which the NodeClaim becomes due because an exclusion blocks its later windows.
+    """Return the time from which the NodeClaim needs an early rotation because of a policy exclusion.
 
-    That is when at most ``minRotationChances`` maintenance windows remain while a current or upcoming
-    exclusion has not ended. Return ``now`` if that is already the case, and None if no exclusion makes
-    the NodeClaim due.
+    An exclusion is a period in which no rotation may start, so it can block the last maintenance
+    windows before the NodeClaim expires. The result is the time at which only ``minRotationChances``
+    unblocked windows are left, or ``now`` if that time has passed. Return None if no exclusion is
+    active or still ahead at that time.
     """
     expiry = deadline(claim)
     exclusion = None if expiry is None else _last_exclusion_before(policy, expiry)
@@ -176,14 +182,14 @@ def _due_by_exclusions_at(
 
 
 def _last_exclusion_before(policy: Policy, end: datetime) -> Occurrence | None:
-    """Return the last excluded period that begins before ``end``, or None if there is none."""
+    """Return the policy's last exclusion (no-rotation period) that begins before ``end``, or None."""
     excluded = merge_exclusions(policy.exclusions)
     index = bisect_left(excluded, end, key=lambda span: span.start) - 1
     return excluded[index] if index >= 0 else None
 
 
 def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
-    """Return whether the NodeClaim should be deleted without waiting for a successor node.
+    """Return whether to delete the old NodeClaim without waiting for a replacement node.
 
     That is the case when the policy enables ``surge.forcefulFallback`` and the NodeClaim expires too
     soon for a normal rotation to be sure to finish.
@@ -195,7 +201,12 @@ def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
 
 
 def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:
-    """Return the mode in which the NodeClaim would be rotated now: surge, forceful fallback or recreate."""
+    """Return the method by which the NodeClaim would be replaced if its rotation started now.
+
+    ``SURGE`` provisions the new node before it deletes the old one. ``RECREATE`` deletes the old node
+    first, because the policy asks for that. ``FALLBACK`` also deletes the old node first, because the
+    node expires too soon to wait and the policy enables ``surge.forcefulFallback``.
+    """
     if policy.recreate:
         return Mode.RECREATE
     return Mode.FALLBACK if fallback_applies(policy, claim, now) else Mode.SURGE

@@ -1,9 +1,11 @@
 """Warns when a policy's exclusions leave nodes too few maintenance windows in which to be rotated.
 
 An exclusion is a period in which no rotation may start. Each node should get ``minRotationChances``
-windows between its creation and its expiry. Exclusions are checked separately instead of being counted
-into the time between windows, because one holiday would otherwise make the age threshold negative for
-the whole year.
+windows between its creation and its expiry.
+
+Exclusions get this separate check because the age at which nodes are rotated ignores them. That age is
+derived from the longest time between two windows. If exclusions counted toward that time, a single
+holiday could make the age negative for the whole year.
 """
 
 from __future__ import annotations
@@ -77,7 +79,12 @@ def exclusion_findings(
 def _existing_lifespans(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule
 ) -> Iterator[_Lifespan]:
-    """Yield the lifespan of each existing NodeClaim that would have enough windows without exclusions."""
+    """Yield the creation and expiry times of the existing NodeClaims, to check them against exclusions.
+
+    An exclusion is a period in which no rotation may start. NodeClaims that are being deleted or never
+    expire are skipped. So are those that expire too early even without exclusions, because they get a
+    different warning.
+    """
     for claim in claims:
         lifetime = duration_or_none(claim.expire_after)
         max_duration = max_rotation_time(policy, claim.termination_grace_period)
@@ -93,7 +100,12 @@ def _existing_lifespans(
 def _future_lifespans(
     policy: Policy, pool: Pool, upcoming: tuple[Occurrence, ...], now: datetime
 ) -> Iterator[_Lifespan]:
-    """Yield the lifespans of hypothetical nodes created now and at the start of each upcoming exclusion."""
+    """Yield the creation and expiry times of hypothetical new nodes, to check them against exclusions.
+
+    ``upcoming`` holds the exclusions, which are periods in which no rotation may start. One node is
+    assumed to be created now, and one at the start of each exclusion in the next 54 weeks. Yield
+    nothing if the NodePool's nodes never expire.
+    """
     lifetime = duration_or_none(pool.expire_after)
     if lifetime is None:
         return
@@ -106,7 +118,7 @@ def _future_lifespans(
 def _count_chances(
     policy: Policy, schedule: Schedule, timeline: Chances, lifespan: _Lifespan
 ) -> int:
-    """Return the number of maintenance windows in which the node's rotation can start and finish in time."""
+    """Return how many maintenance windows let a rotation start early enough to end before expiry."""
     latest_start = add_clamped(lifespan.end, -lifespan.max_duration)
     if schedule.continuous:
         return (

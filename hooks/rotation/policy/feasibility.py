@@ -26,7 +26,7 @@ _RESOURCES_OF_EVERY_NODE: Final = frozenset({"cpu", "memory"})
 
 
 def fatal_findings_of_policy(policy: Policy) -> Iterator[Finding]:
-    """Yield a fatal finding for each setting that makes the RotationPolicy unusable for any NodePool."""
+    """Yield an error for each setting that keeps the RotationPolicy from rotating nodes in any NodePool."""
     yield from _check_windows_open(policy)
     if policy.chances < 1:
         yield fatal(
@@ -44,7 +44,7 @@ def fatal_findings_of_policy(policy: Policy) -> Iterator[Finding]:
 
 
 def _check_windows_open(policy: Policy) -> Iterator[Finding]:
-    """Yield a fatal finding if the policy has no maintenance windows, or has a window without any days."""
+    """Yield a fatal error if the policy has no maintenance windows, or has a window with no weekdays."""
     without_days = [index for index, window in enumerate(policy.windows) if not window.days]
     if policy.windows and not without_days:
         return
@@ -60,11 +60,11 @@ def _check_windows_open(policy: Policy) -> Iterator[Finding]:
 
 
 def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> Iterator[Finding]:
-    """Yield a fatal finding if the NodePool's nodes expire too early to be rotated under the policy.
+    """Yield a fatal error if the NodePool's nodes expire too early to be rotated under the policy.
 
-    That is the case when the derived age threshold is not positive, or when an explicit
-    ``ageThreshold`` guarantees no maintenance window before expiry. The policy must already have passed
-    :func:`fatal_findings_of_policy`.
+    With ``ageThreshold: auto``, that is the case when the computed rotation age is zero or negative.
+    With a fixed ``ageThreshold``, it is the case when no maintenance window is guaranteed between that
+    age and expiry. Call this only if :func:`fatal_findings_of_policy` found no error.
     """
     lifetime, age = schedule.expire_after, schedule.age_threshold
     if lifetime is None or age is None:
@@ -169,10 +169,11 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
 
 
 def _recommended_expire_after(policy: Policy, schedule: Schedule) -> timedelta | None:
-    """Return the ``expireAfter`` that allows an age threshold as long as the time between two windows.
+    """Return the ``expireAfter`` to recommend in the warning that nodes are rotated too young.
 
-    Return None if the policy has an explicit ``ageThreshold`` and the NodePool's ``expireAfter`` needs
-    no change.
+    With that value, a node can live for the whole time between two maintenance windows before it needs
+    rotation. Return None if the policy sets a fixed ``ageThreshold`` and the NodePool's ``expireAfter``
+    is already long enough.
     """
     lifetime = schedule.expire_after
     needed = schedule.window_lead + schedule.max_rotation_time + schedule.period
@@ -183,8 +184,9 @@ def _recommended_expire_after(policy: Policy, schedule: Schedule) -> timedelta |
 def low_age_threshold_warning(
     policy: Policy, age: timedelta, period: timedelta, expire_after: timedelta | None = None
 ) -> Finding:
-    """Return the warning that nodes become due at an age shorter than the time between two windows.
+    """Build the warning that the policy rotates nodes too young, and therefore very often.
 
+    The warning applies when ``age``, at which nodes become due for rotation, is less than ``period``.
     ``period`` is the longest time from one maintenance window's opening to the next. ``expire_after``
     is the value to recommend for the NodePool, or None to recommend none.
     """
@@ -205,10 +207,10 @@ def low_age_threshold_warning(
 
 
 def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | None:
-    """Return a warning if the NodeClaim's own ``expireAfter`` leaves it too few maintenance windows.
+    """Return a warning if the NodeClaim expires too early to get enough maintenance windows, or else None.
 
-    The NodeClaim must live long enough for ``minRotationChances`` windows. With an explicit
-    ``ageThreshold``, it must also get one window after reaching that age. Return None if it does.
+    The NodeClaim's own ``expireAfter`` must be long enough for ``minRotationChances`` windows. If the
+    policy sets a fixed ``ageThreshold``, there must also be one window between that age and expiry.
     """
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or not has_short_lead(policy, schedule, claim):
@@ -246,7 +248,11 @@ def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
 
 
 def _required_lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta:
-    """Return the time that the NodeClaim needs for ``minRotationChances`` windows plus one rotation."""
+    """Return how long before the NodeClaim expires the attempts to rotate it must begin.
+
+    That is the time in which ``minRotationChances`` maintenance windows are sure to open, plus the
+    longest that one rotation can take.
+    """
     return schedule.window_lead + max_rotation_time(policy, claim.termination_grace_period)
 
 
@@ -265,7 +271,11 @@ def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -
 def _non_positive_age_message(
     policy: Policy, pool: Pool, schedule: Schedule, lifetime: timedelta, age: timedelta
 ) -> str:
-    """Return the message for an ``expireAfter`` that is too short to derive a positive age threshold."""
+    """Return the error message for a NodePool whose ``expireAfter`` is too short for the policy.
+
+    The age at which nodes are rotated is computed back from ``lifetime``, the ``expireAfter``. This
+    message is for the case in which the result, ``age``, is zero or negative.
+    """
     period, count = schedule.period, policy.chances
     needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
     advice = [f"raise expireAfter of NodePool {pool.name} above {needed}"]
@@ -284,7 +294,11 @@ def _non_positive_age_message(
 
 
 def _lower_age_advice(schedule: Schedule, lifetime: timedelta, count: int) -> str:
-    """Return advice on which setting to change so that each node is guaranteed ``count`` windows."""
+    """Return advice for the user when ``ageThreshold`` leaves nodes fewer than ``count`` maintenance windows.
+
+    The advice is to lower ``ageThreshold``. If no positive value is low enough, it is to raise
+    ``expireAfter`` (currently ``lifetime``) or to add windows.
+    """
     highest = lifetime - schedule.max_rotation_time - count * schedule.period
     if highest > ZERO:
         return (
@@ -295,10 +309,12 @@ def _lower_age_advice(schedule: Schedule, lifetime: timedelta, count: int) -> st
 
 
 def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
-    """Return a phrase that names what exceeds EKS Auto Mode's maximum node lifetime, or "" if nothing does.
+    """Return text for a warning that nodes may live longer than the 21 days that EKS Auto Mode allows.
 
-    The NodePool's template is reported first. Existing NodeClaims, which keep the values that they were
-    created with, are named only if the template is within the maximum.
+    The lifetime is ``expireAfter`` plus ``terminationGracePeriod``. The text names the NodePool's
+    template if its lifetime is too long. Otherwise it names the existing NodeClaims with too long a
+    lifetime, since they keep the values that they were created with. Return "" if there are none, or if
+    the NodePool does not use Auto Mode.
     """
     if not pool.auto_mode:
         return ""

@@ -30,11 +30,11 @@ __all__ = ["fatal_findings", "findings", "policy_findings", "short_lead"]
 def findings(
     policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> tuple[Finding, ...]:
-    """Return all problems with the settings of a NodePool and its RotationPolicy, sorted by code.
+    """Return all problems with the settings of a NodePool and its RotationPolicy, sorted by problem code.
 
-    There is at most one finding for each :class:`Code`. If a finding is fatal, the warnings that would
-    follow from it are omitted because they would hide the cause. Warnings about individual NodeClaims
-    that expire too early are not included: :func:`short_lead` returns those.
+    Each :class:`Code` appears at most once. If a problem is fatal (it keeps rotations from starting),
+    the warnings that would follow from it are omitted because they would hide the cause. Warnings about
+    individual NodeClaims that expire too early come from :func:`short_lead` instead.
     """
     fatal = fatal_findings(policy, pool, schedule)
     result = [*fatal, *warnings_of_policy(policy), *warnings_of_pool(policy, pool, claims)]
@@ -55,7 +55,10 @@ def fatal_findings(policy: Policy, pool: Pool, schedule: Schedule) -> tuple[Find
 
 
 def policy_findings(policy: Policy | InvalidPolicy, now: datetime) -> tuple[Finding, ...]:
-    """Return the problems that can be found in a RotationPolicy alone, for one that governs no NodePool."""
+    """Return the problems with a RotationPolicy's own settings, without looking at any NodePool.
+
+    These checks therefore also work for a policy that applies to no NodePool.
+    """
     if isinstance(policy, InvalidPolicy):
         return policy.problems
     fatal = tuple(fatal_findings_of_policy(policy))

@@ -1,8 +1,11 @@
-"""Computes when a NodePool's nodes become due, how many windows each gets, and how many fit in a window.
+"""Computes the timing of a NodePool's rotations from its policy and maintenance windows.
 
-docs/sizing.md explains the formulas, and :mod:`hooks.rotation.policy.findings` checks the results. Two
-durations of a rotation are used. The maximum duration makes sure that a rotation ends before the node
-expires. The expected duration is used only to estimate throughput.
+The results include the age at which a node is rotated, the number of windows that it gets before it
+expires, and the number of rotations that fit in one window. docs/sizing.md explains the formulas, and
+:mod:`hooks.rotation.policy.findings` checks the results.
+
+The formulas use two durations of a rotation. The maximum duration makes sure that a rotation ends
+before the node expires. The expected duration is used only to estimate throughput.
 """
 
 from __future__ import annotations
@@ -198,9 +201,10 @@ def _guaranteed_windows(
     max_duration: timedelta,
     period: timedelta,
 ) -> int | None:
-    """Return the number of maintenance windows that a node is guaranteed between becoming due and expiring.
+    """Return how many maintenance windows a node is sure to get between the age ``threshold`` and its expiry.
 
-    Return None if nodes never expire or no window ever opens.
+    A window counts only if it leaves ``max_duration`` for the rotation. ``period`` is the longest time
+    from one window's opening to the next. Return None if nodes never expire or no window ever opens.
     """
     if expire_after is None or threshold is None or period <= ZERO:
         return None

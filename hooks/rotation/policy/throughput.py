@@ -1,9 +1,9 @@
 """Warns when the maintenance windows are too short or too rare to rotate all of a NodePool's nodes in time.
 
-There are three checks: nodes become due faster than they can be rotated, many nodes become due
-together, and windows lie too close to each other. The checks only warn, and never change the age at
-which nodes become due. :mod:`hooks.rotation.policy.feasibility` has the checks that concern a single
-node.
+There are three warnings: nodes need rotation faster than they can be rotated, too many nodes expire at
+about the same time, and a rotation would run from one window into the next. The checks only warn, and
+never change the age at which nodes are rotated. :mod:`hooks.rotation.policy.feasibility` has the checks
+that concern a single node.
 """
 
 from __future__ import annotations
@@ -55,7 +55,8 @@ def throughput_findings(
 ) -> Iterator[Finding]:
     """Yield warnings if the maintenance windows cannot fit the rotations of all the NodePool's nodes.
 
-    Call this only for a NodePool whose settings have no fatal finding.
+    Call this only if the settings of the NodePool and its policy have no error that blocks all
+    rotations.
     """
     yield from _check_average_rate(pool, claims, schedule)
     yield from _check_burst(policy, claims, schedule, now)
@@ -65,10 +66,10 @@ def throughput_findings(
 def _check_average_rate(
     pool: Pool, claims: tuple[Claim, ...], schedule: Schedule
 ) -> Iterator[Finding]:
-    """Yield a warning if, on average, more nodes become due between two windows than one window can rotate.
+    """Yield a warning if, on average, nodes need rotation faster than the maintenance windows allow.
 
-    The number of nodes that become due is the node count, times the time between windows, divided by
-    the age threshold.
+    Each window must fit the nodes that reached their rotation age since the previous window. Their
+    number is estimated as: node count * time between windows / rotation age.
     """
     count = sum(not claim.deleting for claim in claims)
     if not claims:
@@ -90,9 +91,10 @@ def _check_average_rate(
 def _check_burst(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """Yield a warning if more NodeClaims expire at about the same time than their windows can rotate.
+    """Yield a warning if so many NodeClaims expire close together that some cannot be rotated in time.
 
-    NodeClaims are grouped by the last maintenance window in which their rotation can start.
+    NodeClaims are grouped by the last maintenance window in which their rotation can start. Each group
+    is compared with the number of rotations that fit in the windows available to it.
     """
     claim_times = _upcoming_claim_times(policy, claims, schedule, now)
     if schedule.continuous:
@@ -134,11 +136,11 @@ def _check_burst(
 def _check_burst_always_open(
     claim_times: list[_ClaimTimes], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """Yield a warning if NodeClaims would expire before their turn although the windows are always open.
+    """Yield a warning if NodeClaims would expire while they wait for other rotations to finish.
 
-    The rotations are simulated in order, each in the next free lane (concurrent rotation). Counting
-    starts per window would say nothing here: the capacity is given per day, but nodes become due only
-    minutes before they must start.
+    This check is for a policy whose maintenance windows never close. It simulates the rotations in
+    order, running as many at once as the policy allows. Comparing with the number of rotations that fit
+    in a day would miss the problem, because under such a policy each rotation can wait only minutes.
     """
     lane_free_at, late = [now] * schedule.lanes, 0
     for entry in claim_times:
@@ -176,10 +178,11 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
 def _upcoming_claim_times(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> list[_ClaimTimes]:
-    """Return the expiry, due and latest start times of the NodeClaims that must start within 54 weeks.
+    """Return the rotation timing of each NodeClaim that must start rotating within the next 54 weeks.
 
-    The result is in rotation order. NodeClaims whose latest start lies further ahead can wait, and are
-    omitted.
+    Each entry says when the NodeClaim expires, when it becomes due for rotation, and when its rotation
+    must start at the latest. The list is sorted by expiry. NodeClaims that are being deleted, or whose
+    latest start has already passed, are omitted.
     """
     claim_times = []
     for claim in sorted(claims, key=order_key):

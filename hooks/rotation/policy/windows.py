@@ -1,11 +1,11 @@
 """Computes when a policy's maintenance windows are open, and how long and how far apart the openings are.
 
-Windows that overlap or touch are merged. Each resulting open period is an occurrence, ``[start, end)``
-in timezone-aware UTC, and belongs to the local day on which it starts. This module handles weekdays,
-midnight, ``24:00`` and daylight saving time. Results are cached by windows and UTC date, so a sync
-spends only microseconds here.
+Windows that overlap or touch are merged. Each resulting open period is called an occurrence, and is a
+range ``[start, end)`` in timezone-aware UTC. A window that crosses midnight belongs to the local
+weekday on which it starts. This module also handles ``24:00`` and daylight saving time. Results are
+cached for each set of windows and UTC date, so repeated calls take only microseconds.
 
-:mod:`hooks.rotation.policy.chances` subtracts the policy's exclusions.
+:mod:`hooks.rotation.policy.chances` subtracts the periods in which the policy forbids rotations.
 :mod:`hooks.rotation.policy.schedule` derives the timing of rotations from the results.
 """
 
@@ -113,10 +113,11 @@ def occurrences(windows: Windows, after: datetime, until: datetime) -> tuple[Occ
 
 
 def split_long_occurrences(timeline: Iterable[Occurrence]) -> Iterator[Occurrence]:
-    """Yield the open periods of the maintenance windows, splitting any longer than eight days into days.
+    """Yield the periods in ``timeline``, splitting each one longer than eight days into one-day periods.
 
-    Windows in several time zones can leave a daily gap in one season and no gap in the other. Without
-    the split, that season would count as one opening, as if nodes had to wait half a year for the next.
+    Each period is one opening of the maintenance windows. Windows in different time zones can join up
+    for months when daylight saving time closes the daily gap between them. Without the split, those
+    months would count as a single opening, as if nodes had to wait half a year for the next.
     """
     for occurrence in timeline:
         start = occurrence.start
@@ -185,9 +186,10 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
 
 @lru_cache(maxsize=256)
 def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ...]:
-    """Return the sorted, merged open periods of the maintenance windows for ``horizons`` times 54 weeks.
+    """Return the periods in which a maintenance window is open, sorted and with overlaps merged.
 
-    ``day`` is the first day, as a date ordinal. Nine more days are included at each end.
+    The result starts at ``day``, a date ordinal, and covers ``horizons`` blocks of 54 weeks. It
+    includes nine extra days at each end, so that a window open at either end is seen in full.
     """
     first = max(day - _MARGIN_DAYS, _FIRST_DAY)
     last = min(day + horizons * _HORIZON_DAYS + _MARGIN_DAYS, _LAST_DAY)

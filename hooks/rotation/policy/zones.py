@@ -47,9 +47,10 @@ def load_zone(name: str) -> ZoneInfo:
 
 
 def fixed_offset_hint(name: str) -> str:
-    """Return a hint if the time zone, such as ``EST``, is easily mistaken for one with daylight saving time.
+    """Return a hint for the user if the time zone ``name`` is easily mistaken for a place's local time.
 
-    Return an empty string for any other time zone.
+    For example, ``EST`` never switches to daylight saving time, so the hint suggests
+    ``America/New_York``. Return an empty string if the name needs no hint.
     """
     if name in _ZONE_SUGGESTIONS:
         suggestion = _ZONE_SUGGESTIONS[name]

@@ -1,4 +1,5 @@
-"""Works out what the successor, the node that replaces a rotated node, must provide for the old node's Pods.
+"""Works out what a replacement node (the "successor") must provide for the Pods of the node being rotated.
 
-This package also builds the placeholder Pod that makes Karpenter provision the successor.
+This package also builds the placeholder Pod. That Pod requests the capacity that those Pods need, which
+makes Karpenter provision the replacement before the old node is drained.
 """

@@ -1,8 +1,8 @@
-"""Chooses the placeholder Pod's node affinity, and renders its affinity rules as manifest fragments.
+"""Builds the affinity rules of the placeholder Pod, which makes Karpenter provision a replacement node.
 
-The node affinity combines the policy's ``matchNodeRequirements``, which makes the successor node
-resemble the old node, with the constraints of the old node's Pods. The policy's requirements are
-relaxed when no such node is available. The Pods' constraints never are.
+The node affinity has two sources. The policy's ``matchNodeRequirements`` lists labels that the new node
+should share with the old node. The old node's Pods add their own scheduling constraints. The policy's
+labels are relaxed when no matching node is available. The Pods' constraints never are.
 """
 
 from __future__ import annotations
@@ -69,7 +69,11 @@ def node_affinity(
 
 
 def _preferred_terms(preferred: tuple[Requirement, ...]) -> list[Manifest]:
-    """Return weighted affinity terms that prefer all the labels together, and then each label by itself."""
+    """Return the preferred node affinity terms for the label requirements in ``preferred``.
+
+    The term with the highest weight asks for all the labels at once. If there are several labels, each
+    also gets its own term with a lower weight, so that a partial match is still preferred.
+    """
     keys = dict.fromkeys(requirement.key for requirement in preferred)
     groups = [tuple(item for item in preferred if item.key == key) for key in keys]
     return [
@@ -107,8 +111,8 @@ def _match_expressions(requirements: tuple[Requirement, ...]) -> Manifest:
 def anti_affinity(terms: Iterable[PodTerm]) -> Manifest:
     """Return the ``podAntiAffinity`` of a Pod manifest, or an empty dict if there are no terms.
 
-    Only the first 100 distinct terms are included. The rest are still checked before the old node is
-    deleted.
+    Only the first 100 distinct terms are included. Omitting the rest is safe, because the new node is
+    checked against all anti-affinity terms before the old node is deleted.
     """
     rendered = [
         _pod_affinity_term(term) for term in islice(dict.fromkeys(terms), _MAX_ANTI_AFFINITY_TERMS)
@@ -143,7 +147,11 @@ _PLATFORM_LABELS: Final = frozenset({names.ARCH_LABEL, names.OS_LABEL})
 
 @dataclass(frozen=True, slots=True)
 class NodeAffinityRules:
-    """The placeholder Pod's node affinity, and the policy's label keys that the affinity does not enforce."""
+    """The required and preferred node labels for the placeholder Pod, which reserves the replacement node.
+
+    ``dropped_keys`` and ``relaxed_keys`` name the labels in the policy's ``matchNodeRequirements`` that
+    these rules do not enforce.
+    """
 
     required: tuple[Requirement, ...]
     preferred: tuple[Requirement, ...]
@@ -156,10 +164,11 @@ class NodeAffinityRules:
 def choose_node_affinity(
     pool: Pool, policy: Policy, claim: Claim, node: Node, pod_requirements: LabelRequirements
 ) -> NodeAffinityRules:
-    """Return the placeholder Pod's node affinity: ``matchNodeRequirements`` plus what the Pods require.
+    """Choose the node labels that the placeholder Pod requires and prefers for the replacement node.
 
-    ``pod_requirements`` holds the label requirements of the old node's Pods. They are always enforced,
-    whereas the policy's keys are relaxed after attempts that got no node.
+    ``pod_requirements`` holds the label requirements of the old node's Pods, which are always enforced.
+    The policy's ``matchNodeRequirements`` adds labels that the new node should share with the old
+    ``node``. Those are relaxed if earlier attempts failed because no new node was available.
     """
     sources = (claim, node.labels, pool.requirements)
     reserved = _reservation_keys(policy, node)
@@ -187,10 +196,11 @@ def choose_node_affinity(
 
 
 def _reservation_keys(policy: Policy, node: Node) -> list[str]:
-    """Return the required label keys to waive because the old node runs in a capacity reservation.
+    """Return the policy's required labels to ignore if the old node uses reserved cloud capacity.
 
-    The old node may occupy the reservation's only slot. If a slot is free, Karpenter uses it without
-    being asked.
+    These are the capacity type and the capacity reservation labels. Requiring them could block the new
+    node, because the old node may occupy the reservation's only slot. If a slot is free, Karpenter uses
+    it without being asked.
     """
     if node.labels.get(names.CAPACITY_TYPE_LABEL) != "reserved":
         return []
@@ -205,10 +215,11 @@ def count_capacity_failures(claim: Claim) -> int:
 
 
 def _keys_to_relax(pool: Pool, keys: list[str], claim: Claim) -> list[str]:
-    """Return those of the required label ``keys`` to relax after attempts in which no new node was available.
+    """Return the label ``keys`` to prefer instead of require, because no matching new node was available.
 
-    After one such attempt, only the capacity type is relaxed. After two, or if relaxing the capacity
-    type would change nothing, all keys except the architecture and OS are relaxed.
+    The result is empty until a rotation attempt has failed for that reason. After one such failure,
+    only the capacity type is returned. After two, or if relaxing the capacity type would change
+    nothing, all keys except the architecture and OS are returned.
     """
     failures = count_capacity_failures(claim)
     if failures < 1:

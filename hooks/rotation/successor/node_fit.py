@@ -1,11 +1,11 @@
 """Checks whether all Pods that must leave the old node could be scheduled on one given node right now.
 
-This reproduces the scheduler's filters for that node, placing the Pods one after another. The check is
-conservative: where the answer depends on the rest of the cluster, the node passes only if it is as
-suitable as a new node.
+This reproduces the scheduler's filters for the given node, placing the Pods one after another. Some
+rules, such as topology spread, also depend on other nodes. For those rules the check is conservative:
+the given node passes only if it is no worse than a newly provisioned node.
 
-Even a new node may leave some Pods Pending, which is reported as a warning by
-:mod:`hooks.rotation.successor.scheduling_warnings`.
+Even a new node may leave some Pods Pending. :mod:`hooks.rotation.successor.scheduling_warnings` warns
+about those Pods.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ from hooks.rotation.successor.taints import first_untolerated_taint
 
 
 class AvoidReason(StrEnum):
-    """The reason why a Node cannot take over the old node's Pods.
+    """The reason why a Node cannot take over the Pods of the node being rotated.
 
-    The values are written to the Node's ``noderotation.io/avoid`` label, which keeps the placeholder
-    Pod off that Node.
+    The value is written to the rejected Node's ``noderotation.io/avoid`` label. That label keeps away
+    the placeholder Pod, which reserves capacity for those Pods.
     """
 
     CANDIDATE = "candidate"
@@ -55,9 +55,9 @@ class AvoidReason(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class FitFailure:
-    """A Pod that could not be scheduled on the proposed successor node, and the reason.
+    """A record of one Pod that does not fit on the proposed replacement node, and the reason.
 
-    ``why`` is the reason as text that follows the Pod's name in a message.
+    ``why`` is the reason as text for a message, such as "needs the CSI driver ebs.csi.aws.com".
     """
 
     pod: Pod
@@ -81,11 +81,13 @@ class Host:
 def first_fit_failure(
     moving_pods: Sequence[Pod], old: Node, host: Host, shortfall: Resources | None = None
 ) -> FitFailure | None:
-    """Return the first Pod from the node ``old`` that would not fit on ``host``, or None if all fit together.
+    """Check that ``moving_pods`` from the node ``old`` all fit on ``host``, the proposed replacement node.
 
-    ``shortfall`` is the amount that the Pods request beyond what a new node of the old type offers.
-    That much may be missing on the host, because it was already reported when the placeholder Pod was
-    sized.
+    Return the first Pod that does not fit, with the reason, or None if all fit together.
+
+    ``shortfall`` is the amount of each resource that ``host`` is allowed to lack. It is what the Pods
+    request beyond the size of a new node of the old instance type. The user was already told about that
+    amount, so it is not a failure.
     """
     host_pods = [
         pod for pod in host.pods if pod.phase not in FINISHED_PHASES and pod.surge_for is None
@@ -107,7 +109,10 @@ def first_fit_failure(
 def _check_taints_and_labels(
     moving_pods: Sequence[Pod], old: Node, host: Node, host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each Pod that is invalid, or that the host's taints or labels rule out."""
+    """Yield a failure for each moving Pod that the taints or labels of the new node, ``host``, rule out.
+
+    Also yield a failure for each Pod that cannot be parsed, including those already on the new node.
+    """
     for pod in (*moving_pods, *host_pods):
         if pod.unreadable:
             yield FitFailure(pod, AvoidReason.UNPREPARED, f"can't be read: {pod.unreadable}")
@@ -128,7 +133,10 @@ def _check_taints_and_labels(
 def _check_pod_slots(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: int
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each Pod beyond the maximum Pod count of the host, allowing ``shortfall`` more."""
+    """Yield a failure for each moving Pod that would exceed the maximum Pod count of the new node, ``host``.
+
+    ``shortfall`` is the number of moving Pods that may find no free slot without causing a failure.
+    """
     slots = (host.allocatable or {}).get(PODS_RESOURCE)
     free = len(moving_pods) if slots is None else max(int(slots) - len(host_pods), 0)
     why = f"finds no Pod slot: {len(moving_pods)} Pods move, {free} of {slots} slots are free"
@@ -138,7 +146,11 @@ def _check_pod_slots(
 def _check_volumes(
     moving_pods: Sequence[Pod], limits: Mapping[str, int | None] | None, host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each volume whose CSI driver is missing on the host or at its attachment limit."""
+    """Yield a failure for each volume of the moving Pods that the new node could not attach.
+
+    Either the node lacks the volume's CSI driver, or the driver is at its attachment limit. ``limits``
+    maps each of the node's drivers to that limit. If ``limits`` is None, nothing is checked.
+    """
     if limits is None:
         return
     attached = {
@@ -157,7 +169,7 @@ def _check_volumes(
 
 
 def _check_host_ports(moving_pods: Sequence[Pod], host_pods: Sequence[Pod]) -> Iterator[FitFailure]:
-    """Yield a failure for each host port that a moving Pod needs and another Pod would already use."""
+    """Yield a failure for each ``hostPort`` of a moving Pod that would already be taken on the new node."""
     return (
         FitFailure(
             pod, AvoidReason.OCCUPIED, f"needs host port {port.port}, which Pod {other.key} has"
@@ -177,10 +189,10 @@ def _ports_conflict(one: HostPort, other: HostPort) -> bool:
 def _check_anti_affinity(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each moving Pod that has an anti-affinity conflict with another Pod on the host.
+    """Yield a failure for each anti-affinity conflict that a moving Pod would have on the new node, ``host``.
 
-    Pods on the same node are also in the same zone, so terms with other topology keys than the hostname
-    count too. Each distinct term is evaluated once, however many Pods have it.
+    Terms with a topology key other than the hostname count too, because Pods on the same node are also
+    in the same zone. Each distinct term is evaluated once, however many Pods have it.
     """
     owners: dict[PodTerm, list[Pod]] = {}
     for pod in (*moving_pods, *host_pods):
@@ -214,7 +226,11 @@ def _check_anti_affinity(
 def _check_affinity_and_spread(
     moving_pods: Sequence[Pod], host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each moving Pod whose per-node affinity or topology spread the host violates."""
+    """Yield a failure for each Pod affinity or topology spread rule that would be broken on the new node.
+
+    Only the rules of ``moving_pods`` with the hostname as their topology key are checked. ``host_pods``
+    are the Pods that already run on the new node.
+    """
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.affinity)}.items():
         if not any(
             term_matches_pod(term, other, doubt=True) for other in (*host_pods, *moving_pods)
@@ -242,10 +258,11 @@ def hostname_terms(terms: Sequence[PodTerm]) -> list[PodTerm]:
 
 
 def term_matches_pod(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
-    """Return whether an affinity or spread term matches the Pod's labels and namespace.
+    """Return whether a Pod affinity or topology spread term matches the Pod's labels and namespace.
 
-    Only the name of the Pod's namespace is known. If the result depends on other labels of the
-    namespace, return ``doubt``.
+    The labels of the Pod's namespace are not available here, except for the label that holds its name.
+    If the term's ``namespaceSelector`` needs any other label, the answer is unknown and the value of
+    ``doubt`` is returned.
     """
     namespace_selector = term.namespace_selector
     if not matches(term.selector, pod.labels):
@@ -265,10 +282,10 @@ def term_matches_pod(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
 def _check_resources(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: Resources
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each resource request of a moving Pod that exceeds what the host has left.
+    """Yield a failure for each resource request of a moving Pod that does not fit on the new node, ``host``.
 
-    The Pods together may exceed the free amount by ``shortfall``, but no single Pod may exceed the free
-    amount.
+    ``shortfall`` is a tolerance: the sum of the Pods' requests may exceed the node's free resources by
+    that much. Each single Pod must still fit without the tolerance.
     """
     zero, used = Fraction(0), total_requests(host_pods)
     free = {

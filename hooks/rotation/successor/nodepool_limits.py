@@ -37,7 +37,7 @@ def exceeded_limits(pool: Pool, requests: Resources) -> tuple[str, ...]:
 
 
 def instance_capacity(claim: Claim) -> Resources:
-    """Return the resources that a node like this NodeClaim's counts toward the NodePool's limits.
+    """Return the amount of each resource that this NodeClaim's instance counts toward ``spec.limits``.
 
     Karpenter counts the capacity of the whole instance, regardless of what Pods request.
     """
@@ -54,11 +54,12 @@ def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
 def limits_blocking_successor(
     obs: Observation, reader: Reader, claim: Claim, *, in_its_place: bool = False
 ) -> tuple[str, ...]:
-    """Return the names of the NodePool's limits that a successor node for ``claim`` would exceed.
+    """Return the names of the NodePool's ``spec.limits`` that a replacement node for ``claim`` would exceed.
 
-    An empty result means that a successor fits. The cloud provider's instance types cannot be listed,
+    An empty result means that a replacement fits. The cloud provider's instance types cannot be listed,
     so only known sizes are tried: the old node's, those of the NodePool's other nodes, and the CPU
-    counts in its template. It is enough that one of them fits both the Pods and the limits.
+    counts in the NodePool's template. One size that holds the Pods and stays within the limits is
+    enough.
 
     Set ``in_its_place`` if the old node is deleted first, which frees its share of the limits. This
     function reads from the API server, but only if the NodePool has limits.
@@ -97,10 +98,11 @@ def limits_blocking_successor(
 def _other_instance_sizes(
     obs: Observation, reader: Reader, old: Claim
 ) -> Iterator[tuple[Resources, Resources]]:
-    """Yield the capacity and allocatable of other instance sizes that the NodePool is known to allow.
+    """Yield (capacity, allocatable) for other instance sizes that could replace the NodeClaim ``old``.
 
-    The sizes are the old node scaled to each CPU count in the NodePool's template, followed by up to
-    ten instance types of the NodePool's other NodeClaims.
+    The first sizes are estimates: the old node's resources, scaled to each CPU count that the
+    NodePool's template names. Then come up to ten instance types that the NodePool's other NodeClaims
+    use.
     """
     capacity, allocatable = instance_capacity(old), old.allocatable or {}
     cpu_requirements = (

@@ -70,11 +70,11 @@ _PAUSE_USER_ID: Final = 65535
 
 @dataclass(frozen=True, slots=True)
 class Placeholder:
-    """The manifest of a placeholder Pod to create, with details for logs and Events on how it was built.
+    """The manifest of a placeholder Pod, which reserves a replacement node, with details for logs and Events.
 
-    ``dropped_keys`` lists the keys of ``matchNodeRequirements`` for which no new node can have the old
-    node's value. ``relaxed_keys`` lists the required keys that are waived because such a node may be
-    unavailable.
+    The policy's ``matchNodeRequirements`` lists labels that the new node should share with the old
+    node. ``dropped_keys`` are the labels left out because no new node can have the old value.
+    ``relaxed_keys`` are the labels no longer required because a matching node may be unavailable.
     """
 
     manifest: Manifest
@@ -87,7 +87,10 @@ class Placeholder:
 
 @dataclass(frozen=True, slots=True)
 class PlaceholderContext:
-    """The cluster state, apart from the old node itself, that is needed to build a placeholder Pod."""
+    """The cluster state needed to build a placeholder Pod, the Pod that reserves a replacement node.
+
+    It covers the nodes to avoid and the DaemonSets. The old node and its Pods are passed separately.
+    """
 
     due_hosts: tuple[str, ...] = ()
     """The hostnames of nodes that the placeholder Pod should avoid, the most important first."""
@@ -97,7 +100,7 @@ class PlaceholderContext:
 
 
 def placeholder_name_for(claim_name: str) -> str:
-    """Return the name of the placeholder Pod for a NodeClaim.
+    """Return the name of the placeholder Pod that reserves a replacement node for the given old NodeClaim.
 
     A name longer than the 253 characters allowed for a DNS subdomain is truncated and ends in a hash.
     """
@@ -211,20 +214,22 @@ def build_placeholder(
 
 
 def _not_used_by_other_rotation(claim: Claim) -> tuple[Requirement, ...]:
-    """Return two alternative node requirements that keep the placeholder Pod off other rotations' nodes.
+    """Return node requirements that keep the placeholder Pod off nodes reserved for other rotations.
 
-    A Node must either have no ``surge-for`` label, or have this NodeClaim's. The order matters, because
-    Karpenter provisions for the first alternative.
+    A reserved Node has a ``surge-for`` label that names the old NodeClaim that it replaces. A Node must
+    meet one of the two requirements: the label is absent, or it names ``claim``. "Absent" comes first,
+    because Karpenter provisions a node for the first alternative.
     """
     own = Requirement(names.SURGE_FOR, "In", (label_value(claim.name),))
     return (Requirement(names.SURGE_FOR, "DoesNotExist"), own)
 
 
 def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozenset[str]) -> bool:
-    """Return whether to enlarge the placeholder Pod so that Karpenter has to provision a new node for it.
+    """Return whether to make Karpenter provision a new node instead of using spare capacity on existing ones.
 
-    That is the case when this attempt has rejected a node other than the old one, and a node as large
-    as the old one is likely to be available.
+    The caller does so by enlarging the requests of the placeholder Pod, which reserves the capacity.
+    Two things must be true. This rotation attempt has already rejected a node other than the old one
+    (``avoided`` holds the reasons). And a node as large as the old one is likely to be available.
     """
     if not avoided - {AvoidReason.CANDIDATE} or exceeded_limits(pool, instance_capacity(claim)):
         return False
@@ -235,19 +240,21 @@ def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozen
 
 
 def _requests_forcing_new_node(claim: Claim, sizing: PlaceholderSize) -> Resources:
-    """Return a CPU request for 90% of what the old node offers after its DaemonSets, or {} if that is zero.
+    """Return a CPU request so large that Karpenter has to provision a new node for the placeholder Pod.
 
-    A Pod cannot ask Karpenter for a new node explicitly. It can only request more than the nodes in use
-    have free.
+    A Pod cannot ask for a new node explicitly. It can only request more than the existing nodes have
+    free. The request is 90% of the CPU that the old node has left after its DaemonSets. Return {} if no
+    CPU is left.
     """
     free = (claim.allocatable or {}).get("cpu", 0) - sizing.daemons.get("cpu", 0)
     return {"cpu": Fraction(floor(free * _NEW_NODE_CPU_SHARE * 1000), 1000)} if free > 0 else {}
 
 
 def _is_limited_by_pod_count(claim: Claim, sizing: PlaceholderSize) -> bool:
-    """Return whether the old node's Pods use a larger share of its Pod limit than of its CPU or memory.
+    """Return whether the old node is closer to its maximum Pod count than to its CPU or memory capacity.
 
-    The result is always False for eight Pods or fewer.
+    If so, a node chosen by CPU and memory alone might allow too few Pods, so the caller prefers the old
+    instance type. The result is False for eight Pods or fewer, which nearly every instance type allows.
     """
     allocatable, count = claim.allocatable or {}, sizing.census.counted
     shares = (
@@ -259,12 +266,15 @@ def _is_limited_by_pod_count(claim: Claim, sizing: PlaceholderSize) -> bool:
 
 
 def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Iterator[PodTerm]:
-    """Yield anti-affinity terms that keep the placeholder Pod off nodes that the moving Pods could not use.
+    """Yield anti-affinity terms that keep the placeholder Pod off nodes that ``moving_pods`` could not use.
 
-    The terms come from the Pods' per-node anti-affinity and topology spread. A spread constraint cannot
-    be copied, because it counts only Pods in its own namespace. It becomes an anti-affinity instead,
-    since a node without any matching Pod satisfies the spread. Terms that match a DaemonSet Pod are
-    omitted, because DaemonSets run on every node.
+    The placeholder Pod reserves capacity for those Pods, so it must follow their anti-affinity and
+    topology spread rules on the hostname key. A spread constraint counts only Pods in its own Pod's
+    namespace, so it cannot be copied to the placeholder Pod. It becomes an anti-affinity term instead,
+    since a node without any matching Pod satisfies the spread.
+
+    Terms that match a DaemonSet Pod among the old node's ``pods`` are omitted, because DaemonSets run
+    on every node.
     """
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
     terms = (

@@ -1,9 +1,9 @@
-"""Computes the placeholder Pod's requests: the capacity that the old node's Pods need on the successor node.
+"""Computes the requests of the placeholder Pod, which reserves capacity for the old node's Pods.
 
-The requests are the sum of those Pods' requests, limited (clamped) to what Karpenter expects a new node
-to offer after its DaemonSets. Karpenter plans with one allocatable figure for each instance type, and a
-real node can be slightly larger. Without the limit, a node filled beyond that figure would produce a
-placeholder Pod that fits on no new node.
+The requests are the sum of those Pods' requests, capped ("clamped") at what Karpenter expects a new
+node to have left after its DaemonSets. The cap is needed because a real node can have slightly more
+allocatable resources than Karpenter estimates for its instance type. For a very full node, the uncapped
+sum would exceed that estimate and fit on no new node of the same type.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from hooks.rotation.successor.taints import first_untolerated_taint
 
 @dataclass(frozen=True, slots=True)
 class PlaceholderSize:
-    """The placeholder Pod's resource requests, with details on how they were computed.
+    """The requests of the placeholder Pod, which reserves a replacement node, and how they were computed.
 
     ``daemons`` is the total that DaemonSet Pods will request on the new node. ``clamped`` records any
     reduction made to fit on that node, and ``census`` how many Pods were counted and skipped.
@@ -45,7 +45,10 @@ class PlaceholderSize:
 
     @property
     def shortfall(self) -> Resources:
-        """The amount of each resource that the old node's Pods request but the placeholder Pod does not."""
+        """The amount of each resource that was cut from the placeholder Pod's requests to fit on a new node.
+
+        The old node's Pods need this much more than the placeholder Pod reserves for them.
+        """
         cuts = () if self.clamped.outcome is ClampOutcome.REFUSED else self.clamped.cuts
         return {cut.resource: cut.shortfall for cut in cuts}
 
@@ -138,11 +141,11 @@ class ClampOutcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class ClampedResource:
-    """A resource of which the old node's Pods request more than a new node of the same type offers.
+    """A record of one resource, such as CPU, that a new node would have too little of for the old Pods.
 
-    ``wanted`` is the sum of the Pods' requests, and ``limit`` is what the new node has left after its
-    DaemonSets. ``band`` is the amount by which the Node's allocatable exceeds its NodeClaim's, or None
-    unless both report the resource.
+    ``wanted`` is the sum of the requests of the old node's Pods. ``limit`` is what a new node of the
+    same instance type has left after its DaemonSets. ``band`` is how far Karpenter underestimated the
+    old node: the Node's allocatable minus the NodeClaim's. It is None unless both report the resource.
     """
 
     resource: str
@@ -157,9 +160,10 @@ class ClampedResource:
 
     @property
     def exceeds_band(self) -> bool:
-        """Whether the shortfall is larger than the Node's extra allocatable compared with its NodeClaim.
+        """Whether the missing amount is too large to be explained by Karpenter underestimating the node.
 
-        This is also true if that difference is unknown.
+        The underestimate, ``band``, is the old Node's allocatable minus its NodeClaim's. The result is
+        also true if ``band`` is unknown.
         """
         return self.band is None or self.shortfall > self.band
 
@@ -182,14 +186,15 @@ def clamp_requests(
     planned: Resources | None,
     actual: Resources | None,
 ) -> tuple[Resources, ClampResult]:
-    """Reduce the ``wanted`` requests to what a new node of the same type offers after its DaemonSets.
+    """Cap the ``wanted`` requests at what a new node of the old instance type has left after its DaemonSets.
 
-    Return the resulting requests and a record of what was reduced. ``planned`` is the old NodeClaim's
-    allocatable, and ``actual`` is the old Node's. A resource that the NodeClaim does not report has no
-    known limit and is left unchanged.
+    Return the resulting requests and a record of what was reduced. ``daemons`` is what the DaemonSets
+    request. ``planned`` is the old NodeClaim's allocatable, and ``actual`` is the old Node's. A
+    resource missing from ``planned`` is not capped.
 
-    If the DaemonSets leave nothing of a wanted resource, no request is reduced and the outcome is
-    ``REFUSED``. A placeholder Pod without that request would fit anywhere and reserve nothing.
+    If the DaemonSets use up a wanted resource, all requests are returned unchanged with the outcome
+    ``REFUSED``. Capping that request at zero would let the placeholder Pod, which carries the requests,
+    fit anywhere and reserve nothing.
     """
     cuts = tuple(
         cut

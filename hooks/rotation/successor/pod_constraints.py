@@ -113,10 +113,11 @@ def combine_pod_constraints(
 ) -> LabelRequirements | str:
     """Return the label requirements that one new node of the NodePool must meet to run all of ``pods``.
 
-    If the NodePool cannot provide such a node, return a message that says why. ``surging`` is whether a
-    placeholder Pod requests the node, rather than the evicted Pods themselves. Where a Pod accepts
-    several alternatives, ``turn`` selects the one to try first, so that each retry can start with a
-    different one.
+    If the NodePool cannot provide such a node, return a message that says why.
+
+    ``surging`` is true if the new node is provisioned in advance for a placeholder Pod, and false if
+    the evicted Pods trigger the provisioning. ``turn`` is the number of the retry. If a Pod accepts
+    several alternative node affinity terms, each retry tries a different term first.
     """
     for pod in pods:
         if pod.unreadable:
@@ -160,10 +161,12 @@ def combine_pod_constraints(
 
 
 def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Term:
-    """Return the term with its requirements on agent-added labels replaced by the old instance type.
+    """Rewrite a node selector term to require the old instance type instead of labels that an agent adds.
 
-    Karpenter cannot provision for a label that an agent adds later, but the same hardware gets the same
-    label. If the NodePool no longer allows the old instance type, those requirements are only removed.
+    An agent such as Node Feature Discovery labels a node only after it starts, so Karpenter cannot
+    provision a node for such a label. The same instance type should get the same labels. If the
+    NodePool no longer allows the old instance type, the label requirements are removed without a
+    replacement.
     """
     rest = tuple(
         requirement
@@ -178,7 +181,11 @@ def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Ter
 
 
 def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: Node) -> bool:
-    """Return whether the requirement needs a label that an agent, not Karpenter, added to the old node."""
+    """Return whether the requirement depends on a label that an agent added to the old node after it started.
+
+    Node Feature Discovery is one such agent. Karpenter does not know these labels when it provisions a
+    node.
+    """
     key = requirement.key
     met_by_old_node = requires_label(requirement) and labels_satisfy(requirement, old.labels)
     in_agent_domain = f".{key.rpartition('/')[0]}".endswith(_AGENT_LABEL_DOMAINS)
@@ -190,10 +197,11 @@ def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: N
 def _add_term(
     combined: LabelRequirements, term: Term, pool_requirements: Term, old: Node, *, implied: bool
 ) -> LabelRequirements | None:
-    """Return the ``combined`` label requirements with ``term`` added, or None if no new node can meet them.
+    """Return ``combined``, the new node's label requirements so far, narrowed by one node selector ``term``.
 
-    Labels that Karpenter does not let a Pod require are skipped. :mod:`hooks.rotation.successor.node_fit`
-    checks those on the actual node.
+    Return None if no new node can meet the result. Labels that Karpenter cannot provision a node for,
+    such as most ``karpenter.sh`` labels, are left out of the result.
+    :mod:`hooks.rotation.successor.node_fit` checks those once the node exists.
     """
     result = dict(combined)
     for normalized in (_normalize_key(requirement, old) for requirement in term):
@@ -216,7 +224,10 @@ def _add_term(
 
 
 def _explain_unmet(constraint: NodeConstraint, pool_requirements: Term, old: Node) -> str:
-    """Return the end of a message that says why no new node meets the constraint, and what to change."""
+    """Return text that says why no new node can meet a Pod's ``constraint``, and what the user can change.
+
+    The caller appends the text to the Pod's name and the description of the constraint.
+    """
     term = [_normalize_key(requirement, old) for requirement in constraint.terms[0]]
     if any(
         _is_node_name_requirement(requirement, old) and requirement.operator == "In"
@@ -239,8 +250,8 @@ def _explain_unmet(constraint: NodeConstraint, pool_requirements: Term, old: Nod
 def _is_node_name_requirement(requirement: Requirement, old: Node) -> bool:
     """Return whether the requirement selects nodes by name.
 
-    That includes any label whose value is the old node's name, because drivers of local volumes use
-    their own label for it.
+    Besides the hostname label and ``metadata.name``, any label counts if its value on ``old`` is that
+    node's name. CSI drivers for local volumes store the node name in such a label of their own.
     """
     key = requirement.key
     return key in {names.HOSTNAME_LABEL, _NODE_NAME} or old.labels.get(key) == old.name

@@ -36,9 +36,9 @@ class PodSkipReason(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class PodCounts:
-    """The number of Pods that counted toward the placeholder Pod's size, and the number skipped.
+    """A tally of the old node's Pods: how many need capacity on the new node, and how many were skipped.
 
-    ``skipped`` holds a count for each reason, sorted by the reason's name.
+    ``skipped`` holds a count for each reason to skip a Pod, sorted by the reason's name.
     """
 
     counted: int = 0
@@ -87,10 +87,11 @@ def _requests_of_container(pod: Pod, container: Container) -> Resources:
 
 
 def _requests_during_resize(pod: Pod, spec: Resources, granted: Resources | None) -> Resources:
-    """Return the requests that count during an in-place resize: the larger of ``spec`` and ``granted``.
+    """Return the requests that the scheduler counts for a Pod or container that may be resizing in place.
 
-    If the resize is infeasible on the node, only ``granted`` counts. If ``granted`` is None, only
-    ``spec`` counts.
+    ``spec`` holds the desired requests, and ``granted`` the requests that the status reports. The
+    larger amount counts. If the resize is infeasible on the node, only ``granted`` counts. If
+    ``granted`` is None, only ``spec`` counts.
     """
     if granted is None:
         return spec
@@ -157,10 +158,10 @@ def daemon_overhead(pods: Iterable[Pod], expected: Iterable[Pod] = ()) -> Resour
 def daemon_requests(pods: Iterable[Pod], expected: Iterable[Pod]) -> list[Resources]:
     """Return the requests of each DaemonSet Pod that a new node will run.
 
-    ``pods`` are the old node's Pods. ``expected`` are the Pods that the current DaemonSets would create
-    on the new node. If a DaemonSet appears in both, the larger requests count, because admission may
-    add to the Pod template. A terminating Pod counts, because its DaemonSet recreates it. A finished
-    Pod does not.
+    ``pods`` are the old node's Pods. ``expected`` are built from the templates of the DaemonSets that
+    would run on the new node. If a DaemonSet appears in both, the larger requests count, because
+    admission webhooks may add requests that the template lacks. A terminating Pod counts, because its
+    DaemonSet recreates it. A finished Pod does not.
     """
     by_daemon_set: dict[tuple[str, str], Resources] = {}
     for index, pod in enumerate((*pods, *expected)):
@@ -204,8 +205,9 @@ def pod_skip_reason(pod: Pod) -> PodSkipReason | None:
 def _is_node_pinned(pod: Pod) -> bool:
     """Return whether the Pod's node selector or node affinity names its current node as the only choice.
 
-    A Pod that allows a second node, or has a term that names no node, is not pinned. Such a Pod counts
-    toward the placeholder Pod's size, because reserving too little is worse than reserving too much.
+    Return False if the Pod allows a second node, or has an affinity term that names no node. Capacity
+    is then reserved for the Pod on the new node, because reserving too little is worse than reserving
+    too much.
     """
     if names.HOSTNAME_LABEL in pod.node_selector:
         return True
@@ -216,10 +218,11 @@ def _is_node_pinned(pod: Pod) -> bool:
 
 
 def _named_nodes(term: tuple[Requirement, ...]) -> frozenset[tuple[str, str]] | None:
-    """Return the nodes that a node affinity term selects by name, as (key, value) pairs, or None if none.
+    """Return the nodes that a node affinity term selects by name, or None if the term names no node.
 
-    A node's name and its hostname label cannot be compared. If the term uses both, the one with fewer
-    values is returned.
+    Each node is a (key, value) pair, where the key is ``metadata.name`` or the hostname label. A node's
+    name can differ from its hostname, so the two lists cannot be intersected. If the term has both, the
+    shorter list is returned.
     """
     named = [
         frozenset((requirement.key, value) for value in requirement.values)

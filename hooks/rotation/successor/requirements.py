@@ -1,7 +1,7 @@
-"""Evaluates and intersects node label requirements, to find those that the successor node must meet.
+"""Evaluates and combines node label requirements, to find those that a replacement node must meet.
 
-The successor should have the old node's label values, as far as the NodePool still allows them.
-Operators have the same meaning as in Karpenter's ``pkg/scheduling``.
+The replacement should have the old node's label values, as far as the NodePool still allows them.
+Operators such as ``In`` and ``Gt`` have the same meaning as in Karpenter's ``pkg/scheduling``.
 :mod:`hooks.rotation.successor.affinity` turns the results into a Pod's node affinity.
 """
 
@@ -72,7 +72,11 @@ class _AllowedValues:
         return replace(self, high=bound if self.high is None else min(self.high, bound))
 
     def admits(self, value: str) -> bool:
-        """Return whether the value is within the bounds and not excluded. ``listed`` is not checked."""
+        """Return whether a label value is between ``low`` and ``high`` and is not in ``barred``.
+
+        The caller must check separately that the value is in ``listed``, the explicit list of allowed
+        values.
+        """
         if value in self.barred:
             return False
         if self.low is None and self.high is None:
@@ -152,10 +156,11 @@ def is_determined_by(key: str, given: str) -> bool:
 def conflicting_requirement(
     key: str, labels: Mapping[str, str], pool_requirements: Iterable[Requirement]
 ) -> Requirement | None:
-    """Return the NodePool requirement that forbids new nodes with the same value of ``key`` as in ``labels``.
+    """Return the NodePool requirement that keeps a new node from having the old node's value for ``key``.
 
-    The requirement may be on a different label. For example, a requirement on the architecture can rule
-    out an instance type. Return None if no requirement does.
+    ``labels`` are the old node's labels. The requirement may be on a different label than ``key``. For
+    example, a requirement on the architecture can rule out an instance type. Return None if there is no
+    conflict.
     """
     relevant = (rule for rule in pool_requirements if key in labels and rule.key in labels)
     return next(
@@ -167,9 +172,10 @@ def conflicting_requirement(
 def require_same_instance_type(
     labels: Mapping[str, str], pool_requirements: Iterable[Requirement]
 ) -> tuple[Requirement, ...]:
-    """Return a requirement for the instance type in a node's ``labels``, as a tuple of one.
+    """Return a requirement that a new node has the same instance type as the node with these ``labels``.
 
-    The tuple is empty if the label is missing or the NodePool no longer allows that instance type.
+    The result is a tuple with that one requirement. It is empty if the instance type label is missing,
+    or if the NodePool no longer allows that type.
     """
     key = names.INSTANCE_TYPE_LABEL
     allowed = key in labels and all(
@@ -207,13 +213,14 @@ def requirements_matching_node(
     node_labels: Mapping[str, str],
     pool_requirements: Iterable[Requirement],
 ) -> tuple[Requirement, ...]:
-    """Return requirements that make the successor node match the old node in the label ``keys``, in order.
+    """Return requirements that give the new node the same values as the old node for the label ``keys``.
 
-    The old Node's label is used if it exists, because that is the node's actual value. Otherwise the
-    NodeClaim's ``In`` values and numeric bounds are used. A key that neither has is skipped.
+    The result follows the order of ``keys``. Each value comes from the old Node's label. If the Node
+    lacks the label, the ``In`` values and numeric bounds of the old NodeClaim are used. If that has
+    none either, the key is skipped.
 
-    The values are narrowed to what the NodePool currently allows. If none remains, the key is omitted,
-    because no successor could meet it. The omitted keys are returned by :func:`unmatchable_keys`.
+    Values that the NodePool no longer allows are removed. A key with no value left is omitted, because
+    no new node could match. :func:`unmatchable_keys` lists those keys.
 
     Numeric bounds are written with ``Gt`` and ``Lt``, the only comparisons that Pods support, and are
     never loosened.
@@ -229,7 +236,7 @@ def unmatchable_keys(
     node_labels: Mapping[str, str],
     pool_requirements: Iterable[Requirement],
 ) -> tuple[str, ...]:
-    """Return the label ``keys`` in which no new node of the NodePool can be required to match the old node.
+    """Return the label ``keys`` whose value on the old node cannot be required of a new node.
 
     Either the NodePool's template no longer allows the old value, or Karpenter does not let a Pod
     require that label. Keys for which the old node has no value are not returned.
@@ -263,7 +270,11 @@ def _requirements_for_key(
 def _old_node_values(
     key: str, claim: Claim, node_labels: Mapping[str, str]
 ) -> _AllowedValues | None:
-    """Return the old node's value of a label, or else the values that its NodeClaim allows, or else None."""
+    """Return the values that the old node may have for the label ``key``, or None if they are unknown.
+
+    If the Node has the label, that is its one value. Otherwise the values come from the requirements of
+    the old NodeClaim.
+    """
     if key in node_labels:
         return _AllowedValues(listed=(node_labels[key],))
     allowed = _AllowedValues()

@@ -1,7 +1,8 @@
 """Finds Pods that may stay Pending after the old node is drained, whichever node replaces it.
 
-Such a Pod causes a warning, and the rotation continues. The node's expiry would affect the Pod in the
-same way, but at any hour and without a successor node for the other Pods.
+Such a Pod causes a warning but does not stop the rotation. Stopping would not help, because Karpenter
+evicts the Pod anyway when the node expires. That can happen at any hour, and without a replacement node
+ready for the other Pods.
 """
 
 from __future__ import annotations
@@ -28,7 +29,10 @@ from hooks.rotation.successor.taints import first_untolerated_taint
 
 
 class TopologyReader(Protocol):
-    """The methods of :class:`hooks.rotation.model.reader.Reader` that show which Pods run in which zone."""
+    """An interface for listing Nodes and Pods, used to evaluate Pod affinity and topology spread.
+
+    It is a subset of :class:`hooks.rotation.model.reader.Reader`.
+    """
 
     def all_nodes(self) -> tuple[Node, ...]:
         """Return all Nodes in the cluster."""
@@ -63,7 +67,10 @@ def pinned_pod_warning(pods: Sequence[Pod]) -> str | None:
 
 
 def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
-    """Yield each Pod that may stay Pending because of a per-node spread or affinity rule, with the reason."""
+    """Yield (Pod, reason) for Pods that may stay Pending after the drain because of a hostname rule.
+
+    The rules checked are Pod affinity and topology spread with the hostname as their topology key.
+    """
     moving_pods = reschedulable_pods(pods)
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
@@ -79,10 +86,10 @@ def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
 def _daemon_set_spread_risks(
     old: Node, pods: Sequence[Pod], cluster: TopologyReader
 ) -> Iterator[tuple[Pod, str]]:
-    """Yield each Pod whose per-node topology spread may be violated by DaemonSet Pods, with the reason.
+    """Yield (Pod, reason) for Pods that may stay Pending because DaemonSet Pods skew their topology spread.
 
-    This happens when the spread's selector also matches a DaemonSet that runs on the successor node but
-    not on every node.
+    This happens when a spread across hostnames has a selector that also matches a DaemonSet. If that
+    DaemonSet runs on the new node but not on every node, the new node can exceed ``maxSkew``.
     """
     moving_pods = reschedulable_pods(pods)
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
@@ -106,10 +113,10 @@ def _daemon_set_spread_risks(
 def _topology_domain_risks(
     old: Node, moving_pods: Sequence[Pod], cluster: TopologyReader
 ) -> Iterator[tuple[Pod, str]]:
-    """Yield each Pod whose spread or affinity may rule out the old node's zone, with the reason.
+    """Yield (Pod, reason) for Pods whose topology spread or affinity may rule out the new node's zone.
 
-    The successor node is in the same zone as the old node, but the placement of other Pods may have
-    changed since the Pod was scheduled. The same applies to any other topology key except the hostname.
+    The new node is in the old node's zone. That zone suited the Pod when it was scheduled, but other
+    Pods may have moved since. Every other topology key except the hostname is checked in the same way.
     """
     keys = old.labels.keys() - {names.HOSTNAME_LABEL}
     for term, pod in {
@@ -133,8 +140,8 @@ def _topology_domain_risks(
 def _nodes_in_spread(term: PodTerm, pod: Pod, old: Node, nodes: Iterable[Node]) -> Iterator[Node]:
     """Yield the Nodes that the scheduler counts for a Pod's topology spread constraint.
 
-    The old node stands in for its successor, which is not cordoned, so the old node's taints are
-    ignored.
+    The replacement node may not exist yet, so the node ``old`` is counted in its place. The taints of
+    ``old`` are ignored, because the replacement will not be cordoned.
     """
     bare_pod = replace(pod, affinity=(), anti_affinity=(), spread=(), volumes=())
     constraints = list(node_constraints_of(bare_pod, old)) if term.honors_node_affinity else []

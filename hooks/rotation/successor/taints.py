@@ -31,11 +31,11 @@ def first_untolerated_taint(pod: Pod, taints: Iterable[Taint]) -> str | None:
 
 
 def placeholder_tolerations(pool: Pool, node: Node, pods: Sequence[Pod]) -> tuple[Toleration, ...]:
-    """Return the tolerations for the placeholder Pod.
+    """Return the tolerations for the placeholder Pod, which reserves capacity for the old node's ``pods``.
 
-    The placeholder Pod tolerates the taints in the NodePool's template, and any other taint that all of
-    ``pods`` tolerate. Taints that mark a node as starting, unhealthy or being removed are not taken
-    over from the Pods.
+    The placeholder Pod tolerates the taints in the NodePool's template. It also tolerates any other
+    taint that all of ``pods`` tolerate, unless that taint marks a node as starting, unhealthy or being
+    removed.
     """
     template_keys = {taint.key for taint in pool.taints}
     candidates = [

@@ -113,10 +113,11 @@ def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | N
 def _check_old_values_allowed(
     pool: Pool, old: Node, label_requirements: LabelRequirements
 ) -> str | None:
-    """Return a message if the Pods need the old node's instance type or zone but the NodePool rules that out.
+    """Return a message if the Pods need the old node's instance type or zone, but the NodePool forbids it.
 
-    The NodePool may do so through a related label, such as the architecture. The old node shows which
-    values those labels have for its instance type and zone. Return None if there is no conflict.
+    The NodePool may forbid it indirectly. For example, allowing only arm64 rules out the instance type
+    of an old amd64 node. Such conflicts are found by comparing the NodePool's requirements with the old
+    node's labels. Return None if there is no conflict.
     """
     for key in label_requirements:
         same_as_old = Requirement(key, "In", (old.labels.get(key, ""),))
@@ -136,10 +137,11 @@ def _check_old_values_allowed(
 def _check_other_instance_types(
     pool: Pool, old: Node, label_requirements: LabelRequirements
 ) -> str | None:
-    """Return a message if the Pods need a label that the NodePool's other instance types may lack, or None.
+    """Return a message if the new node's different instance type might lack a label that the Pods need.
 
-    This applies when the NodePool no longer allows the old instance type. Only provisioning the new
-    node first could show whether another type has the label.
+    This applies when the NodePool no longer allows the old instance type, and the old node is deleted
+    before the new one exists. In that order, the new node's labels cannot be checked in time. Return
+    None if there is no such risk.
     """
     type_key, template_keys = names.INSTANCE_TYPE_LABEL, {rule.key for rule in pool.requirements}
     for key in (
@@ -171,10 +173,11 @@ def _is_restrictive(term: Sequence[Requirement]) -> bool:
 
 
 def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:
-    """Return a message if a Pod requests a device, such as a GPU, that the NodeClaim does not list, or None.
+    """Return a message if a Pod requests a device, such as a GPU, that Karpenter does not know about.
 
-    Karpenter would provision no node for that Pod. Huge pages count as a device. ``claim`` is called
-    only if some Pod requests one.
+    Karpenter would provision no node for that Pod. A device is unknown if the old NodeClaim's
+    allocatable does not list it. Huge pages count as a device. ``claim`` fetches the old NodeClaim, and
+    is called only if some Pod requests a device. Return None if all devices are known.
     """
     for pod in reschedulable_pods(pods):
         requests = total_requests((pod,))
@@ -191,9 +194,11 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
 
 
 def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction, *, together: bool) -> str | None:
-    """Return a message if a Pod requests at least the ``free_cpu`` of a new node, or None if all fit.
+    """Return a message if a Pod requests too much CPU to fit on a new node, or None if all Pods fit.
 
-    With ``together``, the sum of all the Pods' requests must fit as well.
+    ``free_cpu`` is what the new node has left after its DaemonSets. A request must be strictly less,
+    because the kubelet also reserves some CPU. If ``together`` is true, the sum of all the Pods'
+    requests must fit as well.
     """
     wanted = {f"Pod {p.key} needs": effective_requests(p).get("cpu", Fraction(0)) for p in pods}
     if together:
@@ -236,8 +241,9 @@ def _check_static_pool(
 def _possible_values(pool: Pool, key: str) -> list[str]:
     """Return the values of the label ``key`` that a static NodePool might choose for a new node.
 
-    If the template lists no values, the label is assumed to stay as it is and the result is empty. The
-    zone is the exception: it can change, so the stand-in value "another" is returned.
+    If the NodePool's template lists no values, the new node is assumed to keep the old node's value,
+    and the result is empty. The zone is the exception, because a new node may be in any zone. For the
+    zone, the made-up value "another" represents a zone other than the old node's.
     """
     rules = [rule for rule in pool.requirements if rule.key == key]
     unlisted = ("another",) if key == names.ZONE_LABEL else ()
