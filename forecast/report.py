@@ -1,4 +1,4 @@
-"""Combine the rotation forecast for a cluster with the findings of ``noderotation check``."""
+"""Combine a cluster's rotation forecast with the configuration problems that ``noderotation check`` finds."""
 
 from __future__ import annotations
 
@@ -28,7 +28,10 @@ time. For other NodePools they are kept, because they may warn of a shortage aft
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """A rotation forecast with its findings and notes: the input of the text, JSON and HTML outputs."""
+    """A rotation forecast together with configuration problems (``findings``) and notes for the user.
+
+    The text, JSON and HTML outputs are all rendered from a report.
+    """
 
     fleet: Fleet
     plan: Plan
@@ -37,7 +40,7 @@ class Report:
 
     @property
     def is_bad(self) -> bool:
-        """Whether the forecast has a node that expires before it is rotated, or a fatal finding."""
+        """Whether a node will expire before it is rotated, or the configuration has a fatal problem."""
         fatal = any(row.finding.severity == "fatal" for row in self.findings)
         return fatal or any(life.missed for life in self.plan.lives)
 

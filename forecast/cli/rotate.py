@@ -1,7 +1,8 @@
 """Implement ``noderotation rotate``, which requests that nodes be rotated in the next maintenance windows.
 
 The command only writes the ``due-before`` annotation on a NodePool or the ``due`` annotation on a
-NodeClaim. The maintenance windows, the start checks and the order of rotations still apply.
+NodeClaim. The rotations still wait for a maintenance window, must pass the usual safety checks, and run in
+the usual order.
 """
 
 from __future__ import annotations
@@ -114,10 +115,11 @@ def _request_claim(cluster: AdminClient, name: str, *, cancel: bool) -> tuple[Js
 
 
 def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> RequestEstimate:
-    """Return what blocks the rotation of the requested NodeClaims, and when the rotations should finish.
+    """Predict when the NodeClaims in ``requested`` will have been rotated, and what delays or blocks them.
 
-    The request annotation is already written at this point. A failure to read the cluster is therefore
-    reported in the result and does not fail the command.
+    The ``rotate`` command calls this function after it has written the annotation that requests the
+    rotations. A failure to read the cluster is therefore reported in the result and does not fail the
+    command.
     """
     notes: list[str] = []
     try:

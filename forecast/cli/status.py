@@ -1,7 +1,7 @@
 """Implement ``noderotation status``, which shows the current rotation state of each NodePool.
 
-The output lists the rotations in progress, why no rotation starts, and when the due nodes will be
-rotated.
+The output lists the rotations in progress and explains why no new rotation starts. It also shows when the
+nodes that are due for rotation will be rotated.
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ from hooks.rotation.state.lanes import active_lanes_of, is_rotating_claim
 class ActiveRotation:
     """A rotation that is in progress in the cluster snapshot.
 
-    ``deleted`` is when the old NodeClaim was deleted, or None while the rotation waits for the successor.
+    ``deleted`` is when the old NodeClaim was deleted. It is None while the rotation waits for the new node.
     """
 
     claim: Claim
@@ -28,8 +28,8 @@ class ActiveRotation:
 def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
     """Return the NodePool's rotations that are in progress, ordered by start time.
 
-    These are the NodeClaims named in an ``active-rotation`` annotation, and the NodeClaims that are still
-    draining after noderotation deleted them, even if that annotation was lost.
+    A NodeClaim is being rotated if one of the NodePool's ``active-rotation`` annotations names it. A
+    NodeClaim that noderotation has deleted also counts while it drains, even if the annotation was lost.
     """
     lanes, rotations = {lane.anchor: lane for lane in active_lanes_of(obs.pool)}, []
     for claim in obs.claims:
@@ -47,10 +47,11 @@ def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
 
 
 def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Iterator[ActiveRotation]:
-    """Yield each rotation with its successor NodeClaim filled in, if a successor can be found.
+    """Yield each rotation with ``successor`` set to the new NodeClaim that replaces the old one, if found.
 
-    The old NodeClaim names its successor only after the placeholder Pod is bound to a node. Until then,
-    assume that the successor is the first unassigned NodeClaim created since the rotation started.
+    A rotation creates a placeholder Pod to make Karpenter provision the new node. The new NodeClaim's name
+    is recorded on the old NodeClaim only after that Pod is scheduled. Until then, this function guesses: it
+    takes the first NodeClaim that was created since the rotation started and belongs to no other rotation.
     """
     taken = {name for other in rotations for name in (other.claim.name, other.claim.surge_claim)}
     not_deleting = sorted(

@@ -1,6 +1,6 @@
 """Predict the outcome and the duration of a rotation attempt after the attempt has started.
 
-This module stands in for Karpenter, which provisions the successor node and drains the old node.
+This module stands in for Karpenter, which provisions the new node and drains the old node.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ An age threshold or a timeout takes effect only strictly after its exact time, s
 
 
 class AttemptPredictor:
-    """Predicts how the rotation attempts of one NodePool end, and when.
+    """Predicts whether each rotation attempt in one NodePool succeeds, and when the attempt ends.
 
-    An attempt that should already have ended before the forecast starts ends at the start of the forecast.
+    A predicted end is never earlier than the start of the forecast, even for an attempt that is overdue.
     """
 
     def __init__(self, obs: Observation, policy: Policy, assumed: Assumptions) -> None:
@@ -35,9 +35,10 @@ class AttemptPredictor:
         self._random = Random(f"{assumed.seed} {obs.pool.name}")
 
     def predict_new(self, node: SimulatedNode, mode: Mode, now: datetime) -> Attempt:
-        """Return the predicted outcome of an attempt to rotate the node that starts at ``now``.
+        """Predict the outcome of a new attempt, starting at ``now``, to rotate ``node``.
 
-        A surge fails at random, with the assumed failure rate. The other modes delete the node at once.
+        In surge mode (the new node is provisioned first), the attempt fails at random with the assumed
+        failure rate. The other modes delete the old node at once.
         """
         if mode is not Mode.SURGE:
             return self._simulate_drain(node, mode, now, now)
@@ -54,9 +55,11 @@ class AttemptPredictor:
         return self._simulate_surge(node, rotation.start, fails=node.has_unmovable_pods)
 
     def _simulate_surge(self, node: SimulatedNode, start: datetime, *, fails: bool) -> Attempt:
-        """Return the outcome of a surge: a drain once the successor node is Ready, or else a rollback.
+        """Predict the outcome of an attempt that provisions the new node before it drains the old one.
 
-        The surge is rolled back at ``readyTimeout`` or when the old node expires, whichever comes first.
+        The drain begins once the new node is Ready. If ``fails`` is true or the new node is not Ready in
+        time, the attempt is rolled back. The rollback happens at the policy's ``readyTimeout`` or when the
+        old node expires, whichever comes first.
         """
         ready_at = max(start + self.surge_time, self._forecast_start, self._freeze_end)
         timeout_at = start + self._policy.ready_timeout + TICK
@@ -68,10 +71,10 @@ class AttemptPredictor:
     def _simulate_drain(
         self, node: SimulatedNode, mode: Mode, start: datetime, deleted: datetime
     ) -> Attempt:
-        """Return an attempt whose NodeClaim is deleted at ``deleted``, with the predicted end of the drain.
+        """Predict when the old node's drain ends, and return the rotation attempt with that end time.
 
-        If a Pod cannot be evicted, the drain lasts for the whole ``terminationGracePeriod``, or forever if
-        the NodeClaim has none.
+        The drain begins at ``deleted``, when the old NodeClaim is deleted. If a Pod cannot be evicted, the
+        drain lasts for the whole ``terminationGracePeriod``, or forever if the NodeClaim has none.
         """
         grace = node.claim.termination_grace_period
         drain_time = (

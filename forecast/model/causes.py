@@ -1,4 +1,8 @@
-"""Explanations and advice for each reason why a node expires or is rotated without a successor."""
+"""Explain why a node is not rotated in time, and advise the user what to change.
+
+Such a node either expires or is drained before its replacement exists. Each cause has a code, such as
+``WindowsFull``.
+"""
 
 from __future__ import annotations
 
@@ -93,15 +97,18 @@ EXPLANATIONS: Final = MappingProxyType(
 
 
 def meaning(code: str) -> str:
-    """Return the general explanation of a cause code, without details about a particular node."""
+    """Return a phrase that explains a cause of late rotation, such as the code ``WindowsFull``.
+
+    The phrase is general and has no details about a particular node.
+    """
     return EXPLANATIONS[code][0] if code in EXPLANATIONS else f"starts are held back ({code})"
 
 
 def advice(code: str) -> str:
-    """Return advice on what the user can change to remove the cause with this code."""
+    """Return advice on how the user can fix a cause of late rotation, such as the code ``WindowsFull``."""
     return EXPLANATIONS[code][1] if code in EXPLANATIONS else "see noderotation status"
 
 
 def describe_cause(cause: Cause) -> str:
-    """Return the explanation of why a node is late, followed by any details about that node."""
+    """Return a phrase that explains why a node is not rotated in time, with any details about that node."""
     return meaning(cause.code) + (f": {cause.detail}" if cause.detail else "")

@@ -15,9 +15,10 @@ from hooks.rotation.policy.windows import occurrences, split_long_occurrences
 
 @dataclass(frozen=True, slots=True)
 class WindowDemand:
-    """The number of due nodes and the rotation capacity in one opening of the maintenance windows.
+    """A comparison of how many nodes need rotation in one maintenance window and how many rotations fit.
 
-    If the maintenance windows never close, each day counts as one opening.
+    An instance covers one occurrence of the window, from opening to closing. If the maintenance windows
+    never close, each day counts as one occurrence.
     """
 
     start: datetime
@@ -32,7 +33,10 @@ class WindowDemand:
 def demand_per_window(
     obs: Observation, policy: Policy, nodes: Sequence[SimulatedNode], assumed: Assumptions
 ) -> Iterator[WindowDemand]:
-    """Yield the counts of due nodes, possible starts and actual starts for each maintenance window."""
+    """Yield, for each maintenance window in the forecast, how many nodes need rotation and how many fit.
+
+    Each result also counts the successful rotations that the simulation starts in that window.
+    """
     now, until, pool = obs.now, obs.now + assumed.span, obs.pool
     due_nodes = [node for node in nodes if node.due is not None and node.skip_cause is None]
     due_times = sorted(node.due for node in due_nodes if node.due)

@@ -17,7 +17,10 @@ _PROGRESS_INTERVAL: Final = 500
 
 
 class ForecastTooLarge(Exception):
-    """Raised when a forecast would contain more rotation attempts and node expiries than the limit allows."""
+    """Raised when a forecast has too many rotation attempts and node expiries to simulate.
+
+    The limit is :data:`MAX_ATTEMPTS_AND_EXPIRIES`.
+    """
 
     def __init__(self) -> None:
         super().__init__(
@@ -28,8 +31,8 @@ class ForecastTooLarge(Exception):
 class EventQueue:
     """The queue of scheduled events in a simulation, and the current simulated time (``now``).
 
-    Events run in order of time. Events at the same time run in order of rank, and then in the order in
-    which they were scheduled.
+    Events run in order of time. Events at the same time are ordered by the ``rank`` given to
+    :meth:`schedule_at`, and then by the order in which they were scheduled.
     """
 
     def __init__(self, now: datetime) -> None:
@@ -46,7 +49,10 @@ class EventQueue:
         heappush(self._events, (max(moment, self.now), rank, next(self._sequence), action))
 
     def count_towards_limit(self) -> None:
-        """Count one rotation attempt or node expiry, and raise :class:`ForecastTooLarge` above the limit."""
+        """Count one rotation attempt or node expiry towards the limit on the size of a forecast.
+
+        Raise :class:`ForecastTooLarge` once the count exceeds :data:`MAX_ATTEMPTS_AND_EXPIRIES`.
+        """
         self._total_counted += 1
         if self._total_counted > MAX_ATTEMPTS_AND_EXPIRIES:
             raise ForecastTooLarge

@@ -58,7 +58,7 @@ class Fleet:
     def with_pdbs_for_node(self, node: str) -> Fleet:
         """Return a copy of the snapshot without the PDBs that cannot match any Pod on the named Node.
 
-        This saves time, because the start checks compare every PDB with every Pod on the Node.
+        This saves time, because the checks before a rotation compare every PDB with every Pod on the Node.
         """
         pods = self.pods_on(node)
         namespaces, labels = (
@@ -75,7 +75,11 @@ class Fleet:
         return replace(self, disruption_budgets=tuple(relevant))
 
     def briefly(self) -> Fleet:
-        """Return this snapshot itself, because reads from memory need no shorter timeout."""
+        """Return this snapshot unchanged when a caller asks for a cluster reader with a short timeout.
+
+        The ``Reader`` interface requires this method. The snapshot is in memory, so its reads cannot time
+        out.
+        """
         return self
 
     def pool(self, name: str) -> Pool | None:
@@ -111,7 +115,10 @@ class Fleet:
         return tuple(pod for pods in self.pods.values() for pod in pods if pod.phase == "Pending")
 
     def placeholder(self, name: str) -> Pod | None:
-        """Return the placeholder Pod with this name, or None if the snapshot has none."""
+        """Return the placeholder Pod with this name, or None if the snapshot has none.
+
+        A rotation creates a placeholder Pod to make Karpenter provision the new node.
+        """
         return self.placeholders.get(name)
 
     def budgets(self) -> tuple[Budget, ...]:
@@ -129,15 +136,16 @@ class Fleet:
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
         """Return None, which means that the Node's limits on attached volumes are unknown.
 
-        The snapshot has no CSINodes. The limits matter only for successor nodes, which do not exist yet.
+        The snapshot has no CSINodes. The limits matter only for replacement nodes, which do not exist yet.
         """
         del node
         return None
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether the graceful drain would move the Deployment's Pod with a rolling restart.
+        """Return whether the eviction webhook would start a new Pod before the Deployment's Pod is evicted.
 
-        The snapshot has no Deployments, so the result is true whenever the graceful drain is installed.
+        The webhook (the graceful drain) does so with a rolling restart. The snapshot has no Deployments to
+        inspect, so the result is true whenever the webhook is installed.
         """
         del namespace, deployment
         return self.graceful_drain

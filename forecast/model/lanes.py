@@ -1,4 +1,4 @@
-"""Track the lanes of a simulated NodePool. A lane runs one of the NodePool's concurrent rotations."""
+"""Track the concurrent rotations of a simulated NodePool. Each runs in a numbered slot, called a lane."""
 
 from __future__ import annotations
 
@@ -17,10 +17,11 @@ SimulatedReservation: TypeAlias = tuple[frozenset[str], datetime | None]
 
 
 class SimulatedLanes:
-    """The lanes (slots for concurrent rotations) of one simulated NodePool, with their cooldowns.
+    """The slots for concurrent rotations (lanes) of one simulated NodePool, and the state of each slot.
 
-    Each lane is stored as a :class:`Pool` with that lane's state, which is the form that the start checks
-    expect. ``in_progress`` maps each node that is being rotated to its lane number.
+    A lane's state includes its cooldown, which is the pause after a successful rotation. Each lane is
+    stored as a copy of the :class:`Pool` with that state, because the checks before a rotation expect a
+    ``Pool``. ``in_progress`` maps each node that is being rotated to its lane number.
     """
 
     def __init__(self, pool: Pool, policy: Policy) -> None:
@@ -32,11 +33,15 @@ class SimulatedLanes:
 
     @property
     def have_rotated(self) -> bool:
-        """Whether any lane of the NodePool has completed a rotation."""
+        """Whether the NodePool has completed at least one rotation, before or during the simulation."""
         return any(lane.last_rotation_at for lane in self._pool_by_lane.values())
 
     def free(self) -> Pool | None:
-        """Return the lane that has been idle the longest, or None if all lanes are running a rotation."""
+        """Return the lane (slot for a concurrent rotation) to use next, or None if all lanes are busy.
+
+        The lane that has been idle the longest is chosen. The result is the NodePool with that lane's
+        state.
+        """
         if len(self.in_progress) >= len(self._usable_numbers):
             return None
         busy = set(self.in_progress.values())
@@ -44,7 +49,12 @@ class SimulatedLanes:
         return min(idle, key=lambda lane: idle_lane_sort_key(lane.last_rotation_at))
 
     def reservations(self, now: datetime) -> Iterator[SimulatedReservation]:
-        """Yield the workloads reserved by each rotation that is in progress or still in its cooldown."""
+        """Yield the workloads that other rotations must not disturb at ``now``, and until when.
+
+        A rotation reserves the workloads whose Pods it moves, while it runs and during the cooldown that
+        follows. Each item is one rotation's workloads and an end time, which is None if the drain never
+        ends.
+        """
         for node in self.in_progress:
             yield node.load.workloads, node.attempts[-1].end
         for lane in self._pool_by_lane.values():
@@ -52,13 +62,20 @@ class SimulatedLanes:
                 yield lane.last_workloads, until
 
     def cool_down(self, number: int, workloads: frozenset[str], now: datetime) -> None:
-        """Start the cooldown of lane ``number`` after a rotation that moved ``workloads``."""
+        """Record a successful rotation in lane (rotation slot) ``number``, which then pauses for a cooldown.
+
+        ``workloads`` are the workloads whose Pods the rotation moved. Other rotations must not disturb them
+        during the cooldown.
+        """
         self._pool_by_lane[number] = replace(
             self._pool_by_lane[number], last_rotation_at=now, last_workloads=workloads
         )
 
     def pause(self, now: datetime) -> None:
-        """Record that a rotation attempt has failed, which starts the failure pause in all lanes."""
+        """Record that a rotation attempt has failed, so that the NodePool starts no rotation for a while.
+
+        The policy's ``surge.failurePause`` sets the length of the pause.
+        """
         self._pool_by_lane = {
             n: replace(lane, last_failure_at=now) for n, lane in self._pool_by_lane.items()
         }

@@ -47,9 +47,10 @@ _DEFAULT_POLICY: Final = Policy("", Selector(), ())
 
 
 def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode, ...]:
-    """Return a simulated node for each NodeClaim of the NodePool, with the results of its start checks.
+    """Return a simulated node for each existing NodeClaim of the NodePool.
 
-    NodeClaims that a user or another controller is removing are left out.
+    Each simulated node records whether anything in the snapshot prevents its rotation. NodeClaims that a
+    user or another controller is removing are left out.
     """
     rotating = {rotation.claim.name for rotation in active_rotations_of(obs)}
     policy = resolve_governance(obs.policies, obs.pool.labels).policy or _DEFAULT_POLICY
@@ -91,7 +92,8 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
 def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode:
     """Return the simulated node that Karpenter creates from the NodePool's template to replace ``old``.
 
-    The name has the form ``NAME+1``, which cannot collide with the name of a real NodeClaim.
+    The new node is named after the existing NodeClaim that it descends from: ``NAME+1``, then ``NAME+2``,
+    and so on. Such a name cannot collide with the name of a real NodeClaim.
     """
     name = f"{old.origin}+{old.generation + 1}"
     claim = Claim(
@@ -113,7 +115,11 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
 def _skip_cause(
     obs: Observation, claim: Claim, blocker: StartBlocker | None, load: NodeLoad
 ) -> Cause | None:
-    """Return why the node is never rotated, given the start check that blocks it in the snapshot."""
+    """Return why the forecast must never rotate the NodeClaim, or None if the NodeClaim can be rotated.
+
+    ``blocker`` is the result of running the checks before a rotation against the cluster snapshot. It is
+    None if the NodeClaim passed those checks.
+    """
     skip = None if blocker is None else blocker.skip
     if skip is SkipReason.OPTED_OUT:
         return _template_opt_out_cause(obs.pool) or Cause(
@@ -134,24 +140,28 @@ def _skip_cause(
 
 
 def _template_opt_out_cause(pool: Pool) -> Cause | None:
-    """Return the ``OptedOut`` cause if the NodePool's template opts its nodes out, or else None."""
+    """Return ``OptedOut`` if the NodePool's template sets do-not-disrupt on its nodes, or else None."""
     return (
         Cause(causes.OPTED_OUT, "the NodePool's template sets it") if pool.nodes_opt_out else None
     )
 
 
 def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
-    """Return the ``DrainCannotEnd`` cause if the node's drain would never end, or else None."""
+    """Return the ``DrainCannotEnd`` cause if the node's drain would never end, or else None.
+
+    A drain never ends if a Pod cannot be evicted and the NodeClaim has no ``terminationGracePeriod``.
+    """
     if load.held and claim.termination_grace_period is None:
         return Cause(Reason.DRAIN_CANNOT_END, f"nothing evicts {join_first_ten(load.held)}")
     return None
 
 
 def without_surge_usage(obs: Observation) -> Observation:
-    """Return the observation with the NodePool's resource usage as it will be after the current rotations.
+    """Return ``obs`` with the NodePool's resource usage reduced by the old nodes that are being replaced.
 
-    A rotation in progress temporarily counts an extra node towards the NodePool's limits. That capacity is
-    available again for the next rotation.
+    During a rotation, both the old and the new node count towards the NodePool's limits. The old node's
+    share is free again for the next rotation, so the forecast must not count it. NodeClaims that are being
+    deleted are not counted either.
     """
     with_successor = {
         rotation.claim.name

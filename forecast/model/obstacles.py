@@ -34,7 +34,8 @@ class Obstacle:
 def single_replicas(fleet: Fleet) -> frozenset[str]:
     """Return the namespaced names of the Pods that are the only replica of their Deployment.
 
-    The result is empty if the graceful drain is installed, because it moves such Pods without downtime.
+    Evicting such a Pod causes downtime. The result is empty if noderotation's eviction webhook (the
+    graceful drain) is installed, because the webhook starts a new Pod first.
     """
     if fleet.graceful_drain:
         return frozenset()
@@ -53,8 +54,8 @@ def find_obstacles(
 ) -> Iterator[Obstacle]:
     """Yield the problems that will affect the rotation of one NodePool's existing ``nodes``.
 
-    A problem is a reason to skip the node, a drain that deletes Pods by force, or downtime for a
-    Deployment with a single replica.
+    There are three kinds of problem: the node cannot be rotated at all, its drain will delete Pods by
+    force, or a Deployment with a single replica will have downtime.
     """
     for node in nodes:
         if node.skip_cause is not None:

@@ -1,4 +1,4 @@
-"""Build the result of ``noderotation plan``: each NodePool's rotations, windows, problems and remedies."""
+"""Build the result of ``noderotation plan``: each NodePool's rotations, problems and suggested fixes."""
 
 from __future__ import annotations
 
@@ -23,8 +23,9 @@ from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 class PoolPlan:
     """The forecast for one NodePool.
 
-    ``lives`` contains all existing nodes, and the future nodes that have a rotation attempt or expire within
-    the forecast period. The nodes are ordered by the time at which they are rotated or expire.
+    ``lives`` lists the simulated nodes, ordered by the time at which they are rotated or expire. The list
+    has all existing nodes. It has a future replacement node only if that node expires or has a rotation
+    attempt within the forecast period.
     """
 
     pool: Pool

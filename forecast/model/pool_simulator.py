@@ -1,8 +1,8 @@
 """Simulate the rotations of one NodePool: nodes become due, wait in a queue, and are rotated or expire.
 
-This module determines the order of events, and records why each node waits. The functions that the hook
-server uses decide whether a node is due, whether a start check blocks it, which node is next, and which
-rotation mode applies.
+This module determines the order of events, and records why each node waits. For the decisions, it calls the
+same functions as the hook server: whether a node is due for rotation, whether the rotation may start, which
+node is next, and whether the new node is provisioned first.
 """
 
 from __future__ import annotations
@@ -68,8 +68,9 @@ _CAUSE_BY_REASON: Final = {
 class PoolSimulator:
     """Simulates the rotations of one NodePool that has a valid RotationPolicy.
 
-    The simulators of all NodePools share one event queue. Each simulator also sees the other
-    ``simulators``, because rotations in different NodePools wait for each other when they share a workload.
+    The simulators of all NodePools share one event queue. ``simulators`` gives each one access to the
+    others. This is needed because two rotations must not move Pods of the same workload at once, even in
+    different NodePools.
     """
 
     def __init__(
@@ -111,7 +112,10 @@ class PoolSimulator:
             self._add_node(node, node.claim.created)
 
     def _schedule(self) -> Schedule:
-        """Return the NodePool's rotation schedule, cached by date because it changes only with the date."""
+        """Return the NodePool's rotation timing, such as the age at which nodes become due for rotation.
+
+        The result changes only with the date, so it is cached by date.
+        """
         now = self._events.now
         if now.date() not in self._schedules:
             self._schedules[now.date()] = compute_schedule(self._policy, self._pool, now)
@@ -120,17 +124,21 @@ class PoolSimulator:
     # --- Node lifecycle ---
 
     def _add_node(self, node: SimulatedNode, ready_at: datetime) -> None:
-        """Add a node that becomes Ready at ``ready_at``, and schedule its first due check and its expiry."""
+        """Add a node to the simulation, and schedule the events that lead to its rotation or expiry.
+
+        ``ready_at`` is when the node becomes Ready. The simulation first checks at that time whether the
+        node is due for rotation.
+        """
         self.lives.append(node)
         self._events.schedule_at(ready_at, partial(self._enqueue_when_due, node))
         if node.deadline is not None:
             self._events.schedule_at(node.deadline, partial(self._expire, node))
 
     def _enqueue_when_due(self, node: SimulatedNode) -> None:
-        """Put the node in the rotation queue if it is due, or else schedule another check for its due time.
+        """Queue the node for rotation if it is due, or else schedule this method again for its due time.
 
-        A node that is due only because of drift is also checked again, because it moves forward in the
-        queue once it is due by age.
+        A node that is due only because Karpenter marked it as drifted waits at the back of the queue. This
+        method also runs again for such a node, to move it forward once it is old enough to be due anyway.
         """
         if node.turn is not None or node in self.lanes.in_progress:
             return
@@ -156,7 +164,10 @@ class PoolSimulator:
             )
 
     def _expire(self, node: SimulatedNode) -> None:
-        """Record that the node missed its deadline and replace the node, unless a rotation has deleted it."""
+        """Simulate Karpenter expiring the node: record that it was not rotated in time, and replace it.
+
+        Do nothing if a rotation has already deleted the node or is predicted to delete it.
+        """
         if node.rotation is not None:
             return
         self._events.count_towards_limit()
@@ -166,7 +177,7 @@ class PoolSimulator:
         self.schedule_sync(self._events.now)
 
     def _why_late(self, node: SimulatedNode) -> Cause:
-        """Return the reason why the node was not rotated before its deadline."""
+        """Return the reason why the node was not rotated before Karpenter expired it."""
         if node.deadline is not None and node.deadline < self._obs.now:
             return Cause(causes.OVERDUE)
         blocker = pool_blocker(self._situation(self._pool), POOL_CHECKS)
@@ -186,7 +197,10 @@ class PoolSimulator:
     # --- Simulated syncs ---
 
     def schedule_sync(self, moment: datetime | None) -> None:
-        """Schedule a simulated sync of the NodePool at ``moment``, or do nothing if ``moment`` is None."""
+        """Schedule a simulated sync (an attempt to start the NodePool's queued rotations) at ``moment``.
+
+        Do nothing if ``moment`` is None, or if a sync is already scheduled for that time.
+        """
         if moment is not None and moment not in self._sync_times:
             self._sync_times.add(moment)
             # The rank makes the sync run after all other events at that time, in order of NodePool name.
@@ -222,7 +236,11 @@ class PoolSimulator:
         return Situation(self._events.now, lane, self._policy, self._obs.suspended, None)
 
     def _all_lanes_busy_blocker(self) -> StartBlocker:
-        """Return what queued nodes wait for while all lanes are busy, based on the newest attempt."""
+        """Return the reason to report when the NodePool already runs as many rotations as its policy allows.
+
+        The reason depends on the attempt that started last: its drain never ends, it is going to fail, or
+        it proceeds normally.
+        """
         node = next(reversed(self.lanes.in_progress))
         attempt = node.attempts[-1]
         if attempt.end is None:
@@ -231,7 +249,11 @@ class PoolSimulator:
         return StartBlocker(Reason.BACKING_OFF if fails else Reason.DRAINING)
 
     def _start_next(self, lane: Pool) -> StartBlocker | None:
-        """Start the first node that passes the start checks, or return what all nodes wait for."""
+        """Try to start rotating the next queued node in ``lane``, a free slot for a concurrent rotation.
+
+        Return the reason if no rotation can start. Return None if a rotation started or the queue changed,
+        in which case the caller should try again.
+        """
         situation = self._situation(lane)
         blocker = pool_blocker(situation, POOL_CHECKS)
         if blocker is not None:
@@ -271,9 +293,10 @@ class PoolSimulator:
     def _select(
         self, situation: Situation, sync: SimulatedSync
     ) -> SimulatedNode | StartBlocker | None:
-        """Return the next node to rotate, or the reason why there is none.
+        """Return the next queued node to rotate, or the reason why no node can be rotated now.
 
-        None means that the queue has changed, and that the caller must select again.
+        Return None if a queued node turned out to be no longer due. That node has left the queue, and the
+        caller must select again.
         """
         too_large: SimulatedNode | None = None
         skipped: StartBlocker | None = None
@@ -316,7 +339,10 @@ class PoolSimulator:
         self._start_attempt(node, lane, self._attempts.predict_in_progress(node, rotation))
 
     def _start_attempt(self, node: SimulatedNode, lane: Pool, attempt: Attempt) -> None:
-        """Move the node from the queue into ``lane``, and schedule the end of the rotation attempt."""
+        """Start a rotation attempt: take the node out of the queue, and schedule the attempt's predicted end.
+
+        The attempt occupies ``lane``, one of the NodePool's slots for concurrent rotations.
+        """
         self._events.count_towards_limit()
         self._queue.leave(node)
         self.lanes.in_progress[node] = lane.lane
@@ -327,7 +353,11 @@ class PoolSimulator:
             self._events.schedule_at(attempt.end, partial(self._finish_attempt, node))
 
     def _finish_attempt(self, node: SimulatedNode) -> None:
-        """Free the node's lane, and start the cooldown (on success) or the failure pause (on failure)."""
+        """End the node's rotation attempt, and free its lane (its slot among the concurrent rotations).
+
+        After a success, that lane pauses for the policy's cooldown. After a failure, the whole NodePool
+        pauses and the node is queued again, unless the node has expired.
+        """
         now, claim, lane = self._events.now, node.claim, self.lanes.in_progress.pop(node)
         if node.rotation is not None:
             self.lanes.cool_down(lane, node.load.workloads, now)
@@ -342,15 +372,15 @@ class PoolSimulator:
 
 
 def _cause_of_blocker(blocker: StartBlocker) -> Cause:
-    """Convert the reason why a rotation cannot start into the cause that is reported for a late node."""
+    """Convert the reason why a rotation cannot start into the reason shown for a node not rotated in time."""
     return _CAUSE_BY_REASON.get(blocker.reason) or Cause(blocker.reason, blocker.detail)
 
 
 class RotationQueue:
     """The nodes of one NodePool that are due for rotation, in the order in which the hook server picks them.
 
-    The queue also adds up how long each cause blocks rotations while a maintenance window is open. The
-    cause that blocked a node the longest is reported as the reason why that node is late.
+    The queue also measures how long the nodes wait for each reason while a maintenance window is open. If a
+    node is not rotated in time, the forecast reports the reason that delayed the node the longest.
     """
 
     def __init__(self, now: datetime) -> None:
@@ -367,9 +397,9 @@ class RotationQueue:
         return len(self._lives)
 
     def enter(self, node: SimulatedNode, now: datetime) -> None:
-        """Add a due node to the queue, or move a queued node to the position that matches its trigger.
+        """Add a node that is due for rotation to the queue, or update its position if it is already queued.
 
-        Nodes that are due only because of drift come after all other nodes.
+        Nodes that are due only because Karpenter marked them as drifted come after all other nodes.
         """
         self.leave(node)
         self.record_blocker(self._cause, now)
@@ -388,7 +418,9 @@ class RotationQueue:
     def record_blocker(self, cause: Cause | None, now: datetime) -> None:
         """Record that ``cause`` blocks all queued nodes from ``now`` on.
 
-        None means that the nodes wait for a maintenance window. That time is not counted for any cause.
+        The queue adds up the waiting time for each cause, to explain later why a node was not rotated in
+        time. Pass None if the nodes only wait for a maintenance window. That time is not counted for any
+        cause.
         """
         if self._cause is not None:
             self._seconds_by_cause[self._cause] += int((now - self._cause_since).total_seconds())

@@ -1,6 +1,7 @@
 """Compute the current status of a NodePool for ``noderotation status`` and the HTML page.
 
-The reported reason comes from running the hook server's own sync logic on the cluster snapshot.
+To find out why a rotation does or does not start, this module runs the hook server's own sync logic on the
+cluster snapshot.
 """
 
 from __future__ import annotations

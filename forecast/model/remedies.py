@@ -35,7 +35,8 @@ _SHORT_COOLDOWN: Final = timedelta(minutes=2)
 class Remedy:
     """A suggested RotationPolicy change, and its effect on one NodePool.
 
-    ``before`` and ``after`` count the nodes that are late for lack of time, without and with the change.
+    ``before`` counts the nodes that are not rotated in time because the maintenance windows leave too
+    little time. ``after`` is the same count with the change applied.
     """
 
     change: str
@@ -48,10 +49,11 @@ def find_remedies(
     results: Mapping[str, list[SimulatedNode]],
     assumed: Assumptions,
 ) -> dict[str, list[Remedy]]:
-    """Return the RotationPolicy changes that reduce the number of late nodes, keyed by NodePool name.
+    """Return, by NodePool name, the RotationPolicy changes that would get more nodes rotated in time.
 
-    A change must help the cluster as a whole, and the most effective change comes first. The result is empty
-    if the forecast is too large to test changes.
+    ``results`` is the simulation with the current policies. A change must help the cluster as a whole, and
+    the most effective change comes first. Each change is tested with another simulation, so the result is
+    empty if the forecast is too large.
     """
     short_of_time = [
         state for state in initial_states if _count_short_of_time(results[state.obs.pool.name])
@@ -72,7 +74,11 @@ def _try_changes(
     results: Mapping[str, list[SimulatedNode]],
     assumed: Assumptions,
 ) -> Iterator[Remedy]:
-    """Simulate each policy change, and yield those that help ``target`` without making other nodes late."""
+    """Yield the RotationPolicy changes that get more nodes of the NodePool ``target`` rotated in time.
+
+    Each candidate change is simulated and compared with ``results``, the simulation without the change. A
+    change is dropped if it increases the number of other nodes that are not rotated in time.
+    """
     name, policy = target.obs.pool.name, target.governance.policy
     for change, changed_policy in () if policy is None else _policy_changes(policy):
         changed = [
@@ -94,7 +100,10 @@ def _try_changes(
 
 
 def _policy_changes(policy: Policy) -> Iterator[tuple[str, Policy]]:
-    """Yield each policy change that is worth testing, as a description and the changed policy."""
+    """Yield changes to ``policy`` that might get more nodes rotated in time, such as a higher parallelism.
+
+    Each item is a description for the user and a copy of the policy with that one change.
+    """
     if not policy.recreate and policy.parallelism < _MAX_SUGGESTED_PARALLELISM:
         lanes = min(2 * policy.parallelism, _MAX_SUGGESTED_PARALLELISM)
         yield f"set surge.parallelism to {lanes}", replace(policy, parallelism=lanes)
@@ -128,10 +137,13 @@ def _double_length(window: Window) -> Window:
 
 
 def _count_short_of_time(nodes: Iterable[SimulatedNode]) -> int:
-    """Return the number of nodes that are late because the maintenance windows leave too little time."""
+    """Count the nodes that are not rotated in time because the maintenance windows leave too little time."""
     return sum(node.cause is not None and node.cause.code in SHORT_OF_TIME for node in nodes)
 
 
 def _count_late(results: Mapping[str, list[SimulatedNode]]) -> int:
-    """Return the number of nodes in all NodePools that miss their deadline or need a fallback rotation."""
+    """Count the nodes in all NodePools that are not rotated in time.
+
+    Such a node either expires, or is so close to expiry that it is drained before a new node exists.
+    """
     return sum(node.cause is not None for nodes in results.values() for node in nodes)

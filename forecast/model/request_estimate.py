@@ -1,6 +1,7 @@
-"""Predict for ``noderotation rotate`` what blocks the requested nodes, and when they will be rotated.
+"""Predict when the nodes that a user named in ``noderotation rotate`` are rotated, and what blocks them.
 
-The estimate comes from the same simulation as ``plan`` and ``status``, without failed attempts.
+The estimate comes from the same simulation as ``plan`` and ``status``. It assumes that no rotation attempt
+fails at random.
 """
 
 from __future__ import annotations
@@ -29,10 +30,10 @@ from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 
 @dataclass(frozen=True, slots=True)
 class RequestEstimate:
-    """What delays or blocks the rotations that a user requested, and when those rotations will be done.
+    """A prediction of when the rotations that a user requested will be done, and of what delays them.
 
-    If ``done_by`` is set, all ``obstacles`` are temporary, and ``done_by`` includes the wait for them.
-    None means that no completion time can be predicted.
+    ``done_by`` is the completion time, or None if no time can be predicted. If ``done_by`` is set, all
+    ``obstacles`` are temporary, and ``done_by`` includes the wait for them.
     """
 
     obstacles: tuple[str, ...] = ()
@@ -108,7 +109,7 @@ def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[st
 
 
 def _never_rotated(nodes: Sequence[SimulatedNode]) -> Iterator[str]:
-    """Yield one sentence for each reason why some of the nodes are skipped, with their names."""
+    """Yield messages about those ``nodes`` that can never be rotated: one per reason, with the node names."""
     skipped = defaultdict(list)
     for node in nodes:
         if node.skip_cause is not None:

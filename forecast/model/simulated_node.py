@@ -16,9 +16,9 @@ from hooks.rotation.policy.schedule import duration_or_none, expected_rotation_t
 class Assumptions:
     """The inputs of a forecast that cannot be read from the cluster, such as how long a drain takes.
 
-    ``span`` is how far the forecast looks ahead. If ``provisioning`` or ``drain`` is None, the estimate in
-    the RotationPolicy applies. ``failure_rate`` is the fraction of surges that time out, and ``seed``
-    determines which ones.
+    ``span`` is how far the forecast looks ahead. ``provisioning`` and ``drain`` are durations; if one is
+    None, the estimate in the RotationPolicy applies. ``failure_rate`` is the fraction of attempts in which
+    the new node does not become Ready in time. ``seed`` is the random seed that picks those attempts.
     """
 
     span: timedelta = timedelta(days=30)
@@ -28,7 +28,7 @@ class Assumptions:
     seed: int = 0
 
     def surge_time(self, policy: Policy) -> timedelta:
-        """Return the assumed time from the start of a rotation until the successor node is Ready."""
+        """Return the assumed time from the start of a rotation until the new node is Ready."""
         return (
             expected_rotation_time(policy, ZERO) if self.provisioning is None else self.provisioning
         )
@@ -57,10 +57,10 @@ class Cause:
 
 @dataclass(frozen=True, slots=True)
 class NodeLoad:
-    """The facts about a node's Pods that affect the node's rotation.
+    """The facts about a node's Pods that affect its rotation, such as which Pods cannot be evicted.
 
-    The forecast assumes that all the Pods move to the successor node together, so the successor inherits
-    these facts.
+    The forecast assumes that all the Pods move to the replacement node together, so the replacement
+    inherits these facts.
     """
 
     workloads: frozenset[str] = frozenset()
@@ -76,8 +76,8 @@ class NodeLoad:
 class Attempt:
     """One simulated attempt to rotate a node.
 
-    ``deleted`` is when the NodeClaim is deleted, or None if the attempt is rolled back. ``end`` is when the
-    drain or the rollback ends, or None if the drain never ends.
+    ``deleted`` is when the old NodeClaim is deleted, or None if the attempt is rolled back. ``end`` is when
+    the drain or the rollback ends, or None if the drain never ends.
     """
 
     mode: Mode
@@ -115,12 +115,12 @@ class SimulatedNode:
 
     @property
     def rotation(self) -> Attempt | None:
-        """The successful attempt, which deletes the NodeClaim, or None if no attempt succeeds."""
+        """The attempt that successfully rotates this node, or None if no attempt succeeds."""
         return self.attempts[-1] if self.attempts and self.attempts[-1].deleted else None
 
     @property
     def has_unmovable_pods(self) -> bool:
-        """Whether the node is skipped because its Pods fit on no new node or cannot be evicted."""
+        """Whether the node cannot be rotated because its Pods fit on no new node or cannot be evicted."""
         blocking_codes = {Reason.NO_SUCCESSOR_POSSIBLE, Reason.DRAIN_CANNOT_END}
         return self.skip_cause is not None and self.skip_cause.code in blocking_codes
 

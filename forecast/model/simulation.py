@@ -1,6 +1,7 @@
 """Run the simulation for all NodePools of a cluster.
 
-The NodePools share one simulated clock, because rotations that move the same workload wait for each other.
+The NodePools share one simulated clock because they affect each other: two rotations must not move Pods of
+the same workload at once, even in different NodePools.
 """
 
 from __future__ import annotations
@@ -75,9 +76,11 @@ def simulate_until(
     assumed: Assumptions,
     watched: Callable[[SimulatedNode], bool],
 ) -> dict[str, list[SimulatedNode]]:
-    """Simulate only until every ``watched`` node has started or expired, and return the nodes by NodePool.
+    """Simulate just far enough to learn when certain nodes are rotated, and return all nodes by NodePool.
 
-    The simulation also ends after ``assumed.span``, and before it would become too large.
+    ``watched`` selects those nodes. The simulated period grows until each of them has started its rotation
+    or has expired. The period never exceeds ``assumed.span``, and stops growing before the simulation would
+    have too many events.
     """
     span = timedelta(minutes=1)
     results: dict[str, list[SimulatedNode]] = {}
@@ -92,7 +95,10 @@ def simulate_until(
 
 
 def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
-    """Return a lower bound on the number of rotations and node expiries in the NodePool during ``span``."""
+    """Return a lower bound on the number of rotations and node expiries in the NodePool during ``span``.
+
+    The caller uses this to reject a forecast that is too large without simulating it first.
+    """
     lifetime, until = duration_or_none(state.obs.pool.expire_after), state.obs.now + span
     if lifetime is None or state.governance.policy is None:
         return 0
@@ -105,7 +111,11 @@ def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
 def _mark_expiring_nodes(
     nodes: list[SimulatedNode], governance: Governance, until: datetime
 ) -> None:
-    """Mark the nodes that expire before ``until`` as missed, in a NodePool without a usable policy."""
+    """Mark the ``nodes`` that expire before ``until`` as not rotated in time.
+
+    This replaces the simulation for a NodePool that is never rotated, because its RotationPolicy is invalid
+    or several policies conflict.
+    """
     cause = Cause(NOT_GOVERNED[governance.kind], ", ".join(governance.names))
     for node in nodes:
         if node.deadline is not None and node.deadline < until and not node.claim.deleting:

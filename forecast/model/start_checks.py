@@ -1,8 +1,9 @@
-"""How the forecast treats each entry of :data:`hooks.rotation.checks.start.START_CHECKS`.
+"""Define how the forecast simulates the start checks, which must all pass before a rotation starts.
 
-The forecast runs most start checks unchanged. Checks of a NodePool or a NodeClaim run at every simulated
-moment. Checks that read the cluster run once, against the snapshot, and a node that they block stays
-blocked. A check whose result depends on other simulated rotations needs a model here instead.
+The checks are listed in :data:`hooks.rotation.checks.start.START_CHECKS`, and the forecast runs most of
+them unchanged. Checks of a NodePool or a NodeClaim run at every simulated moment. Checks that read the
+cluster run once, against the snapshot, and a node that they block stays blocked. A check that depends on
+other simulated rotations is replaced by a stand-in function in this module, called a model.
 
 A test fails when :data:`TREATMENTS` lacks an entry for a start check.
 """
@@ -29,7 +30,7 @@ from hooks.rotation.successor.pod_requests import sum_resources
 
 @dataclass(frozen=True, slots=True)
 class SimulatedSync:
-    """What the models of the start checks know about a NodePool at one simulated moment."""
+    """The state of a NodePool at one simulated moment, used to decide whether a rotation may start."""
 
     now: datetime
     pool: Pool
@@ -43,7 +44,7 @@ class SimulatedSync:
     """The first node of each other NodePool that waits for a workload."""
 
     def mode(self, node: SimulatedNode) -> Mode:
-        """Return how the node would be rotated at this moment."""
+        """Return how ``node`` would be rotated at this moment: new node first, or old node deleted first."""
         return mode_for(self.policy, node.claim, self.now)
 
 
@@ -52,19 +53,22 @@ Model: TypeAlias = Callable[[SimulatedSync, SimulatedNode], StartBlocker | None]
 
 @dataclass(frozen=True, slots=True)
 class Unchanged:
-    """The forecast calls the same function as the hook server."""
+    """A label for a check before a rotation that the forecast runs exactly as the hook server does."""
 
 
 @dataclass(frozen=True, slots=True)
 class Modelled:
-    """The forecast calls ``model`` instead of a workload check or a capacity check."""
+    """A label for a check before a rotation that the forecast replaces with the function ``model``.
+
+    The real check cannot see simulated rotations. Only checks of workloads and of capacity can be replaced.
+    """
 
     model: Model
 
 
 @dataclass(frozen=True, slots=True)
 class Ignored:
-    """The forecast leaves the check out, for the reason given in ``why``."""
+    """A label for a check before a rotation that the forecast does not run. ``why`` gives the reason."""
 
     why: str
 
@@ -119,7 +123,11 @@ def _limits_allow_a_new_node(sync: SimulatedSync, node: SimulatedNode) -> StartB
 
 
 def _fallback_from(policy: Policy, node: SimulatedNode) -> datetime | None:
-    """Return when the node would be rotated without a successor, or None if that never happens."""
+    """Return the time from which the node is so close to expiry that it is drained without a new node.
+
+    This last resort is called the fallback. Return None if the policy disables the fallback or the node
+    never expires.
+    """
     if not policy.fallback or node.deadline is None:
         return None
     return add_clamped(
@@ -186,7 +194,10 @@ CAPACITY_MODELS: Final = _models(start.CAPACITY_CHECKS)
 def modelled_blocker(
     sync: SimulatedSync, node: SimulatedNode, models: Iterable[Model]
 ) -> StartBlocker | None:
-    """Run the models for one node, and return the first blocker, or None if the node passes them all."""
+    """Return the first reason why the node's rotation cannot start, or None if all ``models`` allow it.
+
+    Each model is a function that stands in for one of the hook server's checks during a simulation.
+    """
     for model in models:
         if (blocker := model(sync, node)) is not None:
             return blocker

@@ -72,9 +72,10 @@ def _node_table(plan: Plan) -> list[str]:
 
 
 def _collapse_rows(similar_rows: list[tuple[str, ...]]) -> list[tuple[str, ...]]:
-    """Collapse a long run of maintenance window rows that differ only in their start time into one row.
+    """Shorten the table of maintenance windows by merging consecutive similar rows into one row.
 
-    A short run is returned unchanged.
+    ``similar_rows`` differ only in their start time. If there are no more than ``_MAX_SIMILAR_ROWS`` of
+    them, they are returned unchanged.
     """
     if len(similar_rows) <= _MAX_SIMILAR_ROWS:
         return similar_rows

@@ -50,10 +50,10 @@ _MAX_CONVERTIBLE_TIME: Final = datetime(9999, 12, 30, tzinfo=UTC)
 class Trouble:
     """A group of nodes in one NodePool that the forecast shows to have the same problem.
 
-    ``fate`` is "expired" if the nodes expire before they are rotated, "fallback" if they are drained
-    without a successor node for lack of time, and empty if the problem is only a warning. ``meaning``
-    describes the problem, ``advice`` says what to change, and ``tried`` lists simulated policy changes
-    that would help.
+    ``fate`` is "expired" if the nodes expire before they are rotated. It is "fallback" if time runs short
+    and they are drained before a new node exists. It is empty if the problem is only a warning. ``meaning``
+    describes the problem, ``advice`` says what to change, and ``tried`` lists simulated policy changes that
+    would help.
     """
 
     fate: str
@@ -72,8 +72,8 @@ class Trouble:
 def troubles(pool: PoolPlan) -> list[Trouble]:
     """Return the problems in a NodePool's forecast, each with the nodes that it affects.
 
-    Nodes that will expire come first, then nodes that will be drained without a successor node for lack
-    of time, and then other warnings.
+    Nodes that will expire come first. Next are nodes so close to expiry that they will be drained before a
+    new node exists. Other warnings come last.
     """
     groups: dict[tuple[str, str], Trouble] = {}
     tried = [
@@ -98,8 +98,9 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
 def fate(life: SimulatedNode) -> str:
     """Return one word for a node's forecast outcome: "expired", "stays", or the mode of its rotation.
 
-    The modes are "surge", "fallback" and "recreate". "stays" means that the node is neither rotated nor
-    expires within the forecast.
+    "stays" means that the node is neither rotated nor expires within the forecast. The modes are "surge"
+    (the new node comes first), "recreate" (the old node is deleted first) and "fallback" (the old node is
+    deleted first because it is about to expire).
     """
     if life.rotation is None:
         return EXPIRED if life.missed else STAYS
@@ -109,8 +110,9 @@ def fate(life: SimulatedNode) -> str:
 def worst_first(lives: Iterable[SimulatedNode]) -> list[SimulatedNode]:
     """Return the nodes sorted by forecast outcome, with the worst outcome first.
 
-    The order is: nodes that expire, fallback rotations (no time for a successor node), other rotations,
-    and nodes that stay. Nodes of the same rank keep their order.
+    Nodes that expire come first, then nodes that are drained without a new node because they are about to
+    expire. Other rotated nodes follow, and nodes that keep running come last. Nodes in the same group keep
+    their order.
     """
     return sorted(lives, key=lambda life: _OUTCOME_ORDER.get(fate(life), 0))
 
@@ -202,7 +204,7 @@ def doing(pool: PoolStatusReport, time_zone: tzinfo) -> str:
 
 
 def underway(rotation: RotationProgress) -> str:
-    """Return one line about a rotation in progress: NodeClaim, phase, elapsed time and successor node."""
+    """Return one line about a rotation in progress: old NodeClaim, phase, elapsed time and new NodeClaim."""
     flight = rotation.rotation
     bound = (
         "without a bound"

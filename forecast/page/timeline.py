@@ -87,7 +87,11 @@ class Timeline:
 
     @property
     def held(self) -> str:
-        """The SVG path data that shades the policy's exclusion periods and the NodePool's freeze."""
+        """The SVG path data that shades the periods in which rotations are forbidden.
+
+        These are the exclusions in the RotationPolicy, and the time for which a user has frozen the
+        NodePool.
+        """
         policy, freeze = self._pool.policy, self._pool.pool.freeze
         spans = (
             [(exclusion.start, exclusion.end) for exclusion in policy.exclusions] if policy else []
