@@ -42,7 +42,7 @@ EMPTY_REVIEW: Final = Review(namespace="", pod="", is_eviction=False)
 
 
 def run_immediately(job: Callable[[], None]) -> None:
-    """Run the job immediately instead of after the response has been sent."""
+    """Run ``job`` now. This is the default if the caller cannot defer work until after the response."""
     job()
 
 
@@ -63,7 +63,7 @@ class EvictionReview:
     memory: DenialMemory = field(init=False)
 
     def __post_init__(self) -> None:
-        """Create the memory of denied Pods, which keeps its entries for longer than the rollout timeout."""
+        """Create the cache of Pods whose eviction was denied. Its entries outlive the rollout timeout."""
         self.memory = DenialMemory(self.settings.rollout_timeout)
 
     def __call__(
@@ -79,8 +79,9 @@ class EvictionReview:
         Raise ShapeError if the request has no ``uid``, because no valid response is possible without
         one.
 
-        Events are created by a job that is passed to ``afterwards``, once the patch that they report
-        has succeeded. The job is not bound by ``deadline`` and may run long after the response is sent.
+        Events are not part of the response. A job that creates them is passed to ``afterwards``, once
+        any Deployment patch has succeeded. The job is not bound by ``deadline`` and may run long after
+        the response is sent.
         """
         parsed = parse_review(body)
         verdict = self._decide_or_allow(parsed.review, deadline, request_id)
@@ -146,7 +147,10 @@ class EvictionReview:
     def _read_and_decide(
         self, case: EvictionCase, reads: EvictionReader
     ) -> tuple[EvictionCase, Verdict]:
-        """Read objects from the API server until the eviction is decided, and return the case and verdict."""
+        """Read objects from the API server until there is enough information to allow or deny the eviction.
+
+        Return ``case`` with those objects added, and the decision.
+        """
         while isinstance(result := decide_eviction(case), Read):
             case = reads.read_into(case, result)
             if result.kind is Kind.POD:

@@ -1,4 +1,4 @@
-"""Remembers which Pods' evictions this webhook process has denied, as a fallback for the annotations.
+"""Remembers the evictions that this webhook process has denied, in case Deployment annotations are lost.
 
 The state of a graceful drain is stored in annotations on the Deployment. The annotations can be lost,
 for example when a GitOps tool prunes them or the Deployment is replaced or recreated. A missing
@@ -52,10 +52,10 @@ class DenialMemory:
         self._lock = Lock()
 
     def recall(self, case: EvictionCase) -> EvictionCase:
-        """Return the case with what this process remembers about earlier attempts to evict the Pod.
+        """Return a copy of ``case`` that includes this process's earlier denials of the Pod's eviction.
 
-        Call this after trying to read the Pod. The call extends the life of the Pod's entry. If the
-        read succeeded, any record of earlier failed reads is dropped.
+        Call this after trying to read the Pod from the API server. The call postpones the expiry of the
+        Pod's cache entry. If the read succeeded, denials that were due to failed reads are forgotten.
         """
         key, now = _key(case), case.terms.now
         with self._lock:
@@ -67,10 +67,13 @@ class DenialMemory:
         return replace(case, remembered=remembered)
 
     def forget_withdrawn(self, case: EvictionCase) -> EvictionCase:
-        """Forget the Pod's earlier denials if its rollout request was withdrawn, and return the updated case.
+        """Forget the Pod's earlier denials if its requested rollout was cancelled before it started.
 
-        Call this after reading the Deployment. A request counts as withdrawn if the Deployment's
-        ``withdrawn-at`` annotation lies between the first denial and now.
+        The next eviction can then request a rollout again. The Deployment's ``withdrawn-at`` annotation
+        records a cancellation, and only counts if its time is between the first denial and now.
+
+        Call this after reading the Deployment. Return ``case``, without the denials if they were
+        forgotten.
         """
         withdrawn_at = (
             case.deployment.withdrawn_at if isinstance(case.deployment, Deployment) else None
@@ -89,9 +92,10 @@ class DenialMemory:
         return replace(case, remembered=DenialHistory())
 
     def note(self, case: EvictionCase, verdict: Verdict) -> None:
-        """Record a denial that counts towards the Pod's timeout, and ignore any other verdict.
+        """Remember that the Pod's eviction was denied, so that the webhook can time out the wait.
 
-        Call this just before responding, after the verdict's patch, if any, has succeeded.
+        Do nothing if the eviction was allowed, or was denied because of a rollout for another Pod. Call
+        this just before responding, after any Deployment patch in ``verdict`` has succeeded.
         """
         if not verdict.counts:
             return

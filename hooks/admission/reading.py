@@ -1,8 +1,8 @@
 """Reads the Pod, ReplicaSet, Deployment and Node of an eviction from the API server.
 
-The objects are returned as the values of :mod:`hooks.drain.model`. A failed read becomes a
-:class:`ReadFailure` for the decision table instead of an exception, unless the request has run out of
-time. :mod:`hooks.drain.verdict` decides which object to read next.
+The objects are converted to the dataclasses of :mod:`hooks.drain.model`. A failed read is returned as a
+:class:`ReadFailure`, so that the webhook can still decide on the eviction. Running out of time raises
+an exception instead. :mod:`hooks.drain.verdict` decides which object to read next.
 """
 
 from __future__ import annotations
@@ -30,20 +30,20 @@ The limit is short because the Pod can be protected without them, and time must 
 
 @dataclass(slots=True)
 class EvictionReader:
-    """Reads from the API server the objects that are needed to decide on one eviction.
+    """A reader that fetches the Pod, ReplicaSet, Deployment and Node for one eviction from the API server.
 
-    ``deployment`` keeps the raw JSON of the last Deployment read, which is needed to build the patch.
+    ``deployment`` keeps the raw JSON of the most recently read Deployment, which is needed to patch it.
     """
 
     api: DrainApi
     deployment: Json = field(default_factory=dict)
 
     def read_into(self, case: EvictionCase, wanted: Read) -> EvictionCase:
-        """Read the ``wanted`` object from the API server and return the case with the result added.
+        """Read the ``wanted`` object from the API server, and return ``case`` with the result added.
 
-        Raise OutOfTime if the deadline passed before the read was sent. Raise MalformedObject if a Pod
-        is returned but cannot be parsed. That is a fault of the webhook, and treating it as a failed
-        read would block the drain.
+        Raise DeadlineExceeded if the request's deadline passed before the read was sent. Raise
+        MalformedObject if the API server returns a Pod that cannot be parsed. That is a fault of the
+        webhook, and treating it as a failed read would block the drain.
         """
         namespaced_name = (wanted.namespace, wanted.name)
         match wanted.kind:

@@ -20,7 +20,7 @@ def render(question: AdmissionRequest, verdict: Verdict) -> bytes:
     """Return the AdmissionReview response for a verdict as JSON. Equal inputs give identical bytes.
 
     Warnings are included whether the eviction is allowed or denied. They tell the client what to fix in
-    the Deployment, or that the Pod is not protected.
+    the Deployment, or that the Pod is evicted without waiting for a replacement.
     """
     response: dict[str, object] = {
         "uid": question.uid,

@@ -4,8 +4,8 @@ The related objects are all RotationPolicies, the NodePool's NodeClaims, and tho
 take part in a rotation. Other Nodes and workload Pods are left out, because every change to a related
 object makes Metacontroller send the whole set again.
 
-The rules depend only on the NodePool's name, because Metacontroller caches the response for 20 minutes
-by UID and generation.
+The response depends only on the NodePool's name, which never changes. That matters because
+Metacontroller caches the response for 20 minutes, keyed by the NodePool's UID and generation.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The decision logic of the graceful drain, which replaces a Deployment's only Pod before it is evicted.
+"""The decision logic of the graceful drain, which replaces a Deployment's only Pod before eviction.
 
 The eviction webhook denies the eviction and requests a rollout by writing the ``restarted-at``
 annotation on the Deployment. The hook server then restarts the Deployment, and removes the annotation

@@ -73,9 +73,10 @@ class Verdict:
 def build_verdict(
     facts: Facts, answer: Answer, reason: Reason, consequences: Consequences
 ) -> Verdict:
-    """Return the verdict that combines a decision table row's answer, reason, messages, patch and Events.
+    """Return the complete decision on an eviction: allow or deny, the reason, and the accompanying actions.
 
-    If the Pod's Deployment has been read, the verdict also lists the Deployment's invalid annotations.
+    ``consequences`` supplies the messages, Deployment patch and Events. If the Pod's Deployment has
+    been read, the result also lists the Deployment's invalid annotations.
     """
     read_result = facts.case.deployment
     deployment = read_result if isinstance(read_result, Deployment) else None
@@ -163,10 +164,11 @@ def denied_too_long(facts: Facts) -> Consequences:
 
 
 def interrupted(facts: Facts) -> Consequences:
-    """Return a warning and an Event that the Pod cannot wait because the cloud is terminating its Node.
+    """Return a warning and an Event for an eviction that is allowed because the Node is about to stop.
 
-    A Pod that is evicted immediately at least gets its termination grace period. The Event is emitted
-    once for each Pod.
+    The cloud provider is terminating the Node, so there is no time to start a replacement Pod. A Pod
+    that is evicted immediately at least gets its termination grace period. The Event is emitted once
+    for each Pod.
     """
     pod = facts.pod
     note = (
@@ -186,9 +188,10 @@ def is_successor(facts: Facts) -> Consequences:
 
 
 def already_rolled(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because this Pod has already had its rollout.
+    """Return a warning that the eviction is allowed because an earlier rollout did not replace the Pod.
 
-    The webhook never requests a second rollout for the same Pod.
+    The webhook requested that rollout for the same Pod, and the request has ended. The webhook never
+    requests a second rollout for one Pod.
     """
     return _warn(
         f"a rollout of Deployment {_name(facts.deployment)} was requested for this Pod before, and"
@@ -197,10 +200,12 @@ def already_rolled(facts: Facts) -> Consequences:
 
 
 def no_successor_first(facts: Facts) -> Consequences:
-    """Return a warning and an Event that name the Deployment field that prevents a zero-downtime rollout.
+    """Return a warning and an Event that explain why the Pod cannot be replaced before its eviction.
 
-    The Event is emitted once for each Pod. If a rollout has already been requested, the Event is
-    emitted once for that request, which the Deployment's sync hook then ends.
+    Both name the Deployment field that prevents a zero-downtime rollout. The eviction is allowed.
+
+    The Event is emitted once for each Pod. If the webhook has already requested a rollout, the Event is
+    emitted once for that request instead. The Deployment's sync hook then cancels the request.
     """
     deployment = facts.deployment
     note, event_key = (
@@ -212,7 +217,10 @@ def no_successor_first(facts: Facts) -> Consequences:
 
 
 def describe_obstacle(deployment: Deployment) -> str:
-    """Return a message that names the Deployment field that prevents a zero-downtime rollout, and the fix."""
+    """Return a message that explains why the Deployment cannot roll out without downtime.
+
+    The message names the field that is responsible and says how to change it.
+    """
     field = find_obstacle(deployment)
     advice = f"{field.value} stands against it: {ADVICE[field]}" if field else ""
     return f"Deployment {_name(deployment)} can't get a ready successor first; {advice}"
@@ -228,10 +236,10 @@ def in_progress(facts: Facts) -> Consequences:
 
 
 def adopt_rollout(facts: Facts) -> Consequences:
-    """Return the denial, patch and Events that make an eviction wait for a rollout that is already running.
+    """Return the message, patch and Events that deny an eviction until an already running rollout ends.
 
-    The patch sets both the ``restarted-at`` and the ``rolled-for`` annotation to the same time, so that
-    the Deployment's sync hook does not start another rollout.
+    The patch writes the same time to two Deployment annotations. ``restarted-at`` records that an
+    eviction is waiting. ``rolled-for`` tells the Deployment's sync hook not to start another rollout.
     """
     since = _new_request_stamp(facts)
     note = f"the eviction of Pod {facts.pod.name} waits for the rollout that is under way"
@@ -239,10 +247,11 @@ def adopt_rollout(facts: Facts) -> Consequences:
 
 
 def request_rollout(facts: Facts) -> Consequences:
-    """Return the denial, patch and Events that request a rollout to replace the Pod before its eviction.
+    """Return the message, patch and Events that deny an eviction and request a rollout to replace the Pod.
 
-    The patch sets the ``restarted-at`` annotation. It also removes any ``rolled-for`` annotation of an
-    earlier rollout, which could otherwise be mistaken for a sign that this rollout has started.
+    The patch sets the Deployment's ``restarted-at`` annotation, which asks the sync hook for a rollout.
+    The patch also removes the ``rolled-for`` annotation, which marks a rollout as started. A value left
+    by an earlier rollout could otherwise be mistaken for the start of this one.
     """
     note = (
         f"the eviction of Pod {facts.pod.name} asked for a rollout, so that a successor comes first"
@@ -251,7 +260,12 @@ def request_rollout(facts: Facts) -> Consequences:
 
 
 def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | None) -> Consequences:
-    """Return a denial with the patch and Events that record on the Deployment that an eviction is waiting."""
+    """Return the message, patch and Events that deny an eviction and start its wait for a rollout.
+
+    The patch records the wait in the Deployment's annotations. ``since`` is the time at which the wait
+    starts, and ``note`` explains the wait to the user. ``rolled_for`` equals ``since`` if a rollout is
+    already running, and is None if the sync hook must start one.
+    """
     deployment = facts.deployment
     denial = _deny(facts, note, since)
     return Consequences(
@@ -291,14 +305,18 @@ def triggered_event(
 ) -> DeploymentEvent:
     """Return the GracefulDrainTriggered Event, which reports that an eviction is waiting for a rollout.
 
-    Both the webhook and the Deployment's sync hook try to create this Event, in case the webhook fails
-    to.
+    The webhook creates this Event first. The Deployment's sync hook tries again, in case the webhook's
+    attempt failed.
     """
     return build_event(deployment, names.DRAIN_TRIGGERED, since, note, now)
 
 
 def _deny(facts: Facts, cause: str, since: str) -> Consequences:
-    """Return a denial whose message gives the cause, the start of the wait and the latest time it ends."""
+    """Return the message that denies an eviction while the Pod waits for a rollout.
+
+    The message gives ``cause``, the time ``since`` at which the wait began, and the time at which the
+    wait times out.
+    """
     deployment, terms = facts.deployment, facts.terms
     until = facts.tracking.until or _new_request_time(facts) + timeout_of(deployment, terms)
     return Consequences(
@@ -317,7 +335,10 @@ def _name(deployment: Deployment) -> str:
 
 
 def _since(facts: Facts) -> str:
-    """Return the time of the rollout request in RFC 3339 format, or "" if there is no valid request."""
+    """Return when the webhook requested a rollout of the Deployment, as an RFC 3339 string.
+
+    Return "" if the Deployment's ``restarted-at`` annotation is missing or invalid.
+    """
     since = facts.tracking.since
     return format_stamp(since) if since else ""
 
@@ -327,11 +348,12 @@ def _new_request_stamp(facts: Facts) -> str:
 
 
 def _new_request_time(facts: Facts) -> datetime:
-    """Return the time to write to the Deployment's ``restarted-at`` annotation for a new rollout request.
+    """Return the timestamp with which the webhook requests a new rollout of the Deployment.
 
-    The time is the current time in whole seconds, as ``kubectl rollout restart`` writes it. If the
-    previous request or a manual restart used the same second, the next second is returned. Otherwise
-    the Pod template would not change and no rollout would start.
+    The timestamp goes into the ``restarted-at`` annotation, and later into the Pod template. It is the
+    current time in whole seconds, as ``kubectl rollout restart`` writes it. If the previous request or
+    a manual restart used the same second, return the next second. An equal timestamp would leave the
+    Pod template unchanged, so no rollout would start.
     """
     start, deployment = facts.terms.now.replace(microsecond=0), facts.deployment
     is_taken = start in {deployment.rolled_for, deployment.last_restart}

@@ -32,9 +32,10 @@ _FINISHED_PHASES = frozenset({"Succeeded", "Failed"})
 
 
 def _require(value: T | ReadFailure | Unread | None) -> T:
-    """Return the given object, or raise LookupError if it is missing, not read yet, or failed to be read.
+    """Return ``value``, an object from the API server, or raise LookupError if the object is not available.
 
-    An earlier row of the decision table must have handled those cases, so the error indicates a bug.
+    An object is not available if it does not exist, has not been read yet, or failed to be read. The
+    webhook checks for those cases before it uses an object, so the error indicates a bug.
     """
     if value is None or isinstance(value, ReadFailure | Unread):
         raise LookupError("a row asks for what no row before it has made sure of")
@@ -43,10 +44,11 @@ def _require(value: T | ReadFailure | Unread | None) -> T:
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """The conditions that decide an eviction, computed from the Pod, ReplicaSet, Deployment and Node.
+    """A view of one eviction request, with a property for each condition that can allow or deny the eviction.
 
-    A property raises LookupError if it needs an object that has not been read from the API server. That
-    indicates a bug in the decision table.
+    The properties are computed from the Pod and its ReplicaSet, Deployment and Node. A property raises
+    LookupError if it needs an object that has not been read from the API server. That indicates a bug
+    in the order of the checks in :mod:`hooks.drain.verdict`.
     """
 
     case: EvictionCase
@@ -78,10 +80,11 @@ class Facts:
         return _require(self.case.deployment)
 
     def next_read(self, after: Kind | None) -> Read | None:
-        """Return the API server read that is needed to fetch the object of kind ``after``.
+        """Return the kind, namespace and name of an object that must still be read from the API server.
 
-        Return None if no read is needed: ``after`` is None, the object has already been read, or the
-        Node is wanted and the Pod has none.
+        ``after`` selects the object: the Pod to be evicted, or its ReplicaSet, Deployment or Node.
+        Return None if ``after`` is None or the object has already been read. Also return None for the
+        Node of a Pod that is not scheduled.
         """
         if after is Kind.POD and self.case.pod is Unread.UNREAD:
             return Read(Kind.POD, self.review.namespace, self.review.pod)
@@ -155,12 +158,15 @@ class Facts:
     # --- The Deployment. ---
     @property
     def is_opted_out(self) -> bool:
-        """Whether the ``enabledAnnotation`` setting excludes this Deployment from the graceful drain."""
+        """Whether the graceful drain skips this Deployment because the Deployment has not opted in.
+
+        Opting in is only required if the ``enabledAnnotation`` setting names an opt-in annotation.
+        """
         return is_opted_out(self.deployment, self.terms.enabled_annotation)
 
     @property
     def tracking(self) -> Tracking:
-        """The state of the Deployment's rollout request: absent, invalid, active or timed out."""
+        """The state of the webhook's request for a rollout: absent, invalid, active or timed out."""
         return tracking_of(self.deployment, self.terms)
 
     @property
@@ -177,13 +183,14 @@ class Facts:
     def has_ready_successor(self) -> bool:
         """Whether the Deployment has another ready Pod that will keep serving if this Pod is evicted.
 
-        If this Pod has an older revision, a Pod with the current template must be available. A second
-        ready Pod is not enough: when one rollout is started on top of another, that Pod may also be
-        outdated and about to be removed.
+        If this Pod has an older revision than the Deployment, a Pod with the current template must be
+        available. Any second ready Pod is not enough, because overlapping rollouts may be about to
+        remove that Pod too.
 
-        Otherwise the Deployment controller must have observed the current spec. Until then, for example
-        after an autoscaler scales from two replicas to one, the status may count a Pod that is about to
-        be removed. During a requested rollout, all ready Pods must also have passed minReadySeconds.
+        If this Pod is not older, two Pods must be ready, and the Deployment controller must have
+        observed the current spec. A stale status may count a Pod that is about to be removed, for
+        example after scaling from two replicas to one. While the webhook's rollout request is active,
+        all ready Pods must also have passed minReadySeconds.
         """
         if self.is_of_older_revision:
             return self.has_two_ready and rollout.has_available_updated_pod(self.deployment)
@@ -201,10 +208,11 @@ class Facts:
 
     @property
     def is_being_replaced(self) -> bool:
-        """Whether a rollout is replacing the Pod, including one that has no revision number yet.
+        """Whether a rollout is replacing the Pod, even if the rollout has only just been triggered.
 
-        A rollout has no revision number until the Deployment controller observes the new spec. Until
-        then, the Pod templates of the ReplicaSet and the Deployment are compared instead.
+        Normally the revisions of the Pod's ReplicaSet and the Deployment show this. The revision only
+        changes once the Deployment controller observes the new spec. Until then, the two Pod templates
+        are compared instead.
         """
         is_unobserved = not rollout.is_observed(self.deployment)
         return self.is_of_older_revision or (
@@ -213,15 +221,19 @@ class Facts:
 
     @property
     def may_be_successor(self) -> bool:
-        """Whether the Pod could be the new Pod of the requested rollout, rather than the one it replaces.
+        """Whether the Pod to be evicted could be the new Pod that the webhook's rollout created.
 
-        The result is true if the ``last-pod-uid`` annotation names another Pod. The revision alone
-        would not show this: when a second rollout starts on top of the first, the new Pod is outdated
-        too.
+        The result is true in three cases:
 
-        The result is also true if the Pod has the current revision, even if the annotation names this
-        Pod, because an undone rollout keeps this Pod. If a revision is missing, the result is true
-        unless the annotation names this Pod.
+        - The rollout was requested for another Pod, according to the Deployment's ``last-pod-uid``
+          annotation. Revisions cannot show this, because a second rollout makes the new Pod outdated
+          too.
+
+        - The Pod has the current revision. This includes the original Pod after a rollout is undone,
+          because the Deployment then keeps that Pod.
+
+        - The revisions do not show that the Pod is outdated, for example because one is missing, and
+          the annotation does not name this Pod.
         """
         if self.is_for_another_pod:
             return True
@@ -230,7 +242,10 @@ class Facts:
 
     @property
     def is_for_another_pod(self) -> bool:
-        """Whether the ``last-pod-uid`` annotation shows that the last rollout request was for another Pod."""
+        """Whether the webhook last requested a rollout of this Deployment to replace a different Pod.
+
+        The Deployment's ``last-pod-uid`` annotation names that Pod. False if the annotation is missing.
+        """
         return self.deployment.last_pod_uid not in {None, self.pod.uid}
 
     @property
@@ -240,11 +255,11 @@ class Facts:
 
     @property
     def was_rolled_for(self) -> bool:
-        """Whether a rollout has already been requested for this Pod.
+        """Whether the webhook has already requested a rollout to replace this Pod.
 
-        The evidence is the Deployment's ``last-pod-uid`` annotation or this process's memory. The
-        memory is ignored while the Pod is still being replaced, because it does not show that the
-        rollout is over.
+        True if the Deployment's ``last-pod-uid`` annotation names the Pod. Also true if this process
+        remembers making the request and no rollout is replacing the Pod now. The second condition is
+        needed because the process does not remember whether the rollout has finished.
         """
         is_remembered = self.case.remembered.recorded and not self.is_being_replaced
         return is_remembered or self.is_last_tracked_pod
@@ -253,9 +268,11 @@ class Facts:
     def is_denied_too_long(self) -> bool:
         """Whether this process has been denying the Pod's eviction for at least the rollout timeout.
 
-        The time comes from memory, so changes to the Deployment's annotations do not reset it. The
-        result is false if no rollout is requested or replacing the Pod. Such a Pod can still get a
-        rollout and a new timeout, provided that none was ever requested for it.
+        The process keeps the time of the first denial in memory, so changes to the Deployment's
+        annotations do not reset it.
+
+        The result is false unless the Pod is waiting for a rollout, either requested or running. A Pod
+        that has never had a rollout requested can therefore still get one, with a new timeout.
         """
         is_waiting = self.is_tracked or self.is_being_replaced
         return is_waiting and self._is_denied_for(timeout_of(self.deployment, self.terms))

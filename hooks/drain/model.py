@@ -1,8 +1,8 @@
 """The immutable values that describe the cluster to the graceful drain's decision logic.
 
 :mod:`hooks.protocol` builds these values from JSON, and parses times, durations and revisions. The
-other modules of this package make the decisions. An annotation that is missing (None), one that is
-invalid (:class:`Malformed`) and one that is zero are always three different values.
+other modules of this package make the decisions. A missing annotation is None, and an invalid one is
+:class:`Malformed`. Neither is ever treated as zero.
 """
 
 from __future__ import annotations
@@ -241,9 +241,10 @@ class Read:
 
 @dataclass(frozen=True, slots=True)
 class DenialHistory:
-    """What the webhook process remembers about earlier attempts to evict a Pod.
+    """A record of the webhook's earlier denials of one Pod's eviction, kept in the memory of the process.
 
-    The webhook relies on this memory if the annotations on the Deployment are removed.
+    The record lets the webhook enforce its timeout and avoid a second rollout, even if its annotations
+    on the Deployment are removed.
     """
 
     denied_since: datetime | None = None
@@ -276,7 +277,11 @@ class EvictionCase:
 
 @dataclass(frozen=True, slots=True)
 class RemainingPod:
-    """The Pod that remains after a Deployment's rollout is complete, and its Node if the Node exists."""
+    """The Pod that a one-replica Deployment has after a rollout, together with the Pod's Node if it exists.
+
+    The sync hook uses it to check that the old Pod was replaced, and that the new Pod is not on a
+    draining Node.
+    """
 
     pod: Pod
     node: Node | None = None

@@ -15,9 +15,10 @@ _GROUP: Final = "apps"
 
 
 def owner_of(obj: Pod | ReplicaSet, kind: Kind) -> Owner | None:
-    """Return the controller reference of a Pod or ReplicaSet if it is a ``kind`` of the ``apps`` API group.
+    """Return the owner reference to the controller of ``obj``, if that controller has the given ``kind``.
 
-    Return None if the object has no controller, or a controller of another kind or group.
+    Return None if the object has no controller, or if the controller has another kind or is not in the
+    ``apps`` API group.
     """
     for owner in obj.owners:
         group, _, version = owner.api_version.partition("/")
@@ -27,14 +28,15 @@ def owner_of(obj: Pod | ReplicaSet, kind: Kind) -> Owner | None:
 
 
 def is_older(replica_set: ReplicaSet, deployment: Deployment) -> bool:
-    """Return whether the ReplicaSet has both a lower revision and a different template than its Deployment.
+    """Return whether the ReplicaSet is outdated, which means that a rollout is replacing its Pods.
 
-    If so, a rollout is replacing the ReplicaSet's Pods. A lower revision alone is not enough: after a
-    rollout is undone, the ReplicaSet has the current template but may still show its earlier revision.
-    A higher revision counts as current, because the Deployment controller numbers the ReplicaSet first.
+    The ReplicaSet must have both a lower revision and a different Pod template than the Deployment. A
+    lower revision alone is not enough: after a rollout is undone, the current ReplicaSet may still show
+    its earlier revision. A higher revision is not outdated, because the Deployment controller updates
+    the ReplicaSet's revision before the Deployment's.
 
-    Return False if either revision is missing or invalid. If a rollout is running anyway,
-    :mod:`hooks.drain.progress` waits for it to finish, so at worst one extra rollout follows.
+    Return False if either revision is missing or invalid. A running rollout can then be missed, which
+    at worst causes one extra rollout after the running one has finished.
     """
     set_revision, deployment_revision = replica_set.revision, deployment.revision
     has_lower_revision = (
@@ -48,9 +50,9 @@ def is_older(replica_set: ReplicaSet, deployment: Deployment) -> bool:
 def has_outdated_template(replica_set: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the ReplicaSet's Pod template differs from the Deployment's current template.
 
-    This detects a rollout before the revisions do. The revisions stay equal until the Deployment
-    controller has observed the new template, and the new ReplicaSet and its Pod may already exist by
-    then.
+    This detects a new rollout earlier than comparing revision numbers does. The revision numbers stay
+    equal until the Deployment controller has observed the new template. The new ReplicaSet and its Pod
+    may already exist by then.
     """
     return replica_set.template != deployment.template
 

@@ -39,12 +39,13 @@ SHORT_RESYNC: Final = timedelta(seconds=2)
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """The result of a rollout request that has ended, for the log and the metrics.
+    """A record of how a rollout that the eviction webhook requested has ended, for the log and the metrics.
 
-    ``key`` identifies the result, so that repeated syncs count it only once. If the result has an Event
-    that only the sync hook emits, ``key`` is the name of that Event, and the process that creates the
-    Event counts the result. ``took`` is the time since the request, or None if the request was
-    cancelled.
+    ``key`` identifies this result, so that repeated syncs count it only once. For a completed or
+    timed-out rollout, ``key`` is the name of the Event that reports the result. Only the process that
+    creates that Event counts the result.
+
+    ``took`` is the time since the webhook's request, or None if the request was cancelled.
     """
 
     outcome: Outcome
@@ -54,10 +55,12 @@ class Ending:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """The actions that one sync of a Deployment takes on its rollout request.
+    """The actions that one sync of a Deployment takes on a rollout that the eviction webhook requested.
 
-    If ``patch`` or ``ending`` is set, the caller must read the Deployment from the API server and call
-    :func:`confirm_step` before acting. ``clear`` means that the hook response removes the ``restarted-at``
+    ``patch`` starts the rollout. ``ending`` reports how the request ended. If either is set, the caller
+    must read the Deployment from the API server and call :func:`confirm_step` before acting.
+
+    ``clear`` means that the hook response removes the request, which is the ``restarted-at``
     annotation. ``resync_after`` is the delay until the next sync, or None if no resync is needed. The
     Events in ``announcements`` are created after the patch, or when the annotation is removed.
     """
@@ -79,7 +82,10 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """A Deployment and the state of its rollout request, as input to the sync hook's decision table."""
+    """The inputs from which the sync hook decides whether to start, wait for or end a Deployment's rollout.
+
+    ``tracking`` is the state of the eviction webhook's request for that rollout.
+    """
 
     deployment: Deployment
     terms: DrainContext
@@ -90,17 +96,20 @@ class View:
 
     @property
     def has_rolled(self) -> bool:
-        """Whether the current request already has a rollout, so that no second one may be started.
+        """Whether a rollout has already started for the eviction webhook's current request.
 
-        That rollout was either started by the sync hook or was already running when the request was
-        made.
+        If so, the sync hook must not start another one. A rollout that was already running when the
+        webhook made the request also counts.
         """
         return self.begun or self.deployment.rolled_for == self.tracking.since
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One row of the Deployment sync's decision table: a stage, its condition, and the step to take."""
+    """One rule for syncing a Deployment for which the eviction webhook has requested a rollout.
+
+    If ``matches`` is true, ``follows`` builds the actions to take. ``stage`` names the situation.
+    """
 
     stage: Stage
     matches: Callable[[View], bool]
@@ -129,7 +138,10 @@ def _time_left(view: View) -> timedelta:
 
 
 def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
-    """Return a function that builds the step that cancels a rollout request with the given outcome."""
+    """Return a function that builds the actions to cancel the eviction webhook's request for a rollout.
+
+    The actions remove the ``restarted-at`` annotation and report ``outcome`` as the result.
+    """
 
     def build_step(view: View) -> Step:
         key = f"{view.deployment.uid} {_since(view) or _invalid_value_id(view)} {outcome}"
@@ -142,10 +154,11 @@ def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
 
 
 def _complete(view: View) -> Step:
-    """Return the step that ends a rollout request as completed, reverted or misplaced.
+    """Return the actions that end the webhook's rollout request once the Deployment's rollout is complete.
 
-    The Deployment's status looks the same in all three cases, so the remaining Pod decides. If the old
-    Pod remains, the rollout was reverted. If the new Pod runs on a draining Node, it is misplaced.
+    The Pod that remains determines the reported outcome, because the Deployment's status does not show
+    it. The outcome is "reverted" if the old Pod remains, "misplaced" if the new Pod runs on a draining
+    Node, and "completed" otherwise.
     """
     took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
@@ -179,10 +192,11 @@ def _time_out(view: View) -> Step:
 
 
 def _give_up(view: View) -> Step:
-    """Return the step that ends a rollout request because the spec prevents a zero-downtime rollout.
+    """Return the actions that cancel a requested rollout because the Deployment's spec would cause downtime.
 
-    The webhook emits the same Event if an eviction arrives before this sync. So, unlike a completion or
-    a timeout, this outcome is counted in the metrics even if the Event already exists.
+    The actions include a GracefulDrainImpossible Event. The eviction webhook may already have created
+    that Event, so the metrics count this outcome even if the Event exists. A completion or timeout is
+    only counted when its Event is created.
     """
     note, now = describe_obstacle(view.deployment), view.terms.now
     event = build_event(view.deployment, names.DRAIN_IMPOSSIBLE, _since(view), note, now)
@@ -195,10 +209,11 @@ def _end_with_event(view: View, outcome: Outcome, reason: str, note: str, took: 
 
 
 def _start_rollout(view: View) -> Step:
-    """Return the step that starts the requested rollout by patching the Deployment's Pod template.
+    """Return the actions that start the requested rollout by patching the Deployment's Pod template.
 
-    One patch sets both the template's ``restartedAt`` and the ``rolled-for`` annotation. Both get the
-    value of ``restarted-at``, so repeating the patch changes nothing.
+    One patch sets the template's ``restartedAt`` annotation, which starts the rollout, and the
+    Deployment's ``rolled-for`` annotation, which records the start. Both get the time of the webhook's
+    request, so repeating the patch changes nothing.
     """
     since, deployment = _since(view), view.deployment
     rolled_for = (names.DRAIN_ROLLED_FOR, since)
@@ -211,7 +226,10 @@ def _start_rollout(view: View) -> Step:
 
 
 def _since(view: View) -> str:
-    """Return the time of the rollout request in RFC 3339 format, or "" if there is no valid request."""
+    """Return when the webhook requested a rollout of the Deployment, as an RFC 3339 string.
+
+    Return "" if the Deployment's ``restarted-at`` annotation is missing or invalid.
+    """
     since = view.tracking.since
     return format_stamp(since) if since else ""
 
@@ -280,14 +298,16 @@ def next_step(
     begun: bool = False,
     survivor: RemainingPod | None = None,
 ) -> Step:
-    """Return the actions that a sync should take on the Deployment's rollout request.
+    """Return what a sync should do about a rollout that the eviction webhook requested: start, wait or end.
 
     The function has no side effects and returns a step for every input.
 
-    ``begun`` is true if this process remembers starting a rollout for the request, even if the
-    ``rolled-for`` annotation has been removed. ``survivor`` is the Pod that remains after the rollout.
-    The caller reads it once the stage is COMPLETED, so that a reverted rollout or a misplaced Pod can
-    be reported.
+    ``begun`` is true if this process remembers starting that rollout. It prevents a second start if the
+    Deployment's ``rolled-for`` annotation, which records the first, has been removed.
+
+    ``survivor`` is the Pod that remains after the rollout. If the result has the stage COMPLETED, read
+    that Pod and call again. The result can then report that the old Pod was never replaced, or that the
+    new Pod runs on a draining Node.
     """
     view = View(deployment, terms, tracking_of(deployment, terms), begun, survivor)
     row = next(row for row in TABLE if row.matches(view))
@@ -297,13 +317,14 @@ def next_step(
 
 
 def confirm_step(live: Deployment | None, terms: DrainContext, *, begun: bool = False) -> Step:
-    """Return the sync's actions, decided again from a Deployment freshly read from the API server.
+    """Decide a sync's actions again from ``live``, the Deployment as just read from the API server.
 
-    Call this before patching the Deployment or ending its rollout request, because Metacontroller's
-    cached copy may be stale. The returned patch is conditional on the fresh resourceVersion.
+    Call this before starting a rollout or ending the webhook's request for one, because
+    Metacontroller's cached Deployment may be stale. The returned patch only applies to the
+    resourceVersion of ``live``.
 
-    If ``live`` is None because the Deployment is gone, or if it needs neither a patch nor an ending,
-    the returned step only schedules an early resync.
+    ``live`` is None if the Deployment is gone. In that case, or if there is nothing to start or end,
+    the result only schedules an early resync.
     """
     step = next_step(live, terms, begun=begun) if live is not None else Step()
     if step.patch is not None or step.ending is not None:

@@ -16,7 +16,7 @@ class Answer(StrEnum):
 
 
 class Reason(StrEnum):
-    """Why an eviction was allowed or denied. The members are grouped by the last object read to decide."""
+    """The reason why an eviction was allowed or denied, as reported in logs and metrics."""
 
     # Before any object is read.
     NOT_AN_EVICTION = "NotAnEviction"
@@ -55,7 +55,10 @@ class Reason(StrEnum):
 
 
 class Outcome(StrEnum):
-    """How a rollout request ended; the ``outcome`` label of gracefuldrain_rollouts_total."""
+    """The way in which a rollout that the eviction webhook requested has ended.
+
+    The values appear in the ``outcome`` label of the gracefuldrain_rollouts_total metric.
+    """
 
     COMPLETED = "completed"
     TIMEOUT = "timeout"
@@ -69,7 +72,10 @@ class Outcome(StrEnum):
 
 
 class Stage(StrEnum):
-    """The state in which a sync finds a Deployment's rollout request, grouped by what the sync does next."""
+    """The state of a rollout that the eviction webhook requested, as seen by one sync of the Deployment.
+
+    The state determines whether the sync does nothing, ends the request, waits, or starts the rollout.
+    """
 
     # The sync does nothing.
     NOT_TRACKED = "NotTracked"

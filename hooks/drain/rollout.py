@@ -49,11 +49,11 @@ def resolve_bounds(strategy: Strategy, replicas: int) -> Bounds | None:
 
 
 def find_obstacle(deployment: Deployment) -> Obstacle | None:
-    """Return the Deployment field that prevents a new Pod from being ready before the old Pod is removed.
+    """Return the Deployment field that would cause downtime in a rollout, or None if there is no such field.
 
-    Return None if no field does. For one replica, a maxUnavailable of at least 1, or of 100%, lets the
-    Deployment controller remove the only Pod as soon as the new Pod is created. The rollout would then
-    cause the downtime that it is meant to prevent.
+    Such a field prevents a new Pod from being ready before the old Pod is removed. For example, with
+    one replica, a maxUnavailable of at least 1 or of 100% lets the Deployment controller remove the
+    only Pod as soon as the new Pod is created.
     """
     if deployment.paused:
         return Obstacle.PAUSED

@@ -26,7 +26,10 @@ _MAX_QUOTE_LENGTH: Final = 64
 
 
 class State(Enum):
-    """The state of the rollout request that is stored in a Deployment's ``restarted-at`` annotation."""
+    """The state of the eviction webhook's request for a rollout: absent, invalid, active or timed out.
+
+    The request is stored in the Deployment's ``restarted-at`` annotation.
+    """
 
     NONE = "none"
     UNUSABLE = "unusable"
@@ -37,9 +40,10 @@ class State(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Tracking:
-    """The state of a Deployment's rollout request, with the time of the request and its deadline.
+    """The eviction webhook's request for a rollout of a Deployment, with its state and its time limit.
 
-    ``since`` and ``until`` are only set in the states LIVE and TIMED_OUT.
+    ``since`` is when the request was made, and ``until`` is when it times out. Both are only set in the
+    states LIVE and TIMED_OUT.
     """
 
     state: State
@@ -49,9 +53,11 @@ class Tracking:
 
 
 def tracking_of(deployment: Deployment, terms: DrainContext) -> Tracking:
-    """Return the current state of the rollout request in the Deployment's ``restarted-at`` annotation.
+    """Return the state of the webhook's request for a rollout: absent, invalid, active or timed out.
 
-    Every value has a state, including a missing or invalid one.
+    The request is the Deployment's ``restarted-at`` annotation. A missing or invalid annotation does
+    not raise an error. For a valid request, the result also says when it was made and when it times
+    out.
     """
     since = deployment.restarted_at
     if since is None:

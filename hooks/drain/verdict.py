@@ -23,11 +23,11 @@ __all__ = ["TABLE", "Row", "Verdict", "allow_after_failure", "decide_eviction"]
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One row of the decision table for evictions.
+    """One rule that allows or denies an eviction. The webhook applies the first rule that matches.
 
-    ``after`` is the kind of object that must be read before the row is checked, or None. ``matches`` is
-    the row's condition. ``follows`` builds the messages, patch and Events that accompany the row's
-    answer.
+    ``after`` is the kind of object that must be read before the rule is checked, or None. ``matches``
+    is the rule's condition. ``follows`` builds the messages, Deployment patch and Events that accompany
+    the rule's answer.
     """
 
     after: Kind | None
@@ -191,8 +191,8 @@ def decide_eviction(case: EvictionCase) -> Verdict | Read:
 def allow_after_failure(reason: Reason, what: str) -> Verdict:
     """Return a verdict that allows the eviction, with a warning, because the webhook itself has failed.
 
-    ``reason`` is one of the last group of :class:`Reason`. ``what`` describes the failure in the
-    warning.
+    ``reason`` is the kind of failure, such as ``Reason.OUT_OF_TIME`` or ``Reason.INTERNAL_ERROR``.
+    ``what`` describes the failure in the warning.
     """
     return Verdict(
         Answer.ALLOW, reason, warnings=(f"{consequences.MESSAGE_PREFIX}: {what}; not protected",)

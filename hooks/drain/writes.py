@@ -35,9 +35,9 @@ class PatchDeployment:
 class DeploymentEvent:
     """An Event to create for a Deployment, in the Deployment's namespace.
 
-    The same occurrence always gets the same ``name``, which prevents duplicates. ``reason`` is a key of
-    ``names.DRAIN_EVENTS``, which also gives the Event's type. The Event is created after the write that
-    it reports has succeeded, and that write never waits for the Event.
+    Repeated reports of one incident get the same ``name``, which prevents duplicate Events. ``reason``
+    is a key of ``names.DRAIN_EVENTS``, which also gives the Event's type. If the Event reports a change
+    to the Deployment, the Event is created after the change has succeeded, and never delays the change.
     """
 
     name: str
@@ -89,7 +89,8 @@ def build_event(
 ) -> DeploymentEvent:
     """Return an Event to create for the Deployment.
 
-    The Event's name is derived from ``reason`` and ``key``, so repeating them creates no second Event.
+    ``key`` identifies the incident, for example by a Pod's UID. The Event's name is derived from the
+    Deployment, ``reason`` and ``key``, so reporting the same incident again creates no second Event.
     """
     digest = hashlib.sha256(f"{deployment.uid} {reason} {key}".encode()).hexdigest()
     return DeploymentEvent(

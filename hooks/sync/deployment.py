@@ -80,9 +80,10 @@ class DeploymentSync:
     def _confirm_and_apply(
         self, deployment: Deployment, terms: DrainContext, api: DrainApi, request_id: str
     ) -> Step:
-        """Read the Deployment from the API server, then start its rollout or report the result as needed.
+        """Start or end the rollout that the eviction webhook requested, if that is still the right action.
 
-        Return the step from which to build the hook response.
+        Metacontroller's copy of the Deployment may be stale, so read the Deployment from the API server
+        and decide again first. Return the actions from which to build the hook response.
         """
         namespace, name = deployment.namespace, deployment.name
         raw = api.get_deployment(namespace, name)
@@ -122,10 +123,12 @@ class DeploymentSync:
                 recorder.create(event_body(event))
 
     def _is_first_ending(self, request_key: str, ending: Ending) -> bool:
-        """Return whether this process has reported no different result for this rollout request before.
+        """Return whether ``ending``, the result of a requested rollout, should be reported.
 
-        A completion or timeout is remembered. If ``kubectl rollout undo`` restores the old request, its
-        annotation can then be removed again without a second report.
+        Return False if this process has already seen the same request end with a different result. That
+        happens when ``kubectl rollout undo`` restores the ``restarted-at`` annotation of an old
+        request. To detect this, the call remembers the first completion or timeout under
+        ``request_key``.
         """
         first_key = self.ended.get(request_key) or ending.key
         if ending.took is not None:
@@ -135,11 +138,11 @@ class DeploymentSync:
     def _report_ending(
         self, name: str, step: Step, ending: Ending, api: DrainApi, request_id: str
     ) -> None:
-        """Report the result of a rollout request with an Event, a metric and a log line.
+        """Report how a requested rollout has ended, with an Event, a metric and a log line.
 
-        This runs before the hook response removes the ``restarted-at`` annotation. To avoid counting
-        twice, only the process that creates the result's Event updates the metric and logs. A result
-        that has no Event of its own is counted once in each process.
+        This runs before the hook response removes the ``restarted-at`` annotation. To avoid counting a
+        completion or timeout twice, only the process that creates its Event updates the metric and
+        logs. A cancelled request is counted once in each process.
         """
         recorder = EventRecorder(api, self.events)
         for event in step.announcements:
@@ -153,9 +156,11 @@ class DeploymentSync:
 def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod | None:
     """Return the Deployment's ready Pod after a complete rollout, together with the Pod's Node.
 
-    Pods of other workloads with the same labels are ignored. If all the Deployment's Pods are
-    terminating and the old Pod is among them, return the old Pod without a Node. Otherwise return None
-    if no Pod is ready.
+    The caller uses the Pod to check that the rollout moved the workload off the draining Node. Pods of
+    other workloads with the same labels are ignored.
+
+    If no Pod is ready, return None, with one exception. If all the Deployment's Pods are terminating
+    and the Pod whose eviction caused the rollout is among them, return that Pod without a Node.
     """
     own_pods = []
     for raw in api.list_labelled_pods(deployment.namespace, deployment.pod_labels):
@@ -180,7 +185,11 @@ def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod |
 
 
 def render(step: Step) -> bytes:
-    """Return the Deployment sync response for a step as JSON. Equal steps give identical bytes."""
+    """Return the JSON response that tells Metacontroller the result of a Deployment sync.
+
+    ``step`` specifies which annotations to change and when to sync again. Equal steps give identical
+    bytes.
+    """
     response: dict[str, object] = {}
     if step.clear:
         annotations: dict[str, str | None] = {names.DRAIN_RESTARTED_AT: None}
@@ -200,5 +209,8 @@ def _name(deployment: Deployment) -> str:
 
 
 def _request_key(deployment: Deployment) -> str:
-    """Return the cache key for a rollout request: the Deployment's UID and its ``restarted-at`` value."""
+    """Return a cache key that identifies the eviction webhook's current request to restart the Deployment.
+
+    The key consists of the Deployment's UID and its ``restarted-at`` annotation.
+    """
     return f"{deployment.uid} {deployment.restarted_at}"

@@ -38,7 +38,7 @@ from hooks.telemetry.metrics import Metrics
 
 
 class ExaminedCache:
-    """A one-minute cache of why NodeClaims that are due for rotation were skipped.
+    """A cache that remembers for one minute why a NodeClaim was skipped when choosing a node to rotate.
 
     The cache only avoids repeating reads from the API server. Its entries may be out of date.
     """
@@ -48,13 +48,19 @@ class ExaminedCache:
         self._lock = Lock()
 
     def known(self, now: datetime) -> Mapping[str, NodeCheckResult]:
-        """Drop the expired entries and return the cached results for skipped NodeClaims, by UID."""
+        """Return the cached reasons why NodeClaims were recently skipped for rotation, keyed by UID.
+
+        Entries that have expired at ``now`` are removed first.
+        """
         with self._lock:
             self._entries = {uid: entry for uid, entry in self._entries.items() if entry[0] > now}
             return {uid: examined for uid, (_, examined) in self._entries.items()}
 
     def remember(self, examined: Mapping[str, NodeCheckResult], now: datetime) -> None:
-        """Cache the results for skipped NodeClaims, keyed by NodeClaim UID, for one minute from ``now``."""
+        """Remember why NodeClaims were skipped for rotation, to avoid checking them again for one minute.
+
+        ``examined`` maps the UID of each NodeClaim to the result of checking its Node.
+        """
         with self._lock:
             self._entries |= {uid: (now + MEMORY, result) for uid, result in examined.items()}
 
@@ -121,7 +127,11 @@ class NodePoolSync:
         return render(*decisions)
 
     def _sync_lane(self, lane_obs: Observation, api: Api, request_id: str) -> Decision:
-        """Sync one of the NodePool's concurrent rotations, update the caches, and return the decision."""
+        """Advance one of the NodePool's concurrent rotations, and return the decision for the hook response.
+
+        Also remember, for later syncs, which NodeClaims were skipped and whether the placeholder Pod is
+        missing. That Pod reserves capacity on the new node.
+        """
         lane_key = (lane_obs.pool.uid, lane_obs.pool.lane)
         obs = replace(lane_obs, none_missing_at=self.placeholder_not_missing_at.get(lane_key))
         decision = self.decide_and_apply(obs, api, request_id)

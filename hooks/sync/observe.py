@@ -25,9 +25,9 @@ def observe(
 ) -> Observation:
     """Return the input for a NodePool's rotation decisions: the request's objects, the time and the settings.
 
-    ``now`` is timezone-aware and is read once for each request. ``examined`` holds the cached results
-    for recently skipped NodeClaims. Only Pods in ``namespace``, which is noderotation's own namespace,
-    count as placeholder Pods.
+    ``now`` is timezone-aware and is read once for each request. ``examined`` says why NodeClaims were
+    recently skipped for rotation, by UID. ``namespace`` is noderotation's own namespace. Only Pods in
+    that namespace count as placeholder Pods, which reserve capacity on a new node.
     """
     by_name = attrgetter("name")
     return Observation(
