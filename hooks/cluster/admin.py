@@ -1,6 +1,6 @@
 """The reads and patches that the CLI commands make, with the permissions of the user who runs them.
 
-The hook server never uses this module. Its permissions cover the calls in
+The hook server never uses this module. The hook server's own API calls are in
 :mod:`hooks.cluster.verbs`.
 """
 
@@ -68,19 +68,29 @@ class AdminClient:
             return None
 
     def annotate_nodepool(self, name: str, wanted: ComputeAnnotations) -> None:
-        """Set the annotations that ``wanted`` computes from the current NodePool, retrying on a conflict."""
+        """Update the annotations of the named NodePool, retrying if the patch conflicts.
+
+        ``wanted`` is a function that receives the current NodePool and returns the annotations to
+        set. A value of None removes that annotation.
+        """
         with _hint_if_not_found(NODEPOOLS):
             self._annotate(NODEPOOLS.object_path(name), wanted)
 
     def annotate_nodeclaim(self, name: str, wanted: ComputeAnnotations) -> None:
-        """Set the annotations that ``wanted`` computes from the current NodeClaim, retrying on a conflict."""
+        """Update the annotations of the named NodeClaim, retrying if the patch conflicts.
+
+        ``wanted`` is a function that receives the current NodeClaim and returns the annotations to
+        set. A value of None removes that annotation.
+        """
         with _hint_if_not_found(NODECLAIMS):
             self._annotate(NODECLAIMS.object_path(name), wanted)
 
     def sweep(self, namespace: str, *, dry_run: bool = False) -> SweepResult:
-        """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
+        """Remove noderotation's annotations, labels and placeholder Pods, in order to uninstall it.
 
-        See :func:`hooks.cluster.sweep.sweep_all` for the details.
+        A placeholder Pod reserves capacity for the Pods of a node that is being rotated.
+        ``namespace`` is the namespace of those Pods. See :func:`hooks.cluster.sweep.sweep_all` for
+        the details.
         """
         return sweep_all(self.connection, namespace, dry_run=dry_run)
 

@@ -43,7 +43,7 @@ _ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
 class Applier:
     """Sends the patches, deletes and Events of a NodePool sync to the API server.
 
-    No write continues past the deadline of ``api``.
+    The client ``api`` carries the time limit of the sync. No API call continues past that limit.
     """
 
     def __init__(self, api: Api, reader: ApiReader, recorder: EventRecorder) -> None:
@@ -52,10 +52,11 @@ class Applier:
         self._recorder = recorder
 
     def apply(self, writes: Sequence[Write]) -> Reason | None:
-        """Send the writes in order, and stop at the first one that cannot go ahead.
+        """Send the patches, deletes and Events in order, and stop at the first one that is abandoned.
 
-        Return the reason why that write was abandoned, or None if all writes succeeded. Raise
-        ClusterError if an API call fails. In both cases the earlier writes stay in effect.
+        A write is abandoned if it is no longer valid for the current objects, or if it conflicts
+        with other updates. Return the reason for that, or None if all writes succeeded. Raise
+        ClusterError if an API call fails. Writes that were already sent are never rolled back.
         """
         for write in writes:
             refusal = self._send(write)
@@ -161,9 +162,10 @@ class Applier:
 
 
 def _unprotect_change_for(node: Node, claim: str) -> NodeChange | None:
-    """Return the change that removes noderotation's markers for NodeClaim ``claim`` from a Node.
+    """Return the change that removes the annotations, labels and cordon that a rotation put on a Node.
 
-    Return None if the Node has no markers, or if they belong to the rotation of another NodeClaim.
+    ``claim`` names the old NodeClaim, which that rotation replaces. Return None if there is nothing
+    to remove, or if the Node is annotated for the rotation of another NodeClaim.
     """
     if node.surge_for is not None and node.surge_for != claim:
         return None

@@ -17,10 +17,10 @@ from hooks.cluster.responses import Json
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """The name of a Kubernetes kind, such as ``NodePool``, and the API path of its objects.
+    """A Kubernetes kind to list and edit in bulk: its name, such as ``NodePool``, and its API path.
 
-    ``custom`` is true for a kind that a CRD defines. That CRD may already be uninstalled when the
-    cleanup runs.
+    ``custom`` is true for a kind that a CRD defines. If that CRD is already uninstalled, the kind
+    is treated as having no objects.
     """
 
     name: str

@@ -58,7 +58,10 @@ class Connection:
     deadline: float = math.inf
 
     def within(self, deadline: float) -> Connection:
-        """Return a copy that shares this connection pool but has a different deadline."""
+        """Return a copy of this Connection that sends no request once the time ``deadline`` is reached.
+
+        ``deadline`` is a value of ``self.clock``. The copy shares the pool of HTTP connections.
+        """
         return replace(self, deadline=deadline)
 
     def close(self) -> None:
@@ -68,7 +71,7 @@ class Connection:
     def get(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Json:
         """Read and return the object at an API path.
 
-        Raise NotFound, NotServed, Refused, Unavailable or OutOfTime if the request fails.
+        Raise NotFound, NotServed, Refused, Unavailable or DeadlineExceeded if the request fails.
         """
         return self._call("GET", path, query=query)
 
@@ -97,12 +100,12 @@ class Connection:
     def patch(self, path: str, ops: Sequence[Json], *, ask: bool = True) -> Json:
         """Apply a JSON Patch and return the patched object. Raise Conflict if a ``test`` operation fails.
 
-        The API server returns the same 422, with no field named, for a failed ``test`` and for a
-        path that does not exist in the object. To distinguish the two, this method reads the object
-        and evaluates the ``test`` operations itself.
+        The API server responds with the same HTTP 422 error in two cases: a ``test`` failed, or the
+        patch refers to a path that the object does not have. To distinguish the two, this method
+        reads the object and evaluates the ``test`` operations itself.
 
-        With ``ask=False`` that read is skipped, and every such 422 raises Conflict. Use this if the
-        caller reads the object again anyway.
+        With ``ask=False``, this method skips the extra read and raises Conflict in both cases. Use
+        this if the caller reads the object again anyway.
         """
         try:
             return self._call("PATCH", path, body=list(ops), content_type=JSON_PATCH)
@@ -158,9 +161,9 @@ class Connection:
             return send_request(self.http, request, min(remaining, CALL_TIMEOUT), self.clock)
         except (HTTPError, OSError, ValueError) as error:
             if not repeated and is_safe_to_retry(request.method, error):
-                # OutOfTime would mean that nothing was sent, but one attempt has already failed. If
-                # there is no time for a retry, report that failure as Unavailable.
-                with suppress(OutOfTime):
+                # DeadlineExceeded would mean that nothing was sent, but one attempt has already
+                # failed. If there is no time for a retry, report that failure as Unavailable.
+                with suppress(DeadlineExceeded):
                     return self._send(request, repeated=True)
             raise Unavailable(
                 f"cannot reach the API server at {self.host}: {_describe_error(error)}"

@@ -37,7 +37,10 @@ Authorization = Callable[[], str | None]
 
 @dataclass(frozen=True, slots=True)
 class ClusterAccess:
-    """The address and TLS settings of an API server, and the source of the Authorization header."""
+    """The settings for connecting to an API server: its address, TLS settings and credentials.
+
+    The credentials are a function that returns the current Authorization header.
+    """
 
     configuration: Configuration
     authorization: Authorization

@@ -1,8 +1,10 @@
-"""The API calls that the graceful drain makes, and the format of its Deployment patch and Events.
+"""Defines the API calls of the graceful drain, and builds its Deployment patches and Events.
 
-The graceful drain makes no other calls, and the RBAC rules of the eviction webhook and the hook
-server mirror this list. Objects are passed as plain JSON. :mod:`hooks.drain` decides what to write
-and when, and :mod:`hooks.cluster.connection` sends the requests.
+The graceful drain delays the eviction of a Deployment's Pod until a rollout has started a new Pod.
+
+The graceful drain makes only the calls in this module, and the RBAC rules of the eviction webhook
+and the hook server mirror these calls. Objects are passed as plain JSON. :mod:`hooks.drain` decides
+what to write and when, and :mod:`hooks.cluster.connection` sends the requests.
 """
 
 from __future__ import annotations
@@ -34,13 +36,16 @@ class DrainApi(Protocol):
     """
 
     def within(self, deadline: float) -> DrainApi:
-        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
 
     def briefly(self, seconds: float) -> DrainApi:
-        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
+        """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
+
+        If this client already has an earlier deadline, the copy keeps that deadline.
+        """
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
         """Return the named Pod, or None if it does not exist."""
@@ -58,15 +63,18 @@ class DrainApi(Protocol):
         """Return the Pods of a namespace that have all of the given labels."""
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
-        """Return the Events with the given reason about any Node with the given name."""
+        """Return the Events about the Node called ``name`` whose ``reason`` field equals ``reason``.
+
+        Events are matched by Node name, so they may be about an earlier Node with the same name.
+        """
 
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
         """Apply a JSON Patch to a Deployment and return the patched Deployment.
 
         Raise NotFound if the Deployment does not exist, and Conflict if a ``test`` operation fails.
-        To keep this to one API call, a patch that the API server cannot apply for another reason
-        also raises Conflict. After a Conflict, the caller must read the Deployment and decide
-        again.
+        Conflict is also raised if the patch does not fit the Deployment, for example because a path
+        is missing. Distinguishing the two cases would cost a second API call. After a Conflict, the
+        caller must read the Deployment and decide again.
         """
 
     def create_event(self, namespace: str, body: Json) -> bool:
@@ -80,14 +88,17 @@ class DrainApiClient:
     connection: Connection
 
     def within(self, deadline: float) -> DrainApiClient:
-        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
         return DrainApiClient(self.connection.within(deadline))
 
     def briefly(self, seconds: float) -> DrainApiClient:
-        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
+        """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
+
+        If this client already has an earlier deadline, the copy keeps that deadline.
+        """
         return DrainApiClient(ApiClient(self.connection).briefly(seconds).connection)
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
@@ -116,7 +127,10 @@ class DrainApiClient:
         return list(self.connection.items(PODS.collection_path(namespace), query))
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
-        """Return the Events with the given reason about any Node with the given name."""
+        """Return the Events about the Node called ``name`` whose ``reason`` field equals ``reason``.
+
+        Events are matched by Node name, so they may be about an earlier Node with the same name.
+        """
         node_selector = f"involvedObject.kind=Node,involvedObject.name={escape_field_value(name)}"
         query = {"fieldSelector": f"{node_selector},reason={reason}"}
         return list(
@@ -151,7 +165,10 @@ def send_deployment_patch(api: DrainApi, write: PatchDeployment, observed: Json)
 
 
 def event_body(announcement: DeploymentEvent) -> Json:
-    """Return the events.k8s.io/v1 Event about a Deployment, to be created in the Deployment's namespace."""
+    """Build the events.k8s.io/v1 Event object that reports ``announcement`` on a Deployment.
+
+    The Event belongs in the Deployment's namespace.
+    """
     return {
         "apiVersion": "events.k8s.io/v1",
         "kind": "Event",

@@ -49,7 +49,7 @@ class Refused(ClusterError):
     fields: tuple[str, ...]
 
     def __init__(self, status: int, message: str, fields: tuple[str, ...] = ()) -> None:
-        """Store the HTTP status, message and invalid fields, and build the error text from the first two."""
+        """Store the details of the rejection. The error text includes ``status`` and ``message``."""
         super().__init__(f"the API server refused it ({status}): {message}")
         self.status = status
         self.message = message

@@ -36,23 +36,26 @@ class EventApi(Protocol):
     """The part of :class:`hooks.cluster.verbs.Api` that :class:`EventRecorder` needs to create Events."""
 
     def briefly(self, seconds: float) -> EventApi:
-        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
+        """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
+
+        If this client already has an earlier deadline, the copy keeps that deadline.
+        """
 
     def create_event(self, namespace: str, body: Json) -> bool:
         """Create an Event. Return False if an Event with the same name already exists."""
 
 
 class EventCache:
-    """Remembers which Events need no further API call, which have failed, and which have been counted.
+    """An in-memory record of Kubernetes Events by name, which avoids repeated API calls and double counting.
 
-    An Event needs no further call if this process created it, found that it exists, or had it
-    rejected by the API server.
+    An Event needs no further API call once this process has created it or found that it exists. The
+    same applies if the API server rejected the Event.
 
-    After a temporary failure, the Event is skipped the next ``pause`` times that it is requested.
-    An Event API that hangs therefore does not delay every sync.
+    After a temporary failure, the next ``pause`` attempts to create that Event are skipped. An
+    Event API that hangs therefore does not delay every sync.
 
-    An Event can stand for a state change that the metrics count, such as a completed rotation. The
-    change is counted once, even if creating the Event takes several attempts.
+    Some Events also increase a Prometheus counter, such as the number of completed rotations. The
+    cache ensures that each Event is counted once, even if creating it takes several attempts.
     """
 
     def __init__(self, pause: int = 0) -> None:
@@ -62,17 +65,19 @@ class EventCache:
         self._counted: LRUCache[str, str] = LRUCache(EVENT_CACHE_SIZE)
 
     def is_done(self, name: str) -> bool:
-        """Return whether the Event with this name is cached as needing no further API call.
+        """Return whether the named Event is known to exist already or to have been rejected.
 
-        The lookup marks the name as recently used, which keeps it in the cache.
+        Such an Event needs no further API call. The lookup marks the name as recently used, which
+        keeps the name in the cache.
         """
         return self._done.get(name) is not None
 
     def should_create(self, name: str) -> bool:
         """Return whether the caller should try to create the Event with this name now.
 
-        Return False if the Event needs no further API call, or is paused after a failed attempt.
-        Each call for a paused Event shortens the pause by one.
+        Return False if the Event is known to exist or was rejected by the API server. After a
+        temporary failure, also return False for a fixed number of calls with this name (the
+        constructor's ``pause``), which delays the retry.
         """
         if self.is_done(name):
             return False
@@ -83,24 +88,29 @@ class EventCache:
         return False
 
     def remember(self, name: str) -> None:
-        """Record that the Event with this name needs no further API call."""
+        """Record that the named Event exists or was rejected, so that it is not sent again."""
         self._done.put(name, name)
 
     def fail(self, name: str) -> None:
-        """Record that creating the Event failed temporarily, so that the next attempts are skipped."""
+        """Record a temporary failure to create the named Event, in order to delay the retry.
+
+        :meth:`should_create` then returns False for this name a fixed number of times (the
+        constructor's ``pause``).
+        """
         self._remaining_skips.put(name, self._pause)
 
     def count(self, name: str) -> bool:
-        """Mark the Event as counted in the metrics, and return True if it was not already marked."""
+        """Return True only the first time that an Event name is passed, so that metrics count it once."""
         return self._counted.put(name, name) is None
 
 
 class EventRecorder:
-    """Creates the Events of one sync, and collects the names of those that the metrics should count.
+    """Creates the Kubernetes Events of one sync, and records which of them are new.
 
-    ``counted`` contains the names of the Events that did not exist before. It includes Events that
-    could not be created, so that a state change is counted even when the Event API fails. Each
-    process counts an Event at most once.
+    The attribute ``counted`` contains the names of the new Events. Callers use it to update the
+    Prometheus counters, such as the number of completed rotations. An Event that could not be
+    created also counts as new, so the counters stay correct when the Event API fails. Each process
+    counts an Event at most once.
     """
 
     def __init__(self, api: EventApi, cache: EventCache) -> None:
@@ -109,16 +119,20 @@ class EventRecorder:
         self.counted: set[str] = set()
 
     def record(self, write: EmitEvent) -> None:
-        """Create the Event that ``write`` describes, unless the cache says to skip it.
+        """Create the Kubernetes Event that ``write`` describes.
 
-        API errors are ignored, except for OutOfTime, which means that no request was sent.
+        The Event is skipped if it is known to exist, was rejected, or is waiting for a retry. API
+        errors are ignored. Only DeadlineExceeded is raised, which means that time ran out before
+        the request was sent.
         """
         self.create(event_body(write))
 
     def create(self, body: Json) -> None:
-        """Create an Event from a complete Event object, unless the cache says to skip it.
+        """Create a Kubernetes Event from its complete manifest, ``body``.
 
-        API errors are ignored, except for OutOfTime, which means that no request was sent.
+        The Event is skipped if it is known to exist, was rejected, or is waiting for a retry. API
+        errors are ignored. Only DeadlineExceeded is raised, which means that time ran out before
+        the request was sent.
         """
         self._create(self._api, body)
 
@@ -139,7 +153,11 @@ class EventRecorder:
             return
 
     def _create(self, api: EventApi, body: Json) -> bool:
-        """Create an Event unless the cache says to skip it. Return False only if the API call failed."""
+        """Try to create the Event ``body``, and return False only if the API call failed.
+
+        The Event is skipped if it is known to exist, was rejected, or is waiting for a retry. A
+        skipped Event returns True.
+        """
         name = body["metadata"]["name"]
         if not self._cache.should_create(name):
             return True
@@ -159,9 +177,10 @@ class EventRecorder:
 
 
 def event_body(write: EmitEvent) -> Json:
-    """Return the events.k8s.io/v1 Event about a NodePool or NodeClaim that ``write`` describes.
+    """Build the events.k8s.io/v1 Event object that ``write`` describes.
 
-    These kinds are cluster-scoped, so the Event belongs in the ``default`` namespace.
+    The Event is about a NodePool or a NodeClaim. These kinds are cluster-scoped, so the Event
+    belongs in the ``default`` namespace.
     """
     regarding = {
         "apiVersion": "karpenter.sh/v1",

@@ -16,9 +16,9 @@ def parse_api_object(
 ) -> Value:
     """Parse an object that was read from the API server. Raise MalformedObject if it is invalid.
 
-    ``what`` names the object in the error message, for example "NodePool api". The parser's
-    ShapeError is converted because it would blame the sender of the hook request, whereas here the
-    invalid data came from the cluster.
+    ``what`` names the object in the error message, for example "NodePool api". ``parse`` raises
+    ShapeError for invalid data, but callers take that error to mean a bad hook request. Here the
+    data came from the cluster, so the error is converted to MalformedObject.
     """
     try:
         return parse(live)

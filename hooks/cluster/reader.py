@@ -50,10 +50,13 @@ The limit leaves the sync enough time for its writes.
 
 @dataclass(frozen=True, slots=True)
 class ApiReader:
-    """Implements :class:`hooks.rotation.model.reader.Reader` by reading from the API server.
+    """Reads the cluster objects that the rotation logic needs from the API server, and parses them.
 
-    ``namespace`` is the namespace of the placeholder Pods. Every method raises a
+    This class implements :class:`hooks.rotation.model.reader.Reader`. Every method raises a
     :class:`hooks.cluster.errors.ClusterError` if its API call fails.
+
+    ``namespace`` is the namespace of the placeholder Pods. A placeholder Pod reserves capacity for
+    the Pods of a node that is being rotated.
     """
 
     api: Api
@@ -62,7 +65,11 @@ class ApiReader:
     enabled_annotation: str = ""
 
     def briefly(self) -> ApiReader:
-        """Return a reader for optional reads, which share one short timeout."""
+        """Return a copy of this reader whose API calls must all finish within two seconds from now.
+
+        Use the copy for optional reads, such as those that add detail to an Event, so that they
+        leave the sync enough time for its writes.
+        """
         return replace(self, api=self.api.briefly(OPTIONAL_READ_TIMEOUT))
 
     def pool(self, name: str) -> Pool | None:
@@ -85,7 +92,11 @@ class ApiReader:
         )
 
     def placeholder(self, name: str) -> Pod | None:
-        """Read the named placeholder Pod from noderotation's namespace. Return None if it does not exist."""
+        """Read the named placeholder Pod from the API server. Return None if it does not exist.
+
+        A placeholder Pod reserves capacity for the Pods of a node that is being rotated. Such Pods
+        are in noderotation's namespace.
+        """
         return _parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
 
     def budgets(self) -> tuple[Budget, ...]:
@@ -97,11 +108,11 @@ class ApiReader:
         return self._list(parse_nodepool, "a NodePool", resources.NODEPOOLS)
 
     def all_nodes(self) -> tuple[Node, ...]:
-        """Return all Nodes. Raise TooMany if there are :data:`LIST_LIMIT` or more."""
+        """Return all Nodes. Raise ListTooLongError if there are :data:`LIST_LIMIT` or more."""
         return self._list(parse_node, "a Node", resources.NODES, most=LIST_LIMIT)
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """Return all Pods of a namespace. Raise TooMany if there are :data:`LIST_LIMIT` or more."""
+        """Return all Pods of a namespace. Raise ListTooLongError if there are :data:`LIST_LIMIT` or more."""
         fields = f"metadata.namespace={resources.escape_field_value(namespace)}"
         return self._list(parse_pod_leniently, "a Pod", resources.PODS, fields, LIST_LIMIT)
 
@@ -120,9 +131,10 @@ class ApiReader:
     def volume(self, pod: Pod, volume: Volume) -> Volume:
         """Return a Pod's volume with the details from its PersistentVolume filled in.
 
-        Return ``volume`` unchanged if the PersistentVolumeClaim is unbound, or if the claim or the
-        PersistentVolume is missing or may not be read. A successful lookup is cached, because the
-        claim cannot be bound to another PersistentVolume while the Pod exists.
+        Return ``volume`` unchanged if its PersistentVolumeClaim (PVC) is unbound. Do the same if
+        the PVC or the PersistentVolume is missing, or if RBAC forbids reading it. A successful
+        lookup is cached, because the PVC cannot be bound to another PersistentVolume while the Pod
+        exists.
         """
         key = (pod.key, pod.uid, volume.claim)
         cached = self.volumes.get(key)
@@ -140,19 +152,21 @@ class ApiReader:
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
         """Return the maximum number of volumes that each CSI driver can attach to the Node.
 
-        The limits come from the CSINode object. Return None if the CSINode is missing or may not be
-        read.
+        The limits come from the CSINode object. Return None if the CSINode is missing, or if RBAC
+        forbids reading it.
         """
         return _parse_optional(
             parse_volume_limits, f"CSINode {node}", self._get_optional(resources.CSINODES, node)
         )
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether the graceful drain would start a new Pod before this Deployment's Pod is evicted.
+        """Return whether the eviction webhook would have this Deployment's Pod replaced before evicting it.
 
-        Return False if the graceful drain's DecoratorController is not found, if the Deployment has
-        opted out, or if the Deployment's settings prevent a new Pod from starting first. A
-        Deployment that is missing or may not be read is assumed to allow the rollout.
+        That feature, the graceful drain, starts a rollout so that a new Pod runs first. Return
+        False if the graceful drain is not installed (its DecoratorController is not found). Also
+        return False if the Deployment has opted out, or if its settings prevent a new Pod from
+        starting first. If the Deployment is missing or RBAC forbids reading it, assume that it
+        allows the rollout.
         """
         if self._get_optional(resources.DECORATORCONTROLLERS, names.DRAIN_CONTROLLER) is None:
             return False
@@ -182,9 +196,10 @@ class ApiReader:
 
 
 def _if_allowed(read: Callable[[], Value]) -> Value | None:
-    """Return the result of ``read``, or None if the read is forbidden or the kind is not served.
+    """Call ``read`` and return its result, or None if RBAC forbids the read or the API lacks the kind.
 
-    This lets a new image keep working with an older ClusterRole that lacks a permission.
+    This lets a newer noderotation image keep working with an older ClusterRole that lacks a
+    permission.
     """
     try:
         return read()

@@ -65,7 +65,11 @@ def error_of(path: str, status: int, headers: Mapping[str, str], body: bytes) ->
 
 
 def _error_for_404(path: str, parsed: Json, details: Json, message: str) -> ClusterError:
-    """Return NotFound if a 404 means that the object is missing, or NotServed if its kind is."""
+    """Return the exception for an HTTP 404 response, which can have two meanings.
+
+    Return NotFound if the requested object does not exist. Return NotServed if the API server does
+    not serve the path at all, for example because a CRD is not installed.
+    """
     # An object is known to be missing only if the response is a Status that names the object or has
     # a specific message. A plain "404 page not found", or the generic message alone, means that the
     # kind is not served. Such a response says nothing about whether the object exists.

@@ -1,5 +1,7 @@
 """Removes the annotations, labels and placeholder Pods that noderotation has left in a cluster.
 
+A placeholder Pod reserves capacity for the Pods of a node that is being rotated.
+
 There are two cleanups. :func:`sweep_stale` runs when the hook server starts, and removes what
 belongs to no active rotation. :func:`sweep_all` removes everything when noderotation is
 uninstalled. :mod:`hooks.rotation.cleanup.orphans` decides what is orphaned,
@@ -7,8 +9,8 @@ uninstalled. :mod:`hooks.rotation.cleanup.orphans` decides what is orphaned,
 
 Every patch tests the resourceVersion that it was computed from, and Pods are deleted by UID.
 Annotations and cordons that a user has set are never changed. Only :func:`sweep_all` cleans up
-Deployments and ReplicaSets, because the hook server may not list them and their annotations may
-still be in use.
+Deployments and ReplicaSets, because the hook server has no permission to list them, and their
+annotations may still be in use at startup.
 """
 
 from __future__ import annotations
@@ -71,7 +73,10 @@ in the Pod template also stays, because removing it would change the template an
 
 
 class ControllerStillInstalled(ClusterError):
-    """The cleanup was refused because the DecoratorController still exists and would undo it."""
+    """An error raised when the uninstall cleanup is started while noderotation is still installed.
+
+    As long as noderotation's DecoratorController exists, the controller would undo the cleanup.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,19 +88,21 @@ class SweepResult:
 
 
 def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepResult:
-    """Clean up the placeholder Pods, Nodes and NodeClaims that belong to no active rotation.
+    """Clean up, when the hook server starts, what rotations that are no longer active have left behind.
 
-    A rotation is active if a NodePool's ``active-rotation`` annotation names its NodeClaim. Stale
-    placeholder Pods are deleted, stale markers are removed from Nodes, and NodeClaims that wrongly
-    appear to be in rotation are marked as failed. Leftover annotations on a NodePool are removed by
-    the next sync of that NodePool instead.
+    A rotation is active if a NodePool's ``active-rotation`` annotation names the old NodeClaim. For
+    any other rotation, this function deletes the placeholder Pod (which reserves capacity for the
+    old node's Pods). It removes noderotation's annotations, labels and cordon from the Nodes. It
+    marks the old NodeClaim as failed if that NodeClaim still appears to be in rotation. Leftover
+    annotations on a NodePool are removed by the next sync of that NodePool instead.
 
     The NodePools are listed last, so that a rotation that starts during the listing is seen as
-    active. Each object gets one attempt, because an object that has changed since the listing is in
-    use. This function does not raise: errors are returned as failures in the result.
+    active. A patch that conflicts is not retried, because an object that has changed since the
+    listing is in use. This function does not raise: errors are returned as failures in the result.
 
-    A rotation that the original Go controller (node-rotation-controller) started is taken over: its
-    placeholder Pod is deleted, and its Nodes get the ``surge-for`` label.
+    This function also takes over active rotations from noderotation's predecessor, the Go program
+    node-rotation-controller. It deletes their placeholder Pods, and adds the ``surge-for`` label,
+    by which Metacontroller selects Nodes, to their Nodes.
     """
     editor = BulkEditor(connection.within(connection.clock() + STARTUP_SWEEP_TIMEOUT), attempts=1)
     pods = editor.list_with_keys(POD, MARKER_KEYS, namespace) or []
@@ -120,11 +127,13 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
     """Remove all of noderotation's annotations, labels and placeholder Pods, in order to uninstall it.
 
     The NodePools are cleaned first, each with a single patch, and then the other objects.
-    ``namespace`` is the namespace of the placeholder Pods. The annotations that track a running
-    Deployment rollout are also removed, and Kubernetes continues that rollout.
+    ``namespace`` is the namespace of the placeholder Pods, which reserve capacity during a
+    rotation. The graceful drain's annotations are removed from a Deployment even during a rollout.
+    Kubernetes continues that rollout.
 
-    Unless this is a dry run, raise StillActive if noderotation's DecoratorController still exists,
-    or another ClusterError if that check fails.
+    Unless this is a dry run, raise ControllerStillInstalled if noderotation's DecoratorController
+    still exists, because the controller would undo the cleanup. Raise another ClusterError if the
+    DecoratorController cannot be looked up.
     """
     if not dry_run and is_controller_installed(connection):
         raise ControllerStillInstalled(
@@ -186,11 +195,12 @@ def _parse_pools(editor: BulkEditor, objects: Sequence[Json]) -> list[Pool] | No
 
 
 def _is_from_go_controller(pod: Json) -> bool:
-    """Return whether a placeholder Pod was created by the original Go controller, not by noderotation.
+    """Return whether a placeholder Pod was created by noderotation's predecessor, which is written in Go.
 
-    Such a Pod has a NodePool label and no owner, so Metacontroller does not treat it as an
-    attachment. While the Pod exists, noderotation cannot create its own placeholder Pod for the
-    same NodeClaim, because both Pods would have the same name.
+    A placeholder Pod reserves capacity for the Pods of a node that is being rotated. The
+    predecessor's Pods have a NodePool label and no owner, so Metacontroller does not manage them.
+    While such a Pod exists, noderotation cannot create its own placeholder Pod for the same
+    NodeClaim, because both Pods would have the same name.
     """
     meta = pod["metadata"]
     return names.NODEPOOL_LABEL in (meta.get("labels") or {}) and not meta.get("ownerReferences")
@@ -223,10 +233,12 @@ def _unprotect_patch(obj: Json, node: Node) -> list[Json]:
 
 
 def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
-    """Return the patch that removes a Node's markers if the Node belongs to no active rotation.
+    """Return the JSON Patch that cleans up a Node at startup, or an empty list if none is needed.
 
-    For a Node of an active rotation, return the patch that adds the ``surge-for`` label if needed.
-    Metacontroller selects Nodes by this label, and the original Go controller does not set it.
+    If the Node belongs to no active rotation, the patch removes noderotation's annotations, labels
+    and cordon. Otherwise the patch adds the ``surge-for`` label, which identifies the NodeClaim
+    being replaced. Metacontroller selects Nodes by this label, and noderotation's predecessor (a Go
+    controller) does not set it.
     """
     node = _parse_node(obj)
     if is_stale(marker_of(node), pools):

@@ -1,7 +1,7 @@
 """The API calls that the hook server makes to rotate nodes.
 
-A rotation makes no other calls, and the RBAC rules of the hook server mirror this list. Objects are
-passed as plain JSON. :mod:`hooks.cluster.connection` sends the requests.
+A rotation makes only the calls in this module, and the RBAC rules of the hook server mirror these
+calls. Objects are passed as plain JSON. :mod:`hooks.cluster.connection` sends the requests.
 """
 
 from __future__ import annotations
@@ -35,13 +35,16 @@ class Api(Protocol):
     """
 
     def within(self, deadline: float) -> Api:
-        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
 
     def briefly(self, seconds: float) -> Api:
-        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
+        """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
+
+        If this client already has an earlier deadline, the copy keeps that deadline.
+        """
 
     def get_nodepool(self, name: str) -> Json | None:
         """Return the named NodePool, or None if it does not exist."""
@@ -61,7 +64,7 @@ class Api(Protocol):
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         """Return the named object of the given kind, or None if it does not exist.
 
-        This method serves the kinds that the hook server only reads.
+        Use this method for kinds that the hook server never writes, such as PersistentVolumes.
         """
 
     def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
@@ -99,14 +102,17 @@ class ApiClient:
     connection: Connection
 
     def within(self, deadline: float) -> ApiClient:
-        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
         return replace(self, connection=self.connection.within(deadline))
 
     def briefly(self, seconds: float) -> ApiClient:
-        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
+        """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
+
+        If this client already has an earlier deadline, the copy keeps that deadline.
+        """
         deadline = self.connection.clock() + seconds
         return self.within(min(self.connection.deadline, deadline))
 
@@ -136,7 +142,7 @@ class ApiClient:
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         """Return the named object of the given kind, or None if it does not exist.
 
-        This method serves the kinds that the hook server only reads.
+        Use this method for kinds that the hook server never writes, such as PersistentVolumes.
         """
         return none_if_not_found(lambda: self.connection.get(kind.object_path(name, namespace)))
 

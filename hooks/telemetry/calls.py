@@ -40,14 +40,17 @@ class CountedApi:
     metrics: Metrics
 
     def within(self, deadline: float) -> CountedApi:
-        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
         return replace(self, api=self.api.within(deadline))
 
     def briefly(self, seconds: float) -> CountedApi:
-        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
+        """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
+
+        If this client already has an earlier deadline, the copy keeps that deadline.
+        """
         return replace(self, api=self.api.briefly(seconds))
 
     def get_nodepool(self, name: str) -> Json | None:
@@ -75,7 +78,10 @@ class CountedApi:
         return self._read(kind.plural, lambda: self.api.get_one(kind, name, namespace))
 
     def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
-        """Return up to ``most`` objects that match the field selector ``fields``, and count the API call."""
+        """Return the objects of a kind that match the field selector ``fields``, and count the API call.
+
+        If ``most`` is given, return at most that many objects.
+        """
         return self._count("list", kind.plural, lambda: self.api.list_all(kind, fields, most))
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
@@ -117,7 +123,11 @@ class CountedApi:
 
 
 def read_result_of(found: Json | None) -> str:
-    """Return the ``result`` label for a read: ``notFound`` if it returned None, otherwise ``ok``."""
+    """Return the value of the ``result`` metric label for an API call that read one object.
+
+    ``found`` is the object that was read. The value is ``notFound`` if ``found`` is None, and
+    ``ok`` otherwise.
+    """
     return NOT_FOUND if found is None else OK
 
 
@@ -130,8 +140,9 @@ def call_and_count(
 ) -> T:
     """Make an API call, count it in the metrics, and return its response.
 
-    ``result`` converts the response into the value of the ``result`` label. If the call raises a
-    ClusterError, the label is taken from :data:`RESULTS` and the error is raised again.
+    The counter has a ``result`` label. The function passed as ``result`` computes that label's
+    value from the response. If ``call`` raises a ClusterError, :data:`RESULTS` gives the value for
+    that type of error, and the error is raised again.
     """
     try:
         response = call()

@@ -1,5 +1,7 @@
 """The Prometheus metrics of the graceful drain: eviction responses, finished rollouts and API calls.
 
+The graceful drain delays the eviction of a Deployment's Pod until a rollout has started a new Pod.
+
 :mod:`hooks.telemetry.definitions` names the metrics. :mod:`hooks.cluster.events` ensures that the
 end of a rollout is counted only once.
 """
@@ -60,7 +62,10 @@ class EvictionMetrics(Collector):
 
 
 class RolloutMetrics(Collector):
-    """A Prometheus collector for the outcome and duration of the rollouts that evictions triggered."""
+    """A Prometheus collector for the outcome and duration of the graceful drain's Deployment rollouts.
+
+    The graceful drain starts such a rollout to replace a Pod before that Pod is evicted.
+    """
 
     def __init__(self) -> None:
         self._lock = Lock()
@@ -97,14 +102,17 @@ class CountedDrainApi:
     metrics: Metrics
 
     def within(self, deadline: float) -> CountedDrainApi:
-        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
         return replace(self, api=self.api.within(deadline))
 
     def briefly(self, seconds: float) -> CountedDrainApi:
-        """Return a copy of this client whose deadline is at most ``seconds`` from now."""
+        """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
+
+        If this client already has an earlier deadline, the copy keeps that deadline.
+        """
         return replace(self, api=self.api.briefly(seconds))
 
     def get_pod(self, namespace: str, name: str) -> Json | None:

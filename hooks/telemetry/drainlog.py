@@ -64,8 +64,8 @@ class DrainLog:
     ) -> None:
         """Log that the graceful drain started a rollout of a Deployment.
 
-        No check for duplicates is needed, because the patch that starts a rollout succeeds only
-        once.
+        This method does not suppress repeated lines. None can occur, because the Deployment patch
+        that starts a rollout succeeds only once.
         """
         structlog.get_logger().info(
             "rollout started",
@@ -83,7 +83,7 @@ class DrainLog:
         took: timedelta | None,
         request_id: str,
     ) -> None:
-        """Log that the graceful drain stopped tracking a Deployment's rollout, and with which outcome.
+        """Log the outcome of a Deployment rollout for the graceful drain, such as completed or timed out.
 
         The caller must ensure that this method is called only once for each rollout.
         """
@@ -100,7 +100,10 @@ class DrainLog:
         )
 
     def log_findings(self, deployment: str, findings: Iterable[Finding], request_id: str) -> None:
-        """Log a warning for each problem with a Deployment's annotations that has not been logged yet."""
+        """Log a warning for each of the ``findings``, which are problems with a Deployment's annotations.
+
+        A problem that was already logged with the same message is skipped.
+        """
         for finding in findings:
             if self._has_changed(deployment, finding.code, finding.message):
                 structlog.get_logger().warning(
@@ -112,9 +115,11 @@ class DrainLog:
                 )
 
     def _has_changed(self, object_name: str, topic: str, value: Hashable) -> bool:
-        """Remember ``value`` for an object and topic, and return whether it differs from the previous one.
+        """Return whether ``value`` differs from the last one seen, so that repeated log lines can be skipped.
 
-        Only the hash of the value is stored, so long messages use no extra memory.
+        The method remembers one value for each pair of ``object_name`` (a Pod or a Deployment) and
+        ``topic`` (the kind of message). Only the hash of the value is stored, so long messages use
+        no extra memory.
         """
         value_hash = hash(value)
         return self._last.put((object_name, topic), value_hash) != value_hash

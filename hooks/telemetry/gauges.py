@@ -1,4 +1,7 @@
-"""Converts the state of a NodePool into gauge values: counts, seconds, Unix timestamps, and 0 or 1."""
+"""Converts the state of a NodePool into the numbers that its Prometheus gauges export.
+
+Durations become seconds, times become Unix timestamps, and booleans become 0 or 1.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,8 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
 def _unix_timestamp(stamp: ParsedTime) -> float:
     """Return a time as a Unix timestamp, 0 if it is not set, or infinity if it could not be parsed.
 
-    Infinity is used because a freeze with an invalid end time pauses the NodePool indefinitely.
+    A user can pause (freeze) a NodePool's rotations until a given time. If that time is invalid,
+    the pause never ends, which the gauge shows as infinity.
     """
     if isinstance(stamp, Malformed):
         return inf

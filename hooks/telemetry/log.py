@@ -45,7 +45,10 @@ def _add_timestamp(_logger: object, _method: str, line: EventDict) -> EventDict:
 
 
 class SyncLog:
-    """Writes the log lines of a NodePool sync after its writes have been sent, and suppresses repeats."""
+    """A logger for the results of NodePool syncs, which suppresses repeated lines.
+
+    The results are logged after the sync has sent its changes to the API server.
+    """
 
     def __init__(self) -> None:
         self._last_logged: LRUCache[tuple[str, str, str], tuple[str, ...]] = LRUCache(
@@ -61,12 +64,14 @@ class SyncLog:
         *,
         landed: bool = True,
     ) -> None:
-        """Write a log line for each report in a sync's decision, skipping those that would be repeats.
+        """Write the log lines of one NodePool sync (``decision.reports``), skipping repeated lines.
 
-        A report that is tied to an Event (``once``) is logged only if ``counted`` contains the
-        Event's name, which means that the Event is new. Any other report is logged only if
-        ``landed`` is true, which means that all writes of the sync succeeded. A report with
-        ``on_change`` must also differ from the last one that was logged.
+        ``counted`` contains the names of the Kubernetes Events that are new in this sync.
+        ``landed`` is true if all API writes of the sync succeeded.
+
+        A line that names an Event in its ``once`` field is written only if that Event is new. Any
+        other line is written only if ``landed`` is true. A line with ``on_change`` set is also
+        skipped if it has not changed since it was last written.
         """
         log = structlog.get_logger()
         for report in decision.reports:

@@ -91,9 +91,10 @@ class Metrics(Collector):
     # --- Recording metrics. ---
 
     def mark_pool_seen(self, pool: str) -> None:
-        """Record that a sync request arrived for a NodePool, so that its series are not dropped.
+        """Record that a sync request arrived for a NodePool, so that its metrics continue to be exported.
 
-        This applies whether or not the sync succeeds.
+        A NodePool's metrics are dropped after ten minutes without a request. A request counts
+        whether or not the sync succeeds.
         """
         with self._lock:
             self._touch_pool(pool)
@@ -107,8 +108,8 @@ class Metrics(Collector):
     def count(self, pool: str, decision: Decision, counted: AbstractSet[str]) -> None:
         """Update a NodePool's rotation counters and duration histograms from the Events of a sync.
 
-        Only the Events whose names are in ``counted`` are used, so that no state change is counted
-        twice.
+        ``counted`` contains the names of the Kubernetes Events that are new in this sync. The other
+        Events in ``decision`` are ignored, so that no rotation is counted twice.
         """
         events = [write for write in decision.writes if isinstance(write, EmitEvent)]
         events += decision.events
@@ -173,7 +174,10 @@ class Metrics(Collector):
 def _distribution_for(
     by_labels: dict[Labels, Distribution], labels: Labels, bounds: tuple[float, ...]
 ) -> Distribution:
-    """Return the histogram for these label values, creating an empty one on first use."""
+    """Return the histogram that ``by_labels`` stores for the label values ``labels``.
+
+    If there is none yet, add an empty histogram with the bucket limits ``bounds``.
+    """
     if labels not in by_labels:
         by_labels[labels] = Distribution(bounds)
     return by_labels[labels]
