@@ -37,10 +37,10 @@ These are the limits of Kubernetes. The webhook must neither store a longer valu
 
 @dataclass(frozen=True, slots=True)
 class AdmissionRequest:
-    """A parsed AdmissionReview: the UID and API version for the response, and the eviction to decide on.
+    """A parsed AdmissionReview, with everything that the eviction webhook needs to decide and respond.
 
-    If the UID is usable but the rest of the AdmissionReview is invalid, ``review`` is the validation
-    error.
+    ``uid`` and ``version`` go into the response. ``review`` describes the requested eviction. If only
+    the UID could be parsed, ``review`` holds the validation error instead.
     """
 
     uid: str
@@ -108,8 +108,8 @@ _REVIEW: Final = TypeAdapter(ReviewShape)
 def parse_review(body: bytes) -> AdmissionRequest:
     """Parse the AdmissionReview in the body of a request to ``/admission/eviction``.
 
-    Raises ShapeError if the body has no usable request UID, because no response is possible without
-    one. Any other validation error is returned in the ``review`` field of the result.
+    Raises ShapeError if ``request.uid`` is missing or invalid, because the response must repeat that
+    UID. Any other validation error is returned in the ``review`` field of the result.
     """
     try:
         shape = from_bytes(_REVIEW, body)
@@ -154,9 +154,11 @@ def _is_eviction(request: RequestShape) -> bool:
 
 
 def _matching_field(field: str, in_request: str, in_eviction: str | None) -> str:
-    """Return the Pod's name or namespace from the admission request, or else from the Eviction.
+    """Return the name or namespace of the Pod to evict, after checking that its two sources agree.
 
-    Raises ShapeError if the two values differ, if both are missing, or if the value is too long.
+    ``field`` is "name" or "namespace". ``in_request`` is the value in the admission request, and
+    ``in_eviction`` is the value in the Eviction's metadata. One of them is enough. Raises ShapeError if
+    the two values differ, if both are missing, or if the value is too long.
     """
     if in_request and in_eviction and in_request != in_eviction:
         raise ShapeError(f"request.object.metadata.{field}", f"is not the request's own {field}")
@@ -169,7 +171,10 @@ def _matching_field(field: str, in_request: str, in_eviction: str | None) -> str
 
 
 def _bounded_field(field: Literal["namespace", "name"], request: RequestShape) -> str:
-    """Return the request's name or namespace ("" if absent), or raise ShapeError if it is too long."""
+    """Return the ``name`` or ``namespace`` of an admission request, or "" if the field is absent.
+
+    Raises ShapeError if the value is longer than Kubernetes allows.
+    """
     text = request.get(field) or ""
     if len(text) > MAX_FIELD_LENGTHS[field]:
         raise _too_long_error(field, MAX_FIELD_LENGTHS[field])
@@ -181,9 +186,10 @@ def _too_long_error(field: str, max_length: int) -> ShapeError:
 
 
 def _parse_invalid_review(body: bytes, error: ShapeError) -> AdmissionRequest:
-    """Return the UID and API version of an invalid AdmissionReview, together with ``error``.
+    """Extract the UID and API version from an invalid AdmissionReview, so that the webhook can respond.
 
-    Raises ``error`` if the body has no usable request UID.
+    ``error`` is the validation error, and becomes the ``review`` field of the result. Raises ``error``
+    if ``request.uid`` is missing or invalid too.
     """
     try:
         parsed = json.loads(body)

@@ -1,8 +1,8 @@
 """Parsing of Pods, Nodes, ReplicaSets and Deployments for the graceful drain (the eviction webhook).
 
 The schemas are in :mod:`hooks.protocol.apps_shapes`, and :mod:`hooks.drain` makes the decisions. An
-invalid annotation is not an error: it is parsed as ``Malformed``. A field that the API server would
-have rejected raises :class:`ShapeError`.
+invalid annotation value raises no error: the result holds the raw text in a ``Malformed`` object. A
+field that the API server would have rejected raises :class:`ShapeError`.
 """
 
 from __future__ import annotations
@@ -80,7 +80,8 @@ def parse_pod(value: object) -> Pod:
 def parse_node(value: object) -> Node:
     """Parse a Node for the eviction webhook, or raise ShapeError if ``value`` is not a valid Node.
 
-    A cordoned Node gets an additional taint that represents the cordon.
+    If the Node is cordoned (``spec.unschedulable``), the result has one extra taint for the cordon.
+    Callers can then treat a cordon like any other taint.
     """
     node = core.parse_node(value)
     taints = tuple(Taint(taint.key, taint.effect, taint.value) for taint in node.taints)

@@ -61,7 +61,10 @@ class EvictedPodShape(TypedDict):
 
 @with_config(ConfigDict(extra="allow"))
 class TemplateMeta(TypedDict, total=False):
-    """The ``metadata`` of a Pod template, where a rollout restart sets the ``restartedAt`` annotation."""
+    """The ``metadata`` of a Pod template.
+
+    ``kubectl rollout restart`` sets its ``restartedAt`` annotation here.
+    """
 
     labels: dict[str, str] | None
     annotations: dict[str, str] | None
@@ -69,7 +72,11 @@ class TemplateMeta(TypedDict, total=False):
 
 @with_config(ConfigDict(extra="allow"))
 class TemplateShape(TypedDict, total=False):
-    """The Pod template of a Deployment or ReplicaSet. Fields that are not listed here are kept as well."""
+    """The Pod template of a Deployment or ReplicaSet.
+
+    Validation keeps the fields that this class does not declare, so that whole templates can be
+    compared.
+    """
 
     metadata: TemplateMeta | None
 

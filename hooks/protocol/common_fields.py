@@ -80,10 +80,11 @@ def is_condition_true(conditions: Iterable[ConditionShape] | None, kind: str) ->
 
 
 def require_timestamp(text: str, field: str) -> datetime:
-    """Parse an RFC 3339 timestamp, or raise ShapeError for the path ``field`` if it is invalid.
+    """Parse an RFC 3339 timestamp, or raise ShapeError if it is invalid.
 
-    Use this for timestamps that the API server writes or validates, where an invalid value means that
-    the whole object is invalid.
+    ``field`` is the path of the timestamp in its object, for the error message. Use this function for
+    timestamps that the API server writes or validates. If one of those is invalid, the whole object is
+    invalid.
     """
     parsed = parse_timestamp(text)
     if not isinstance(parsed, datetime):

@@ -65,8 +65,8 @@ def parse_pod_leniently(value: Mapping[str, Any]) -> Pod:
     """Parse a Pod that noderotation does not own, without failing if the Pod is invalid.
 
     For an invalid Pod, the result has only the name, the namespace and the error message (in
-    ``unreadable``). Such a Pod therefore blocks the rotation of its own node only. Raises ShapeError if
-    the Pod does not even have a name.
+    ``unreadable``). The invalid Pod then blocks the rotation of the node that it runs on, but other
+    nodes can still be rotated. Raises ShapeError if the Pod does not even have a name.
     """
     try:
         return parse_pod(value)
@@ -204,11 +204,12 @@ def _owner_nodeclaim(owners: Iterable[OwnerShape] | None) -> str | None:
 
 
 def _controller(owners: Iterable[OwnerShape] | None) -> OwnerShape:
-    """Return the owner reference that counts as the Pod's controller.
+    """Return the owner reference that noderotation treats as a Pod's controller.
 
-    This is the owner with ``controller: true``, or else the first owner that does not set
-    ``controller``. The fallback is there because Karpenter looks only at an owner's kind when it
-    simulates rescheduling a node's Pods. If neither owner exists, the returned kind and name are empty.
+    The owner with ``controller: true`` is preferred. Without one, the first owner that omits
+    ``controller`` is used. Such an owner counts because Karpenter looks only at an owner's kind when it
+    simulates rescheduling a node's Pods. If neither owner exists, the result has an empty kind and
+    name.
     """
     eligible = [owner for owner in owners or () if owner.get("controller") is not False]
     eligible.sort(key=lambda owner: not owner.get("controller"))
@@ -236,7 +237,11 @@ def _container(shape: ContainerShape, status: ResourceStatus, field: str) -> Con
 
 
 def _granted_resources(status: ResourceStatus) -> Resources | None:
-    """Return the larger of the allocated and the actual requests in a status, or None if it has neither."""
+    """Return the resources that the kubelet has granted to a container or Pod, according to its status.
+
+    ``allocatedResources`` and ``resources.requests`` can differ during an in-place resize, so the
+    larger amount of each resource is used. Return None if the status has neither field.
+    """
     allocated = parse_quantities(status.get("allocatedResources"), "status.allocatedResources")
     actual = parse_quantities(
         (status.get("resources") or {}).get("requests"), "status.resources.requests"

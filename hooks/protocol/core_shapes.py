@@ -1,8 +1,8 @@
 """Schemas of the Node, Pod, DaemonSet and PodDisruptionBudget fields that node rotation reads.
 
-:mod:`hooks.protocol.core` converts the validated objects to dataclasses. After validation, annotations
-are keyed by the field names declared here (``surge_for``), not by their Kubernetes keys
-(``noderotation.io/surge-for``).
+:mod:`hooks.protocol.core` converts the validated objects to dataclasses. Validation renames each
+annotation key to the Python field name declared here. For example,
+``noderotation.io/do-not-disrupt-owned`` becomes ``owned``.
 """
 
 from __future__ import annotations
@@ -96,7 +96,7 @@ class ContainerShape(TypedDict, total=False):
 
 
 class ResourceStatus(TypedDict, total=False):
-    """The status fields that report the resources the kubelet has given to a container or a whole Pod."""
+    """The resources that the kubelet has granted, as reported in the status of a container or a Pod."""
 
     name: str | None
     allocatedResources: Quantities | None

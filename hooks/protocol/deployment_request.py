@@ -1,8 +1,8 @@
-"""Parsing of Metacontroller's sync requests (hook API v2) for a Deployment in a graceful drain.
+"""Parsing of Metacontroller's sync requests (hook API v2) for a Deployment.
 
-The requests come from the DecoratorController ``graceful-drain``, which has neither attachments nor
-related objects. :mod:`hooks.protocol.apps` parses the Deployment, and :mod:`hooks.sync` builds the
-response.
+The requests come from the DecoratorController ``graceful-drain``, which works with the eviction webhook
+to move Pods by restarting their Deployment. That controller has neither attachments nor related
+objects. :mod:`hooks.protocol.apps` parses the Deployment, and :mod:`hooks.sync` builds the response.
 
 Recorded requests are in tests/fixtures/recorded/deployment-rollout.jsonl.gz.
 """

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 
 class ShapeError(Exception):
-    """A request or Kubernetes object does not match its schema, so no decision may be based on it.
+    """The error raised when a request or a Kubernetes object does not match its schema.
 
-    ``field`` is the path of the invalid field, such as ``object.metadata.name``, or ``body`` if the
-    input as a whole is invalid. ``message`` describes the problem. Both are safe to return to the HTTP
-    client.
+    No decision may be based on such input. ``field`` is the path of the invalid field, such as
+    ``object.metadata.name``, or ``body`` if the input as a whole is invalid. ``message`` describes the
+    problem. Both are safe to send to the HTTP client.
     """
 
     field: str

@@ -1,9 +1,11 @@
 """Parsing of NodePools and NodeClaims (karpenter.sh/v1) into :class:`Pool` and :class:`Claim`.
 
 The schemas are in :mod:`hooks.protocol.karpenter_shapes`, and :mod:`hooks.rotation` makes the
-decisions. A field that the API server would have rejected raises :class:`ShapeError`. An invalid
-annotation is not an error: it is parsed as ``Malformed``. An empty annotation counts as absent if its
-value should be a name, and as invalid otherwise.
+decisions. A field that the API server would have rejected raises :class:`ShapeError`.
+
+An invalid annotation value raises no error: the result holds the raw text in a ``Malformed`` object.
+Some annotations hold the name of an object, and count as absent if they are empty. An empty timestamp,
+count or state is invalid.
 """
 
 from __future__ import annotations
@@ -121,7 +123,8 @@ def parse_nodeclaim(value: object) -> Claim:
 def claim_from(shape: ClaimShape) -> Claim:
     """Convert a NodeClaim that has passed schema validation to the :class:`Claim` dataclass.
 
-    A sync request can contain a thousand NodeClaims, so this function looks up each field only once.
+    This function must be fast, because a sync request can contain a thousand NodeClaims. It therefore
+    looks up each field only once.
     """
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
@@ -160,10 +163,11 @@ def claim_from(shape: ClaimShape) -> Claim:
 
 
 def defaults_of(spec: Mapping[str, Any]) -> Mapping[str, str]:
-    """Return the default ``expireAfter`` and ``terminationGracePeriod`` for a NodePool's template spec.
+    """Return the ``expireAfter`` and ``terminationGracePeriod`` that apply if a NodePool omits them.
 
-    The NodeClass reference determines whether the defaults of EKS Auto Mode or of Karpenter apply.
-    Karpenter has no default ``terminationGracePeriod``.
+    ``spec`` is the NodePool's ``spec.template.spec``. If its ``nodeClassRef`` belongs to EKS Auto Mode,
+    the defaults of Auto Mode apply. Otherwise Karpenter's defaults apply, which include no
+    ``terminationGracePeriod``.
     """
     group = (spec.get("nodeClassRef") or {}).get("group")
     return _AUTO_MODE_DEFAULTS if group == _AUTO_MODE_GROUP else _KARPENTER_DEFAULTS
@@ -203,8 +207,11 @@ def _parse_count(text: str | None) -> int | Malformed:
 def pool_from(shape: PoolShape) -> Pool:
     """Convert a NodePool that has passed schema validation to the :class:`Pool` dataclass.
 
-    A lane is one of a NodePool's concurrent rotations. The result has the state of lane 1, and
-    ``siblings`` has the other lanes. Raises ShapeError if a resource quantity is invalid.
+    A NodePool can run several node rotations at once, and stores the state of each in annotations. Each
+    rotation uses a numbered slot, called a lane. The returned Pool has the state of lane 1. Its
+    ``siblings`` field has one more Pool for each other lane that has annotations.
+
+    Raises ShapeError if a resource quantity is invalid.
     """
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
@@ -250,9 +257,11 @@ def pool_from(shape: PoolShape) -> Pool:
 
 
 def _extra_lane_annotations(annotations: Mapping[str, object]) -> list[tuple[int, PoolAnnotations]]:
-    """Group a NodePool's ``lane-N.`` annotations by lane number, with that prefix removed.
+    """Return the annotations of a NodePool's additional concurrent rotations, grouped by rotation.
 
-    A lane is one of a NodePool's concurrent rotations. Lane 1 uses no prefix and is not in the result.
+    Each concurrent rotation uses a numbered slot, called a lane. From lane 2 on, the annotation keys
+    contain the prefix ``lane-N.``. The result pairs each lane number with that lane's annotations,
+    without the prefix. Lane 1 uses no prefix and is not in the result.
     """
     by_lane: dict[int, dict[str, object]] = {}
     for key, value in annotations.items():
@@ -286,8 +295,8 @@ def _with_lane_state(
 
 
 def _blocks_drift(budget: DisruptionBudget) -> bool:
-    # Karpenter applies a budget without `reasons` to every reason, and one with an empty list to none.
     """Return whether a NodePool disruption budget stops Karpenter from ever replacing drifted nodes."""
+    # Karpenter applies a budget without `reasons` to every reason, and one with an empty list to none.
     reasons = budget.get("reasons")
     always_applies = not budget.get("schedule") and (reasons is None or _DRIFTED in reasons)
     return always_applies and str(budget.get("nodes")) in {"0", "0%"}
@@ -316,7 +325,11 @@ def _parse_mode(text: str | None) -> Mode:
 
 
 def _template_requirements(template: Template, spec: TemplateSpec) -> tuple[Requirement, ...]:
-    """Return the requirements of a NodePool's template, plus an ``In`` requirement for each label."""
+    """Return the requirements that every new node of a NodePool must meet.
+
+    These are the ``requirements`` of the NodePool's template, plus one ``key In [value]`` requirement
+    for each label of the template.
+    """
     labels = (template.get("metadata") or {}).get("labels") or {}
     return parse_requirements(spec.get("requirements")) + tuple(
         Requirement(key, _IN, (value,)) for key, value in sorted(labels.items())
@@ -344,9 +357,10 @@ def _registration_problem(status: PoolStatus) -> str | None:
 
 
 def _used_resources(status: PoolStatus) -> Resources:
-    """Return the resources that a NodePool uses, including its number of nodes under ``nodes``.
+    """Return the resources that a NodePool uses, with its node count as the resource ``nodes``.
 
-    ``status.nodes`` is a newer field than ``status.resources.nodes``, and takes precedence.
+    The count comes from the newer field ``status.nodes`` if that is set, and otherwise from
+    ``status.resources.nodes``.
     """
     used = parse_quantities(status.get("resources"), "status.resources")
     count = status.get("nodes")

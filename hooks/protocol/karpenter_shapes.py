@@ -1,9 +1,10 @@
 """Schemas of the NodePool and NodeClaim (karpenter.sh/v1) fields that node rotation reads.
 
-Most of a sync request consists of fields that are not listed here, and pydantic creates no Python
-objects for those. :mod:`hooks.protocol.karpenter` converts the validated objects to dataclasses. After
-validation, noderotation's annotations are keyed by the field names declared here (``started_at``), not
-by their Kubernetes keys (``noderotation.io/started-at``).
+Validation skips all other fields. That saves time, because they make up most of a Metacontroller sync
+request. Validation also renames each annotation key to the Python field name declared here. For
+example, ``noderotation.io/started-at`` becomes ``started_at``.
+
+:mod:`hooks.protocol.karpenter` converts the validated objects to dataclasses.
 """
 
 from __future__ import annotations
@@ -84,13 +85,19 @@ class ClaimShape(TypedDict):
 
 
 class ClaimDetailSpec(TypedDict, total=False):
-    """The ``spec`` fields that are parsed only when a NodeClaim is fetched from the API server."""
+    """The extra ``spec`` fields that are parsed for an individually fetched NodeClaim: its requirements.
+
+    For speed, these fields are skipped for the NodeClaims in a Metacontroller sync request.
+    """
 
     requirements: list[RequirementShape] | None
 
 
 class ClaimDetailStatus(TypedDict, total=False):
-    """The ``status`` fields that are parsed only when a NodeClaim is fetched from the API server."""
+    """The extra ``status`` fields that are parsed for an individually fetched NodeClaim, such as capacity.
+
+    For speed, these fields are skipped for the NodeClaims in a Metacontroller sync request.
+    """
 
     capacity: Quantities | None
     allocatable: Quantities | None
@@ -98,9 +105,10 @@ class ClaimDetailStatus(TypedDict, total=False):
 
 
 class ClaimDetails(TypedDict):
-    """The additional fields that are parsed when a NodeClaim is fetched from the API server.
+    """The schema of the extra fields that are parsed for an individually fetched NodeClaim.
 
-    :class:`ClaimShape` omits these fields because a sync needs them for at most one or two NodeClaims.
+    A Metacontroller sync request can list a thousand NodeClaims, but a sync needs these fields for at
+    most one or two. The schema for that list, :class:`ClaimShape`, therefore omits them.
     """
 
     spec: NotRequired[ClaimDetailSpec | None]

@@ -1,8 +1,8 @@
-"""Conversion of validation errors in user-written manifests to findings (reports of a problem).
+"""Conversion of validation errors in user-written manifests to messages that help the user fix them.
 
-Each finding gives the field, the invalid value and, if possible, a correction from
-:mod:`hooks.protocol.suggestions`. Errors in hook requests, which are machine-generated, are handled by
-:mod:`hooks.protocol.validation` instead.
+Each problem is reported as a :class:`Finding`. Its message gives the field, the invalid value and, if
+possible, a correction from :mod:`hooks.protocol.suggestions`. Hook requests are machine-generated, so
+:mod:`hooks.protocol.validation` handles their errors instead.
 """
 
 from __future__ import annotations
@@ -72,10 +72,13 @@ The messages for these error types also quote the invalid value.
 def validation_findings(
     error: ValidationError, code: ObjectCode, fields: Fields, *root: str
 ) -> list[tuple[Location, Finding]]:
-    """Return the location and a fatal finding for each error in a pydantic ValidationError.
+    """Convert each error in a pydantic ValidationError to a problem report (Finding) for the user.
 
-    ``root`` is the path of the validated part in the manifest, such as ``spec``. The path in each
-    finding includes ``root``, but the location does not.
+    The result is a list of (location, Finding) pairs. Each Finding has the severity fatal and the code
+    ``code``. ``fields`` lists the valid field names, for suggestions about unknown fields.
+
+    ``root`` is the path of the validated part of the manifest, such as ``spec``. The location is
+    relative to ``root``, whereas the Finding names the field by its full path.
     """
     return [
         (
@@ -87,7 +90,11 @@ def validation_findings(
 
 
 def field_finding(code: ObjectCode, place: Location, message: str) -> Finding:
-    """Return a fatal finding whose text is the path of the field at ``place``, followed by ``message``."""
+    """Return a problem report (Finding) of severity fatal for one invalid field of a manifest.
+
+    ``place`` is the path of the field. The report's text is that path followed by ``message``, such as
+    ``metadata.name must be given``.
+    """
     field = format_field_path(place)
     return fatal(code, f"{field} {message}", field)
 
@@ -95,9 +102,10 @@ def field_finding(code: ObjectCode, place: Location, message: str) -> Finding:
 def metadata_findings(
     code: ObjectCode, metadata: object, *root: str
 ) -> Iterator[tuple[Location, Finding]]:
-    """Yield the path and a fatal finding for each label or annotation value the API server would reject.
+    """Check a manifest's labels and annotations for values that the API server would reject.
 
-    ``root`` is the path of ``metadata`` in the manifest.
+    For each such value, yield its path and a problem report (Finding) of severity fatal. ``root`` is
+    the path of ``metadata`` in the manifest.
     """
     parts = metadata if isinstance(metadata, dict) else {}
     for kind, pattern, message in (
@@ -138,8 +146,8 @@ def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) 
 def _invalid_label_message(message: str, value: object) -> str:
     """Return the error message for an invalid label or annotation value.
 
-    If the value is not a string, the message asks for a string and omits the rules on allowed
-    characters.
+    ``message`` states the rule for the value, such as the allowed characters. If ``value`` is not a
+    string at all, the result omits that rule and only asks for a string.
     """
     if isinstance(value, str):
         return invalid_value_message(message, value)

@@ -1,8 +1,8 @@
-"""Validation and parsing of NodePool manifests that have not been through the API server.
+"""Validation and parsing of NodePool manifests from files, which the API server has not yet checked.
 
 This module does what the API server would do when the manifest is applied: it drops null fields and
-detects invalid values, such as a label that is not a string. It also reports misplaced fields.
-:mod:`hooks.protocol.karpenter` then parses the result and applies the defaults.
+detects invalid values, such as a label that is not a string. It also reports fields that are at the
+wrong path. :mod:`hooks.protocol.karpenter` then parses the result and applies the defaults.
 """
 
 from __future__ import annotations
@@ -84,7 +84,11 @@ _SHAPE: Final = TypeAdapter(PoolShape)
 
 @dataclass(frozen=True, slots=True)
 class PoolFile:
-    """A parsed NodePool manifest: the valid fields, the problems found and the defaults that apply."""
+    """The result of parsing a NodePool manifest from a file.
+
+    ``pool`` is the NodePool, built from the valid fields. ``findings`` lists the problems in the
+    manifest. ``defaults`` lists the default values that apply to omitted duration fields.
+    """
 
     pool: Pool
     findings: tuple[Finding, ...]
@@ -95,8 +99,8 @@ class PoolFile:
 def parse_nodepool_file(value: Mapping[str, Any]) -> PoolFile:
     """Parse a NodePool manifest from a file, and return the NodePool with the problems found in it.
 
-    The manifest must have ``metadata.name``. Any other problem is returned as a finding instead of
-    raised.
+    The manifest must have ``metadata.name``. Other problems raise no exception: they are listed in the
+    result's ``findings``.
     """
     stored = _normalize(value)
     findings = [*_check_misplaced_fields(stored), *_check_durations(stored)]
@@ -171,11 +175,11 @@ def _check_metadata(value: Json) -> Iterator[tuple[Location, Finding]]:
 
 
 def _check_durations(value: Json) -> Iterator[Finding]:
-    """Yield a finding for each duration in the NodePool's template that Karpenter's CRD would reject.
+    """Yield a problem report for each duration in a NodePool's template that Karpenter's CRD would reject.
 
-    Each such value is also wrapped in parentheses in ``value``, so that later code parses it as
-    invalid. Deleting the field instead would apply the default, which may not be what the author
-    intends.
+    This function also modifies the manifest ``value``: it wraps each rejected duration in parentheses,
+    so that the later parsing step cannot accept it. Deleting the field instead would apply the default
+    duration, which the author may not intend.
     """
     spec = _dict_at(value, *_TEMPLATE_SPEC)
     for name, (pattern, message, suggest) in _DURATION_FIELDS.items():
@@ -198,9 +202,10 @@ def _check_quantities(value: Json) -> Iterator[tuple[Location, Finding]]:
 
 
 def _check_requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
-    """Yield a path and a finding for each invalid operator or value in the template's requirements.
+    """Check the operators and values in the ``requirements`` of a NodePool manifest.
 
-    Call this after the schema check has removed requirements with wrong types.
+    For each invalid one, yield the path of the requirement and a problem report. The caller must first
+    remove the fields that :func:`_check_schema` rejects, because this function assumes correct types.
     """
     for index, requirement in enumerate(_dict_at(value, *_TEMPLATE_SPEC).get("requirements", ())):
         place, operator = (*_TEMPLATE_SPEC, "requirements", index), requirement.get("operator")
@@ -219,7 +224,7 @@ def _check_requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
 
 
 def _check_schema(value: Json) -> list[tuple[Location, Finding]]:
-    """Return a path and a finding for each field of the manifest that does not match the NodePool schema."""
+    """Check a manifest against the NodePool schema, and return each invalid field's path and problem."""
     try:
         _SHAPE.validate_python(value)
     except ValidationError as error:

@@ -33,9 +33,11 @@ V = TypeVar("V")
 
 @dataclass(frozen=True, slots=True)
 class SyncRequest:
-    """A parsed request to ``/sync/nodepool``: the NodePool, its related objects and its placeholder Pods.
+    """A parsed request to ``/sync/nodepool``: the NodePool and the objects that Metacontroller sent with it.
 
-    The objects are in the order in which Metacontroller sent them, which is arbitrary.
+    These are RotationPolicies, NodeClaims, Nodes and placeholder Pods. noderotation creates a
+    placeholder Pod to make Karpenter provision a replacement node. The order of the objects is
+    Metacontroller's, and is arbitrary.
     """
 
     pool: Pool
@@ -46,19 +48,20 @@ class SyncRequest:
 
 
 class Attachments(TypedDict):
-    """The ``attachments`` of a NodePool sync request: the placeholder Pods that noderotation owns.
+    """The ``attachments`` of a NodePool sync request: the Pods that noderotation created for the NodePool.
 
-    The key for Pods is required. A request without the key is invalid, and does not mean "no Pods".
+    These placeholder Pods make Karpenter provision replacement nodes. The map must have an entry for
+    Pods, even if there are none. A request without that entry is invalid.
     """
 
     pods: Annotated[dict[str, PodShape] | None, Field(alias=names.POD_GROUP)]
 
 
 class Related(TypedDict):
-    """The ``related`` objects of a NodePool sync request, which the customize hook asked for.
+    """The ``related`` objects of a NodePool sync request: RotationPolicies, NodeClaims and Nodes.
 
-    The key for each kind is required. A request without a key is invalid, and does not mean "no
-    objects".
+    Metacontroller sends them because the customize hook asked for them. The map must have an entry for
+    each kind, even if there are no such objects. A request that lacks an entry is invalid.
     """
 
     policies: Annotated[dict[str, PolicyShape] | None, Field(alias=names.ROTATIONPOLICY_GROUP)]
@@ -100,9 +103,11 @@ def parse_sync(body: bytes) -> SyncRequest:
     """Parse the body of a request to ``/sync/nodepool``.
 
     Raises ShapeError, with the path of the field, if a required field is missing or a field has the
-    wrong type. ``related`` must have a key for each kind that the customize hook asks for. An empty or
-    null value means that there are no objects of that kind. Invalid annotations and invalid
-    RotationPolicies do not raise: they are returned as ``Malformed`` and :class:`InvalidPolicy`.
+    wrong type. ``related`` must have an entry for each of RotationPolicies, NodeClaims and Nodes. An
+    empty or null entry means that there are no objects of that kind.
+
+    An invalid annotation value or RotationPolicy raises no error. In the result, the value becomes a
+    ``Malformed`` object, and the policy becomes an :class:`InvalidPolicy`.
     """
     shape = from_bytes(_SYNC, body)
     related = shape["related"]
@@ -136,10 +141,11 @@ def parse_customize(body: bytes) -> str:
 def parse_object_map(
     field: str, read: Callable[[S], V], shapes: Mapping[str, S] | None
 ) -> tuple[V, ...]:
-    """Apply the parser ``read`` to each object in one of Metacontroller's maps from name to object.
+    """Parse every object in one group of a Metacontroller request, such as the related Nodes.
 
-    ``field`` is the path of the map in the request. If ``read`` raises ShapeError, this path and the
-    object's name are prefixed to the error's path.
+    ``shapes`` maps object names to objects, and ``read`` parses one object. ``field`` is the path of
+    the group in the request. If ``read`` raises ShapeError, ``field`` and the object's name are added
+    to the error's path, so that the error identifies the object.
     """
     values = []
     for key, shape in (shapes or {}).items():

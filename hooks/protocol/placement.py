@@ -43,10 +43,10 @@ def selector(shape: SelectorShape | None) -> Selector | None:
 
 
 def node_terms(required: NodeTerms | None) -> tuple[tuple[Requirement, ...], ...]:
-    """Return one tuple of requirements for each term of a required node affinity.
+    """Convert a required node affinity to tuples of requirements, one tuple for each node selector term.
 
-    A term's ``matchExpressions`` and ``matchFields`` go into the same tuple. A requirement from
-    ``matchFields`` keeps its key, ``metadata.name``.
+    A tuple holds both the ``matchExpressions`` and the ``matchFields`` of its term. A requirement from
+    ``matchFields`` can be recognised by its key, ``metadata.name``.
     """
     return tuple(
         parse_requirements(term.get("matchExpressions"))
@@ -146,8 +146,8 @@ def _normalize_host_ip(text: str) -> str:
 def volumes(spec: PodSpec, meta: ObjectMeta) -> tuple[Volume, ...]:
     """Return the PersistentVolumeClaims that a Pod uses, including those of generic ephemeral volumes.
 
-    A result has the PersistentVolumeClaim's name, but not yet the CSI driver or node affinity of the
-    volume.
+    Each returned :class:`Volume` names one PersistentVolumeClaim. The CSI driver and node affinity are
+    left empty. :func:`hooks.protocol.storage.parse_volume` adds them from the PersistentVolume.
     """
     result = []
     for shape in spec.get("volumes") or ():

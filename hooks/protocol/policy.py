@@ -1,8 +1,10 @@
-"""Parsing of a RotationPolicy into a :class:`Policy`, or into a :class:`InvalidPolicy` if it is invalid.
+"""Parsing of a RotationPolicy into a :class:`Policy`, or into an :class:`InvalidPolicy` if it is invalid.
 
 The same parser handles policies from hook requests, from files and from the API server. An invalid
-policy does not raise an exception, so other policies keep working. If its selector is valid, an invalid
-policy still takes precedence over less specific policies for the NodePools that it selects.
+policy raises no exception, so other policies keep working.
+
+If several policies select a NodePool, the one with the most specific selector applies. An invalid
+policy can still be that one, as long as its selector is valid.
 
 The schema is in :mod:`hooks.protocol.policy_shapes`, the error messages are in
 :mod:`hooks.protocol.manifest_errors`, and :mod:`hooks.rotation.policy` interprets valid policies.
@@ -84,7 +86,7 @@ class PolicyShape(TypedDict):
 
 
 def parse_policy(value: Mapping[str, Any]) -> Policy | InvalidPolicy:
-    """Parse a RotationPolicy, or return a :class:`InvalidPolicy` with all its problems if it is invalid.
+    """Parse a RotationPolicy, or return an :class:`InvalidPolicy` with all its problems if it is invalid.
 
     The policy can come from a hook request, a file or the API server. Some values that the API server
     would reject, such as an empty list of maintenance windows, can still be parsed.
@@ -130,7 +132,7 @@ def policy_from(shape: PolicyShape) -> Policy | InvalidPolicy:
 
 
 def _check_outside_spec(value: Mapping[str, Any], name: object) -> Iterator[Finding]:
-    """Yield a finding for each problem outside a policy's ``spec``: unknown fields and invalid metadata."""
+    """Yield a problem report for each unknown top-level field or invalid metadata of a RotationPolicy."""
     for key in value:
         if key not in _TOP_LEVEL:
             yield field_finding(_INVALID, (str(key),), unknown_field_message(str(key), "", _FIELDS))
@@ -142,10 +144,11 @@ def _check_outside_spec(value: Mapping[str, Any], name: object) -> Iterator[Find
 
 
 def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Finding]]]:
-    """Validate a RotationPolicy's ``spec``, and return it with the path and finding of each problem.
+    """Validate a RotationPolicy's ``spec``, and return the parsed spec and a list of its problems.
 
-    In the returned spec, each top-level field that has a problem is replaced by its default, or by a
-    valid stand-in if the field is required.
+    Each problem is a pair of a field path and a report for the user. A spec is returned even if there
+    are problems, so that the caller can still check the valid fields. An invalid top-level field gets
+    its default value. A required field has no default, and gets a valid dummy value.
     """
     if spec is None:
         missing = field_finding(_INVALID, ("spec",), "must be given")

@@ -50,19 +50,21 @@ def is_label_key(text: str) -> bool:
 
 
 def _validation_error(kind: str, message: str) -> PydanticCustomError:
-    """Return a pydantic error of type ``kind`` whose message states what the value must be.
+    """Return the pydantic error to raise for an invalid field of a RotationPolicy.
 
-    :mod:`hooks.protocol.manifest_errors` uses ``kind`` to add the actual value and a suggested correction.
+    ``message`` states what the value must be. ``kind`` is the error type, such as "duration".
+    :mod:`hooks.protocol.manifest_errors` later adds the invalid value to the message, and uses ``kind``
+    to choose a suggested correction.
     """
     return PydanticCustomError(kind, "{says}", {"says": message})
 
 
 def _pattern_validator(pattern: str, max_length: int, kind: str, message: str) -> BeforeValidator:
-    """Return a validator that rejects a value with ``message`` unless it is a string matching ``pattern``.
+    """Return a validator that accepts only strings that match ``pattern`` and fit within ``max_length``.
 
-    Strings longer than ``max_length`` are rejected too. The validator runs before pydantic's type
-    check, so that a user who wrote a number sees the expected format, not just that a string is
-    required.
+    Any other value raises an error of type ``kind`` with the text ``message``. The validator runs
+    before pydantic's type check. A user who wrote a number therefore sees the expected format, not just
+    that a string is required.
     """
     regex = re.compile(pattern)
 
@@ -75,10 +77,10 @@ def _pattern_validator(pattern: str, max_length: int, kind: str, message: str) -
 
 
 def _duration_validator(minimum: timedelta, message: str) -> Callable[[str], str]:
-    """Return a validator that rejects a duration shorter than ``minimum`` with ``message``.
+    """Return a validator that requires a duration string to be at least ``minimum``.
 
-    The validator accepts ``auto``. Like the CRD's validation rule, it rejects a duration beyond Go's
-    limit of about 292 years.
+    A shorter duration raises an error with the text ``message``. The keyword ``auto`` is accepted too.
+    Like the CRD, the validator also rejects a duration beyond Go's limit of about 292 years.
     """
 
     def check(text: str) -> str:

@@ -32,7 +32,11 @@ from hooks.rotation.reports.ready_condition import PreviousCondition
 
 @dataclass(frozen=True, slots=True)
 class PolicyRequest:
-    """A parsed request to ``/sync/rotationpolicy``. ``policies`` and ``pools`` are sorted by name."""
+    """A parsed request to ``/sync/rotationpolicy``, with the inputs for computing one policy's status.
+
+    ``policy`` is the RotationPolicy being synced. ``policies`` (all RotationPolicies) and ``pools``
+    (the NodePools in the request) are sorted by name.
+    """
 
     policy: Policy | InvalidPolicy
     policies: tuple[Policy | InvalidPolicy, ...]
@@ -45,17 +49,18 @@ class PolicyRequest:
 class ParentShape(PolicyShape):
     """The ``parent`` of a sync request: the RotationPolicy being synced, with its status.
 
-    The schema accepts any ``status``, because other clients may have written it.
+    ``status`` is not validated, because a client other than noderotation may have written anything
+    there.
     """
 
     status: NotRequired[Any]
 
 
 class PolicyRelated(TypedDict):
-    """The ``related`` objects of a RotationPolicy sync request, which the customize hook asked for.
+    """The ``related`` objects of a RotationPolicy sync request: RotationPolicies and NodePools.
 
-    The key for each kind is required. A request without a key is invalid, and does not mean "no
-    objects".
+    Metacontroller sends them because the customize hook asked for them. The map must have an entry for
+    each kind, even if there are no such objects. A request that lacks an entry is invalid.
     """
 
     policies: Annotated[dict[str, PolicyShape] | None, Field(alias=names.ROTATIONPOLICY_GROUP)]
@@ -82,9 +87,9 @@ _CUSTOMIZE: Final = TypeAdapter(PolicyCustomizeShape)
 def parse_policy_sync(body: bytes) -> PolicyRequest:
     """Parse the body of a request to ``/sync/rotationpolicy``.
 
-    Raises ShapeError if a required field is missing or a field has the wrong type, like
-    :func:`hooks.protocol.nodepool_request.parse_sync`. A policy with an invalid spec does not raise: it
-    is returned as a :class:`InvalidPolicy`, even if it is the policy being synced.
+    Raises ShapeError if a required field is missing or a field has the wrong type. A RotationPolicy
+    with an invalid spec raises no error, even if it is the policy being synced. It appears in the
+    result as an :class:`InvalidPolicy`.
     """
     shape = from_bytes(_SYNC, body)
     related = shape["related"]

@@ -42,16 +42,20 @@ from hooks.protocol.policy_formats import (
 
 
 def without_nulls(value: object) -> object:
-    """Return a copy of a dictionary without its None values, or any other value unchanged."""
+    """Return a copy of the dictionary ``value`` without the entries that are None.
+
+    If ``value`` is not a dictionary, return it unchanged.
+    """
     if not isinstance(value, dict):
         return value
     return {key: part for key, part in value.items() if part is not None}
 
 
 def _only_value(value: object, message: str) -> AfterValidator:
-    """Return a validator that rejects everything except ``value`` with the error ``message``.
+    """Return a validator for a field whose only allowed value is ``value``.
 
-    A ``Literal`` type is not enough, because it would accept 0 for False and True for 1.
+    Any other value raises an error with the text ``message``. A ``Literal`` type is not enough, because
+    it would accept 0 for False and True for 1.
     """
 
     def check(actual: object) -> object:
@@ -168,7 +172,11 @@ LabelKeys = Annotated[list[LabelKey], Field(max_length=32)]
 
 
 class MatchNodeRequirements(PolicyModel):
-    """The keys of the node labels that a replacement node must, or should, share with the old node."""
+    """The ``spec.surge.matchNodeRequirements`` of a RotationPolicy: how the new node must match the old.
+
+    Both fields list label keys. The new node must have the old node's value for each ``required``
+    label, and should have it for each ``preferred`` label.
+    """
 
     required: LabelKeys = Field(
         default=[names.ZONE_LABEL, names.ARCH_LABEL, names.CAPACITY_TYPE_LABEL]
@@ -177,7 +185,10 @@ class MatchNodeRequirements(PolicyModel):
 
 
 class ForcefulFallback(PolicyModel):
-    """The setting that allows deleting a node that is about to expire without a ready replacement node."""
+    """The ``spec.surge.forcefulFallback`` of a RotationPolicy: a last resort for nodes about to expire.
+
+    If it is enabled, noderotation may delete such a node without waiting for a ready replacement node.
+    """
 
     enabled: bool = False
 
@@ -213,14 +224,14 @@ class PrePull(PolicyModel):
 class PolicySpec(PolicyModel):
     """The ``spec`` of a RotationPolicy.
 
-    The CRD rejects an empty ``maintenanceWindows``, a ``minRotationChances`` below 1 and an
-    ``ageThreshold`` that is not positive. This model accepts these values because their meaning is
-    clear, and :mod:`hooks.rotation.policy.feasibility` reports them. As a result they only prevent new
-    rotations, whereas a policy that cannot be parsed also ends a rotation in progress.
+    This model accepts three values that the CRD rejects: an empty ``maintenanceWindows``, a
+    ``minRotationChances`` below 1 and an ``ageThreshold`` that is not positive. Their meaning is clear,
+    so :mod:`hooks.rotation.policy.feasibility` reports them later, which only prevents new rotations.
+    Rejecting them here would make the policy invalid, which also ends a rotation in progress.
 
-    A field that release 0.1.0 does not know must have no default in the CRD. The API server would write
-    the default into every policy, and a hook server replica of the older release could then parse no
-    policy.
+    Do not give a CRD default to a field that was added after release 0.1.0. The API server would write
+    the default into every policy. A hook server that still runs 0.1.0 rejects unknown fields, so it
+    would then reject every policy.
     """
 
     node_pool_selector: NodePoolSelector = Field(alias="nodePoolSelector")

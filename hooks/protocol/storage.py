@@ -60,10 +60,10 @@ def parse_volume_name(value: object) -> str | None:
 
 
 def parse_volume(volume: Volume, value: object) -> Volume:
-    """Return a copy of ``volume`` with the CSI driver and node affinity of the PersistentVolume ``value``.
+    """Return a copy of ``volume`` with the CSI driver and node affinity of its PersistentVolume filled in.
 
-    An older PersistentVolume has no node affinity and lists its zones in a label, which is used
-    instead.
+    ``value`` is the PersistentVolume as parsed JSON. Older PersistentVolumes have no node affinity and
+    list their zones in a label. For those, the node affinity is built from that label.
     """
     shape = from_object(_PV, value)
     terms = node_terms(shape.get("nodes"))

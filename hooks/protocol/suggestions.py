@@ -95,9 +95,9 @@ def format_value(value: object) -> str:
 
 
 def general_hint(value: object) -> str:
-    """Return a hint if a string contains an unrendered template or typographic quotes, and otherwise "".
+    """Return a hint for mistakes that can occur in any field of a manifest, or "" if ``value`` has none.
 
-    These mistakes can occur in any field.
+    These mistakes are unrendered template syntax, such as ``{{`` or ``${``, and curly quotes.
     """
     if not isinstance(value, str):
         return ""
@@ -218,10 +218,10 @@ def integer_hint(value: object) -> str:
 
 
 def choice_hint(value: object, choices: Iterable[str]) -> str:
-    """Suggest the entry of ``choices`` that a value resembles, such as ``Mon`` for ``Monday``.
+    """Suggest the entry of ``choices`` that an invalid value resembles, such as ``Mon`` for ``Monday``.
 
-    The value may differ in case, be longer or be misspelt. For a range of weekdays, every day in the
-    range is suggested. Return "" if no choice is similar.
+    The match tolerates a different case, extra letters at the end and typos. If the value is a range of
+    days, such as ``Mon-Wed``, the hint lists every day in the range. Return "" if no choice is similar.
     """
     text = _normalize(value)
     words = {choice.casefold(): choice for choice in choices}
@@ -236,10 +236,10 @@ def _closest_match(text: str, words: list[str]) -> list[str]:
 
 
 def _expand_days(text: str, words: list[str]) -> list[str]:
-    """Return all the weekdays in a string such as ``Fri-Mon``, ``Sat/Sun`` or ``weekend``.
+    """Expand a text such as ``fri-mon``, ``sat/sun`` or ``weekend`` to the list of days that it covers.
 
-    Suggesting only the first day would lose the others. Return an empty list if ``words``, the allowed
-    values, are not the days of the week.
+    A hint can then suggest all of these days, not just the first. ``words`` are the allowed values of
+    the field. If they are not the days of the week, return an empty list.
     """
     if tuple(words) != _DAYS:
         return []
@@ -255,9 +255,10 @@ def _expand_days(text: str, words: list[str]) -> list[str]:
 
 
 def field_name_hint(value: str, names: Iterable[str]) -> str:
-    """Suggest the entry of ``names`` that a slightly misspelt field name stands for, or return "".
+    """Suggest the valid field name in ``names`` that is closest to the misspelt field name ``value``.
 
-    The match must be close, so that a new field with a merely similar name is not taken for a typo.
+    Return "" unless the two are nearly the same. A field from a newer API version may have a similar
+    name, and should not be reported as a typo.
     """
     words = {name.casefold(): name for name in names}
     matches = get_close_matches(re.sub("[-_ ]", "", value.casefold()), words, 1, 0.8)

@@ -20,9 +20,10 @@ A path such as ``spec.maintenanceWindows`` has no list indexes. The empty path i
 
 
 def fields_of(shape: type[BaseModel], place: str) -> dict[str, frozenset[str]]:
-    """Return the field names of a pydantic model and of all its nested models, keyed by path.
+    """Return the valid field names at each path of a manifest, as defined by the pydantic model ``shape``.
 
-    ``place`` is the path of the model itself in the manifest, such as ``spec``.
+    Nested models are included. ``place`` is the path of ``shape`` itself in the manifest, such as
+    ``spec``. The result is used to explain misplaced and misspelt fields.
     """
     names = {entry.alias or name: entry.annotation for name, entry in shape.model_fields.items()}
     fields = {place: frozenset(names)}

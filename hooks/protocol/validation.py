@@ -26,8 +26,9 @@ def from_bytes(adapter: TypeAdapter[T], body: bytes) -> T:
     more than 200 levels of nesting also raises, even in a skipped field. If a key occurs twice, the
     last value is used, as in Go's and Python's JSON parsers.
 
-    The parser accepts NaN and Infinity as numbers. No schema has a field for such numbers, and
-    searching the rest of the body for them would cost 7% of the time of a sync.
+    NaN and Infinity are not valid JSON, but the parser tolerates them. This is harmless, because no
+    schema has a floating-point field. Searching the whole body for them would add 7% to the time of a
+    sync request.
     """
     try:
         return adapter.validate_json(body)
