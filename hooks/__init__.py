@@ -5,8 +5,12 @@ The package is layered. Each layer imports only the layers to its right, which i
 cli > server > wiring > app > sync | customize | admission > telemetry > cluster
 > protocol | settings > rotation | drain > lazy | lru | names
 
-``rotation`` and ``drain`` make all decisions and are pure. They use no clock, network, environment
-variable, Flask or Kubernetes client, and they do not import each other. ``admission`` handles the API
-server's admission requests for evictions, and ``sync`` handles Metacontroller's sync requests. Only
-``cluster`` uses the Kubernetes client.
+Names that are separated by ``|`` are in the same layer.
+
+All decisions are made in ``rotation`` (replacing nodes) and ``drain`` (delaying an eviction until a new Pod
+is ready). Both are pure: they use no clock, network, environment variable, Flask or Kubernetes client. They
+do not import each other.
+
+``admission`` handles the API server's admission requests for evictions, and ``sync`` handles Metacontroller's
+sync requests. Only ``cluster`` uses the Kubernetes client.
 """

@@ -1,8 +1,9 @@
 """This module provides a cached property decorator that takes no lock.
 
-On Python 3.11, ``functools.cached_property`` uses one lock for all instances of a class. A sync that
-waits for the API server inside such a property would block the syncs of all other NodePools. No lock is
-needed here, because each instance belongs to one sync and therefore to one thread.
+On Python 3.11, ``functools.cached_property`` uses one lock for all instances of a class. If one
+NodePool's sync request waited for the API server inside such a property, it would block the syncs of all
+other NodePools. No lock is needed, because each object with a ``lazy`` property belongs to one sync request
+and therefore to one thread.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ class lazy(Generic[Value]):  # noqa: N801 - a decorator, so lowercase like prope
     @overload
     def __get__(self, instance: object, owner: type) -> Value: ...
     def __get__(self, instance: object | None, owner: type) -> lazy[Value] | Value:
-        """Compute the value, store it on the instance and return it.
+        """Call the decorated method on first access, cache the result on ``instance``, and return the result.
 
         Later reads find the instance attribute first and do not call this method. Access through the
         class returns the descriptor itself.

@@ -16,7 +16,10 @@ Value = TypeVar("Value")
 
 
 class LRUCache(Generic[Key, Value]):
-    """A thread-safe cache that keeps values for the ``most`` keys that were last read or written."""
+    """A thread-safe cache that drops the least recently used entry when it is full.
+
+    The parameter ``most`` is the maximum number of entries. Both reading and writing a key count as a use.
+    """
 
     def __init__(self, most: int) -> None:
         self._max_size = most

@@ -43,14 +43,18 @@ _HOST_AND_PORT: Final = re.compile(
 
 
 class Only(StrEnum):
-    """The values of ``serve --only``, which selects a server to run instead of the hook server."""
+    """The allowed values of the flag ``noderotation serve --only``, which selects the server to run.
+
+    Without the flag, the command serves Metacontroller's hooks. ``eviction`` serves the eviction webhook
+    instead.
+    """
 
     EVICTION = "eviction"
 
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """The configuration of the hook server or the eviction server, as set by an administrator.
+    """The configuration of a server process, which serves Metacontroller's hooks or the eviction webhook.
 
     :func:`read_settings` creates an instance. The defaults are in :data:`OPTIONS`.
     """
@@ -85,7 +89,11 @@ class Settings:
 
     @property
     def write_time(self) -> timedelta:
-        """The time after a hook request arrives during which the sync may write to the API server."""
+        """How long a sync hook may keep writing to the API server, counted from the arrival of its request.
+
+        This is the hook timeout minus a safety margin. A later write might take effect after the next sync
+        has started.
+        """
         return self.hook_timeout - WRITE_DEADLINE_MARGIN
 
 
@@ -142,9 +150,9 @@ def _parse_bind(text: str) -> tuple[str, ...]:
 
 
 def _parse_eviction_bind(text: str) -> tuple[str, ...]:
-    """Return the eviction server's webhook address and metrics address from a comma-separated pair.
+    """Parse text such as ``:8443,:8080`` into the addresses of the eviction webhook and its metrics.
 
-    If the metrics address is omitted, it is the webhook's host with :data:`METRICS_PORT`. Raise
+    If the metrics address is omitted, it uses the webhook's host and the port :data:`METRICS_PORT`. Raise
     ValueError if an address is invalid or both addresses have the same port.
     """
     webhook, _, plain = text.partition(",")
@@ -303,7 +311,10 @@ _EVICTION_OVERRIDES: Final[Mapping[str, tuple[str | None, Callable[[str], object
 
 
 def options_of(only: Only | None) -> tuple[Option, ...]:
-    """Return the definitions of all settings for the server named by ``only`` (None: the hook server)."""
+    """Return the definitions of all settings, with the defaults and parsers of one of the two servers.
+
+    ``only`` is ``Only.EVICTION`` for the eviction webhook, or None for the server of Metacontroller's hooks.
+    """
     if only is None:
         return OPTIONS
     return tuple(
@@ -314,7 +325,9 @@ def options_of(only: Only | None) -> tuple[Option, ...]:
 
 
 def read_settings(environ: Mapping[str, str], only: Only | None = None) -> Settings:
-    """Parse and return the settings for the server named by ``only`` (None: the hook server).
+    """Parse the environment variables in ``environ``, and return a server's settings.
+
+    ``only`` is ``Only.EVICTION`` for the eviction webhook, or None for the server of Metacontroller's hooks.
 
     An empty environment variable counts as unset. Raise SettingsError with every missing or invalid
     setting, not only the first.

@@ -1,8 +1,11 @@
 """This module builds the WSGI applications of the hook server and the eviction webhook.
 
-The builders map each route to its handler and give the handlers one connection to the API server. The
-clock is a parameter, so that the simulated in-memory cluster can supply its own. Before the hook server
-starts, :func:`prepare_cluster` checks the cluster and then removes what earlier rotations left behind.
+The hook server is the one that Metacontroller calls. Each application maps its routes to handlers, which
+share one connection to the API server. The clock is a parameter, so that the project's cluster simulator can
+supply simulated time.
+
+Before the hook server starts, :func:`prepare_cluster` checks the cluster. It then removes stale Pods,
+annotations and labels that earlier rotations left behind.
 
 The HTTP servers that run the applications are in :mod:`hooks.server` and :mod:`simulator`.
 """
@@ -48,8 +51,8 @@ def build_hook_app(
 ) -> WsgiApp:
     """Return the WSGI application that serves Metacontroller's sync and customize hooks.
 
-    ``clock`` returns the current time, which the hooks compare with maintenance windows and deadlines
-    and use to compute node ages.
+    ``clock`` returns the current time. The hooks use it to compute node ages, to decide whether a maintenance
+    window is open, and to detect timeouts.
     """
     metrics, rollouts = Metrics(), RolloutMetrics()
     metrics.add(rollouts)
@@ -81,9 +84,9 @@ def build_eviction_app(
 ) -> WsgiApp:
     """Return the WSGI application that serves the eviction webhook.
 
-    ``clock`` returns the current time, which the webhook uses to write and evaluate the timestamps that
-    track a delayed eviction. ``not_after`` returns the expiry time of the serving certificate as a Unix
-    timestamp, or None if there is no certificate.
+    ``clock`` returns the current time. The webhook uses it to record and measure how long it has delayed an
+    eviction. ``not_after`` supplies the certificate expiry metric. It returns the expiry time of the serving
+    certificate as a Unix timestamp, or None if there is no certificate.
     """
     metrics, evictions = Metrics(), EvictionMetrics()
     metrics.add(evictions)
@@ -102,8 +105,10 @@ def prepare_cluster(settings: Settings, connection: Connection, now: datetime) -
     """Check that the hook server can work in this cluster, then remove leftovers of earlier rotations.
 
     Return a one-line message if the check fails, for example because a CRD or a permission is missing.
-    Otherwise return None. The cleanup removes stale placeholder Pods, annotations and labels. The
-    cleanup is best effort: its failures are only logged.
+    Otherwise return None.
+
+    The cleanup removes stale annotations, labels and placeholder Pods (Pods that make Karpenter provision a
+    replacement node). The cleanup is best effort: its failures are only logged.
     """
     problem = preflight(connection)
     if problem is not None:

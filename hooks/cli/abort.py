@@ -1,7 +1,7 @@
-"""``noderotation abort`` rolls back a rotation that has not deleted its old NodeClaim yet.
+"""``noderotation abort`` rolls back a node rotation, as long as the old NodeClaim has not been deleted.
 
-The command only writes an abort annotation on the NodePool. The hook server then ends the rotation
-exactly as it does after a timeout, and removes the annotation in the same hook response.
+The command only writes an abort annotation on the NodePool. The hook server (which Metacontroller calls)
+then rolls the rotation back exactly as if it had timed out, and removes the annotation in the same sync.
 """
 
 from __future__ import annotations
@@ -46,10 +46,13 @@ def command(
 
 
 def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> list[str]:
-    """Annotate a NodePool to abort its rotations, and return the names of the affected NodeClaims.
+    """Annotate the NodePool ``name`` to abort its rotations, and return the names of their old NodeClaims.
 
-    If ``only_claim`` is set, abort only the rotation of that NodeClaim. Raise ClickException if no
-    rotation can be aborted, or if a NodeClaim turns out to be deleted after the annotation is written.
+    If ``only_claim`` is set, abort only the rotation that replaces that NodeClaim. Raise ClickException if
+    no rotation can be aborted.
+
+    The old NodeClaims are read again after the annotation is written. If one is gone or being deleted, the
+    abort came too late, and ClickException is raised as well.
     """
     asked: dict[str, str] = {}
 
@@ -88,11 +91,11 @@ def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> l
 
 
 def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
-    """Return the NodePool's rotations to abort, keyed by the name of the NodeClaim being rotated.
+    """Return the NodePool's rotations to abort, keyed by the name of each rotation's old NodeClaim.
 
-    Each value is the NodePool as seen by one lane (one of its concurrent rotations). If ``only_claim``
-    is set, return only the rotation of that NodeClaim. Raise ClickException if there is nothing to
-    abort.
+    A NodePool can run several rotations at once. Each value is a view of the NodePool with the state of one
+    rotation. If ``only_claim`` is set, return only the rotation that replaces that NodeClaim. Raise
+    ClickException if there is nothing to abort.
     """
     lanes = {lane.anchor: lane for lane in lanes_of(pool) if lane.anchor}
     if not lanes or pool.deleting:
@@ -105,7 +108,11 @@ def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
 
 
 def _too_late_reason(claim: Claim | None, lane: Pool) -> str:
-    """Return why it is too late to abort a NodeClaim's rotation, or an empty string if it is not."""
+    """Return why a rotation can no longer be aborted, or an empty string if it still can be.
+
+    It is too late once the old NodeClaim is gone or being deleted. ``claim`` is that NodeClaim, or None if
+    it does not exist. ``lane`` is a view of the NodePool with the state of this one rotation.
+    """
     if claim is None or not is_rotating_claim(lane, claim.name, claim.uid):
         return "is gone already"
     return "is being deleted already, and a drain can't be rolled back" if claim.deleting else ""

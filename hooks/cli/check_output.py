@@ -49,8 +49,8 @@ def as_json(report: Report) -> dict[str, object]:
 def as_text(report: Report) -> str:
     """Return the report of ``noderotation check`` as human-readable text.
 
-    The text shows the schedule and findings of each NodePool that has a policy, then the remaining
-    findings, the notes and a summary line.
+    The text starts with the rotation schedule and the problems of each NodePool that has a RotationPolicy.
+    All other problems follow, then informational notes and a summary line.
     """
     blocks = [_nodepool_lines(entry, report.rows) for entry in report.figures]
     governed_pools = {entry.pool for entry in report.figures}
@@ -87,7 +87,11 @@ def _schedule_lines(entry: PoolSchedule) -> list[str]:
 
 
 def _explain_schedule(entry: PoolSchedule) -> str:
-    """Return a sentence that says at what age nodes become due and how many rotations fit in a window."""
+    """Return a sentence that explains a NodePool's rotation schedule to the user.
+
+    The sentence gives the age at which a node becomes eligible for rotation, and how many rotations can
+    start in one maintenance window. If there is no such age, the sentence gives the reason instead.
+    """
     schedule = entry.schedule
     age, lifetime = schedule.age_threshold, schedule.expire_after
     if not entry.expire_after_valid:

@@ -1,6 +1,7 @@
 """This module builds the report of ``noderotation check``.
 
-The report shows which RotationPolicy governs each NodePool and lists the problems ("findings") of both.
+The report shows which RotationPolicy applies to each NodePool. It also lists the configuration problems
+("findings") of the policies and the NodePools.
 :mod:`hooks.rotation.policy.findings` detects the problems, and :mod:`hooks.cli.check_output` formats
 the report.
 """
@@ -49,7 +50,11 @@ class PoolSchedule:
 
 @dataclass(slots=True)
 class Report:
-    """The result of ``noderotation check``: findings, the schedule of each NodePool, and notes."""
+    """The result of ``noderotation check``, which validates RotationPolicies against NodePools.
+
+    ``rows`` are the problems found, ``figures`` are the NodePools' rotation schedules, and ``notes`` are
+    informational messages.
+    """
 
     rows: list[Row] = field(default_factory=list)
     figures: list[PoolSchedule] = field(default_factory=list)
@@ -57,12 +62,12 @@ class Report:
 
     @property
     def is_fatal(self) -> bool:
-        """Whether the report has a fatal finding, which prevents a NodePool from being rotated."""
+        """Whether the report lists a fatal problem, which prevents a NodePool from being rotated."""
         return any(row.finding.severity == "fatal" for row in self.rows)
 
     @property
     def is_clean(self) -> bool:
-        """Whether the report has no findings and no notes."""
+        """Whether the report lists no problems and no informational notes."""
         return not self.rows and not self.notes
 
 
@@ -110,7 +115,10 @@ def build_check_report(inputs: Inputs, now: datetime) -> Report:
 def _report_ungoverned_pool(
     result: Report, pool: Pool, governance: Governance, *, invalid_selector: bool
 ) -> None:
-    """Add a finding or note that explains why no RotationPolicy governs a NodePool.
+    """Add an explanation to the report of why no RotationPolicy applies to a NodePool.
+
+    A tie between equally specific policies is a fatal problem. An invalid policy, or no matching policy,
+    gets an informational note.
 
     ``invalid_selector`` is true if some policy has a selector that cannot be parsed. That policy might
     have been meant for this NodePool.
@@ -132,7 +140,7 @@ def _report_ungoverned_pool(
 def _report_governed_pool(
     result: Report, policy: Policy, pool: Pool, claims: tuple[Claim, ...], now: datetime
 ) -> None:
-    """Add the schedule and the findings of a NodePool that ``policy`` governs to the report."""
+    """Add a NodePool's rotation schedule under ``policy``, and any configuration problems, to the report."""
     schedule = compute_schedule(policy, pool, now)
     readable = not isinstance(pool.expire_after, Malformed)
     result.figures.append(PoolSchedule(pool.name, policy.name, schedule, readable))
@@ -146,9 +154,10 @@ def _report_governed_pool(
 
 
 def _timezone_notes(policy: Policy) -> Iterator[str]:
-    """Yield a note for each of the policy's time zones that may not mean the local time the user expects.
+    """Yield a message for each misleading time zone name in the policy's maintenance windows.
 
-    For example, ``EST`` never switches to daylight saving time.
+    Such a zone may differ from the local time that the user expects. For example, ``EST`` never switches
+    to daylight saving time.
     """
     for name in dict.fromkeys(window.timezone for window in policy.windows):
         if fixed_offset_hint(name):
@@ -158,9 +167,9 @@ def _timezone_notes(policy: Policy) -> Iterator[str]:
 def _short_lead_findings(
     policy: Policy, schedule: Schedule, claims: tuple[Claim, ...]
 ) -> Iterator[Finding]:
-    """Yield one warning for all NodeClaims whose ``expireAfter`` leaves too few windows to rotate them.
+    """Yield a warning if a NodeClaim's ``expireAfter`` leaves too few maintenance windows to rotate it.
 
-    The NodeClaims are combined into one warning, because a large NodePool could otherwise produce a
+    One warning covers all affected NodeClaims, because a large NodePool could otherwise produce a
     thousand lines. Yield nothing if no NodeClaim is affected.
     """
     short = [

@@ -79,9 +79,10 @@ def source_of(path: str) -> str:
 def read_documents(path: str, *, listed: bool = False, limited: bool = False) -> Iterator[Document]:
     """Yield every Kubernetes object in a file or in standard input, unpacking List objects into items.
 
-    ``listed`` specifies that the file was found in a folder. Raise :class:`InputError` with the
-    file's name if the file cannot be opened or parsed, or if ``limited`` is true and the file exceeds
-    the size limit.
+    ``listed`` is copied to each result. It is true if the user named the file's folder rather than the file.
+    If ``limited`` is true, the file's size is limited to :data:`MAX_JSON_BYTES` or :data:`MAX_YAML_BYTES`.
+
+    Raise :class:`InputError` with the file's name if the file cannot be opened or parsed, or is too large.
     """
     source = source_of(path)
     for value in _parse_text(source, _read_text(source, path, limited=limited), limited=limited):
@@ -205,10 +206,11 @@ def _reject_duplicate_keys(pairs: list[tuple[str, object]]) -> Mapping[str, obje
 
 
 def _copy_paste_hint(text: str, error_line: int) -> str:
-    """Return a hint about pasted characters near a YAML error, or an empty string if there are none.
+    """Return a hint to append to a YAML syntax error if copying and pasting may have caused the error.
 
     The function looks for a Markdown code fence, a tab, or an unusual space or invisible character. It
-    searches the line with the error (counted from 0) and the line before it.
+    searches line ``error_line`` (counted from 0) and the line before it. Return an empty string if neither
+    line contains any of these.
     """
     first = max(error_line - 1, 0)
     for number, line in enumerate(text.splitlines()[first : error_line + 1], first + 1):

@@ -1,8 +1,8 @@
 """This module loads RotationPolicies, NodePools and NodeClaims from files or from a cluster.
 
 These objects are the input of ``noderotation windows`` and ``noderotation check``. Objects of other
-kinds are ignored with a note. :mod:`hooks.cli.documents` reads the files, and :mod:`hooks.protocol`
-parses each kind.
+kinds are ignored, and a message informs the user. :mod:`hooks.cli.documents` reads the files, and
+:mod:`hooks.protocol` parses each kind.
 """
 
 from __future__ import annotations
@@ -73,7 +73,11 @@ class Inputs:
 
 
 def input_flags(command: Command) -> Command:
-    """Add file arguments, ``-f``, ``-R``, ``--at``, and the cluster and output flags to a click command."""
+    """Add the arguments and flags that select a click command's input (files or a cluster) and output format.
+
+    These are positional file names, ``--filename``, ``--recursive``, ``--at``, ``--kubeconfig``,
+    ``--context`` and ``--output``.
+    """
     return file_flags(click.argument("more", nargs=-1, metavar="[FILE]...")(cluster_flags(command)))
 
 
@@ -124,10 +128,11 @@ def read_inputs(
 
 
 def is_suspended(policies: Iterable[Json]) -> bool:
-    """Return whether the hook server is suspended, which means that it starts no rotation in any NodePool.
+    """Return whether all rotations are suspended by the server setting ``NODEROTATION_SUSPEND``.
 
-    The server counts as suspended if a RotationPolicy's ``status.heldBy`` names
-    ``NODEROTATION_SUSPEND``, or if that variable is "true" in this command's own environment.
+    A suspended server starts no rotation in any NodePool. The CLI detects this from any RotationPolicy's
+    ``status.heldBy``, which lists what blocks rotations. The result is also true if the variable is "true"
+    in the CLI's own environment.
     """
     statuses = (policy.get("status") for policy in policies)
     return os.environ.get(SUSPEND_SETTING) == names.TRUE or any(
@@ -162,10 +167,10 @@ def inputs_of(objects: Iterable[Document]) -> Inputs:
 
 
 def _group_by_kind(objects: Iterable[Document]) -> tuple[list[list[Document]], list[str]]:
-    """Return the objects grouped by kind, and one note for each kind that is ignored.
+    """Return the objects grouped by kind, together with a message for the user about each unsupported kind.
 
     The groups are RotationPolicies, NodePools and NodeClaims, in that order. Each group is sorted by
-    name.
+    name. Objects of other kinds are left out.
     """
     by_kind: dict[str, dict[str, Document]] = {kind: {} for kind in _VERSIONS}
     ignored: Counter[str] = Counter()
@@ -269,12 +274,15 @@ def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
 
 
 def _checked_kind(document: Document) -> str:
-    """Return an object's kind, after checking the ``apiVersion`` if the kind is a supported one.
+    """Return an object's kind, and verify the ``apiVersion`` of a RotationPolicy, NodePool or NodeClaim.
 
-    Two sorts of objects get a description instead of a kind, so that the caller ignores them: an object
-    without a kind in a file that was found in a folder, and an object whose kind has a supported name
-    in another API group. Raise :class:`InputError` for any other missing kind or unsupported
-    ``apiVersion``.
+    In two cases, return a description instead of a kind, so that the caller ignores the object:
+
+    - The object has no kind, and the user named its folder rather than its file.
+    - The object has one of the three kinds but belongs to another API group, such as another
+      project's NodePool.
+
+    Raise :class:`InputError` for any other missing kind or unsupported ``apiVersion``.
     """
     kind, version = document.value.get("kind"), document.value.get("apiVersion")
     if not isinstance(kind, str) or not kind:

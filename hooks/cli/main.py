@@ -1,7 +1,8 @@
-"""The command ``noderotation`` (and ``kubectl noderotation``), with the list of its subcommands.
+"""This module defines the ``noderotation`` command (also ``kubectl noderotation``) and lists its subcommands.
 
-Each subcommand is the ``command`` of its own module. That module is imported only when the subcommand
-runs, which keeps start-up fast. ``demo`` is part of the simulator, which the server's image leaves out.
+Each subcommand has its own module, which defines a click command named ``command``. That module is imported
+only when the subcommand runs, which keeps start-up fast. The ``demo`` subcommand needs the ``simulator``
+package, which is not included in the server's container image.
 """
 
 from __future__ import annotations
@@ -83,7 +84,11 @@ def group() -> None:
 
 
 def main() -> None:
-    """Run the command, under the name that it was called by."""
+    """Run the ``noderotation`` command line.
+
+    Usage messages show the name of the executable, or ``kubectl noderotation`` if it runs as a kubectl
+    plugin.
+    """
     with ExitStack() as stack:
         if sys.argv[1:2] == ["plan"]:
             # `plan` keeps nearly all of its objects until it exits, so garbage collection only costs time.

@@ -1,8 +1,8 @@
-"""``noderotation serve`` starts the hook server or the eviction server.
+"""``noderotation serve`` starts the server for Metacontroller's hooks or the server for the eviction webhook.
 
-The command reads the settings, checks the cluster, removes leftovers of earlier rotations, and then
-starts serving. The eviction server skips the cleanup and requires no CRDs. It only needs an API server
-that responds.
+The command reads the settings and checks the cluster before it starts serving. The hook server also removes
+stale Pods, annotations and labels that earlier rotations left behind. The eviction server skips that cleanup
+and requires no CRDs. It only needs an API server that responds.
 """
 
 from __future__ import annotations
@@ -105,9 +105,10 @@ def _load_settings(flag_values: dict[str, str | None], only: Only | None) -> Set
 
 
 def _check_files(settings: Settings, only: Only | None) -> Certificates | None:
-    """Verify the token file and the TLS files before the server starts, and return the certificates.
+    """Verify the bearer token file and the TLS files before the server starts, and return the certificates.
 
-    Only the hook server's token file is verified. Return None if the server does not use TLS.
+    Return None if the server does not use TLS. The token file is verified only when ``only`` is None, which
+    selects the server for Metacontroller's hooks.
     """
     if only is None:
         try:
@@ -121,8 +122,9 @@ def _check_files(settings: Settings, only: Only | None) -> Certificates | None:
 def _check_cluster(settings: Settings, only: Only | None) -> None:
     """Raise ClickException if the server cannot work in this cluster.
 
-    For the hook server, a successful check is followed by the cleanup of leftovers from earlier
-    rotations.
+    If ``only`` is None (the server for Metacontroller's hooks), the check covers CRDs and permissions. The
+    function then also removes stale Pods, annotations and labels that earlier rotations left behind. For the
+    eviction webhook, it only checks that the API server responds.
     """
     connection = connect(find_access())
     problem = (

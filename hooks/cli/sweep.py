@@ -1,6 +1,7 @@
 """``noderotation sweep`` removes noderotation's annotations, labels and placeholder Pods from a cluster.
 
-An administrator runs the command when uninstalling noderotation.
+An administrator runs the command when uninstalling noderotation. A placeholder Pod is a Pod that
+noderotation creates to make Karpenter provision a replacement node.
 """
 
 from __future__ import annotations

@@ -117,8 +117,7 @@ def _upcoming_occurrences(
 ) -> tuple[Occurrence, ...]:
     """Return the periods in which the policy's maintenance windows are open from ``now`` to ``now + ahead``.
 
-    If the windows together are always open, they have no start or end. The result is then one period
-    that covers the whole range.
+    If the windows cover all times without a gap, return a single period from ``now`` to ``now + ahead``.
     """
     until = add_clamped(now, ahead)
     if window_figures(policy.windows, now).continuous:
@@ -162,7 +161,10 @@ def _format_state(policy: Policy, now: datetime) -> str:
 
 
 def _format_time(policy: Policy, at: datetime, now: datetime) -> str:
-    """Return a time in the time zone of the policy's first window, followed by how far away the time is."""
+    """Return ``at`` as text, followed by the time that remains from ``now`` until then.
+
+    ``at`` is shown in the time zone of the policy's first maintenance window.
+    """
     local = at.astimezone(load_zone(policy.windows[0].timezone))
     # Show seconds only if less than a minute remains.
     unit = _MINUTE if at - now >= _MINUTE else _SECOND
@@ -173,7 +175,8 @@ def _format_time(policy: Policy, at: datetime, now: datetime) -> str:
 def _format_occurrence(policy: Policy, occurrence: Occurrence) -> str:
     """Return a line that shows one window's start and end in each of the policy's time zones and in UTC.
 
-    The line also says if the policy's exclusions cover all or part of the window.
+    The line also says if all or part of the window falls in an exclusion (a period in which the policy
+    starts no rotations).
     """
     zones = dict.fromkeys(window.timezone for window in policy.windows)
     spans = [f"{_format_time_range(occurrence, name)} {name}" for name in zones if name != "UTC"]

@@ -1,7 +1,7 @@
 """This package is the HTTP server: gunicorn with one worker process and a pool of threads.
 
 The worker reads each request completely before a thread handles it, so a slow client cannot occupy a
-thread. The modules, in the order in which a connection meets them:
+thread. A connection passes through the modules in this order:
 
 - :mod:`hooks.server.process` configures and starts gunicorn. :mod:`hooks.server.logs` formats its log.
 - :mod:`hooks.server.handshakes` performs TLS handshakes, using :mod:`hooks.server.certificates`.

@@ -1,8 +1,8 @@
 """This module runs the jobs that remain after a response is sent, such as emitting Events.
 
-The jobs run on a separate thread, so that no connection waits for them. A keep-alive client, such as
-Go's, sends its next request on the connection that it used last. The server does not read that
-connection while a request thread is still working for it.
+The jobs run on a separate thread, so that they do not delay the client's next request. A keep-alive
+client, such as Go's HTTP client, reuses its most recent connection. The server reads the next request
+from that connection only after the thread that handled the previous request has finished.
 
 The jobs are also rate-limited, and their queue is bounded. After a burst of responses, the jobs must
 not take CPU time and API server capacity away from the next requests.
@@ -25,9 +25,12 @@ MAX_QUEUED_JOBS: Final = 10_000
 
 
 class BackgroundTasks:
-    """A queue that runs jobs one at a time on a background thread, waiting ``pause`` seconds after each.
+    """A queue for work that can wait until an HTTP response has been sent, such as emitting Events.
 
-    At most ``most`` jobs can be queued. Jobs that are still queued when the process shuts down are run
+    One background thread runs the jobs in order and waits ``pause`` seconds after each job. The parameter
+    ``most`` is the maximum number of queued jobs.
+
+    Jobs that are still queued when the process shuts down are run
     without pauses.
     """
 
@@ -48,7 +51,7 @@ class BackgroundTasks:
             )
 
     def stop_pausing(self) -> None:
-        """Stop pausing between jobs, because the process is about to exit."""
+        """Run the remaining jobs without pausing between them, because the process is about to exit."""
         self._shutting_down.set()
 
     def _run(self, job: Callable[[], None]) -> None:

@@ -127,7 +127,7 @@ def certificate_files(settings: Settings) -> CertificateFiles | None:
 
 
 class Certificates:
-    """The TLS context for new connections, which is reloaded whenever the certificate files change.
+    """A provider of the server's TLS context, which reloads the certificate files whenever they change.
 
     If the changed files are unusable, the previous context stays in use. This happens, for example,
     when the new certificate has been written but its key has not. Established connections keep the
@@ -180,9 +180,11 @@ class Certificates:
         return self._context
 
     def _reload(self, contents: tuple[bytes, ...], log: Logger) -> None:
-        """Load the changed files, and use the new TLS context if the files are valid.
+        """Build a TLS context from the changed certificate files, and switch to it if the files are valid.
 
-        The files are reread after loading, so that a context never mixes two versions of the files.
+        ``contents`` is what the files contained just before this call. The files are read again after
+        loading. If they changed in the meantime, the load is retried, so that a context never mixes two
+        versions of the files.
         """
         for _ in range(MAX_LOAD_ATTEMPTS):
             contents_before, loaded = contents, _try_load(self._files)

@@ -23,7 +23,7 @@ MAX_MESSAGE_LENGTH: Final = 200
 
 
 class Busy(ParseException):
-    """A large request is rejected because the requests that wait for a thread already use too much memory."""
+    """The error that rejects a large request (HTTP 503) because queued requests use too much memory."""
 
     @override
     def __str__(self) -> str:
@@ -31,7 +31,7 @@ class Busy(ParseException):
 
 
 class LargeBody(ParseException):
-    """A chunked request body exceeds the maximum body size."""
+    """The error that rejects a request (HTTP 413) because its chunked body exceeds the maximum body size."""
 
     @override
     def __str__(self) -> str:

@@ -1,7 +1,8 @@
 """This module finds out when the serving certificate expires, and logs warnings ahead of that time.
 
-The server keeps serving an expired certificate. The API server then silently skips the webhook, and
-stopping the server would not change that. :mod:`hooks.server.certificates` loads the certificate files.
+If the certificate expires, the Kubernetes API server silently skips the eviction webhook. The webhook
+server keeps running with the expired certificate, because stopping would not help.
+:mod:`hooks.server.certificates` loads the certificate files.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ class Expiry:
     """
 
     def __init__(self, clock: Callable[[], float] = time.time) -> None:
-        """Create a tracker that knows no certificate yet."""
+        """Create a tracker whose expiry time is unknown until :meth:`track` is called with a certificate."""
         self.not_after: float | None = None
         """The certificate's expiry time as a Unix timestamp, or None if it is unknown."""
         self._clock = clock

@@ -36,7 +36,7 @@ _PLAIN_HTTP_REASON: Final = "HTTP_REQUEST"
 
 
 class PlainRequest(ParseException):
-    """A client sent a plain HTTP request to the TLS port."""
+    """The error that is reported to a client that sent a plain HTTP request to the TLS port."""
 
     @override
     def __str__(self) -> str:
@@ -45,10 +45,10 @@ class PlainRequest(ParseException):
 
 @dataclass(frozen=True, slots=True)
 class Handshakes:
-    """The TLS handshakes that are in progress in the worker's event loop.
+    """A manager that performs the TLS handshakes of new connections in the gunicorn worker's event loop.
 
-    ``server`` is the listening address that uses TLS. Each connection ends up in one of three
-    callbacks:
+    ``server`` is the listening address that uses TLS. ``poller`` is the event loop's selector. When a
+    handshake ends, the connection is passed to one of three callbacks:
 
     - ``done``: the handshake succeeded, and ``poller`` no longer watches the connection.
     - ``refused``: the handshake failed, and the client may still be able to receive the error.
@@ -88,7 +88,10 @@ class Handshakes:
         self.due[conn] = time.monotonic() + HANDSHAKE_TIME
 
     def shorten_deadlines(self, seconds: float) -> None:
-        """Shorten the deadlines so that every handshake in progress ends within ``seconds`` from now."""
+        """Give each TLS handshake in progress at most ``seconds`` more seconds to finish.
+
+        The worker calls this method at shutdown, so that a stalled client cannot delay the exit for long.
+        """
         latest = time.monotonic() + seconds
         self.due.update({conn: min(deadline, latest) for conn, deadline in self.due.items()})
 

@@ -1,8 +1,8 @@
 """This module buffers an incoming HTTP request and detects when a thread can handle it.
 
-It parses only as much HTTP/1.1 as it needs to find the end of a request. The result is only a hint:
-gunicorn still parses and validates every request that is handed to a thread. The "head" of a request is
-its request line and headers.
+It parses only as much HTTP/1.1 as it needs to find the end of a request. It does not validate the request:
+gunicorn still parses and validates every request that is handed to a thread. In this module, "head" means
+the request line and the headers.
 """
 
 from __future__ import annotations
@@ -42,14 +42,16 @@ class Progress(Enum):
 
 
 class IncomingRequest:
-    """The bytes of one HTTP request that have been received so far.
+    """A buffer that collects the bytes of one HTTP request and detects when the request is complete.
 
     ``due`` is the deadline for the complete request, in seconds of the monotonic clock. ``expects_continue``
     is true if the client waits for ``100 Continue`` before it sends the body.
 
-    The server does not wait for the body if it is larger than ``body_limit`` bytes, or if ``admits``
-    rejects the bearer token. ``admits`` receives None for a request without a token. Such a client gets
-    its error response without having to send the body, and the body is not buffered.
+    ``admits`` is a function that returns whether the request's bearer token is accepted. Its argument is
+    None if the request has no token.
+
+    If the token is rejected, or the body is larger than ``body_limit`` bytes, the server does not wait for
+    the body or buffer it. The client gets an error response without having to send the body.
     """
 
     due: float
@@ -71,7 +73,8 @@ class IncomingRequest:
     def buffered_bytes(self) -> int:
         """The number of bytes buffered for this request, or 0 while its headers are still incomplete.
 
-        Headers are small, so a request counts towards the memory limit only once its body is awaited.
+        The server uses this number to limit the memory of all incomplete requests. Headers are small, so a
+        request counts only after its headers have arrived.
         """
         return 0 if self._in_head else len(self.data)
 
@@ -106,9 +109,10 @@ class IncomingRequest:
             self._position += int(length[1])
 
     def _scan_chunks(self) -> Progress:
-        """Skip over the complete chunks of a chunked body, and return the state of the request.
+        """Return whether a chunked request body is complete, still incomplete, or over a size limit.
 
-        A malformed chunk makes the request ready, so that gunicorn's parser can reject it.
+        Each call continues after the last complete chunk. If a chunk's size line is malformed, return
+        ``Progress.READY``, so that gunicorn's parser receives the request and rejects it.
         """
         while (end := self.data.find(_END_OF_LINE, self._position)) >= 0:
             size = _CHUNK_SIZE.fullmatch(self.data[self._position : end].lower())

@@ -1,4 +1,4 @@
-"""This module selects the connections to close when waiting clients use too many sockets or bytes.
+"""This module selects the connections to close when idle or slow clients use too many sockets or bytes.
 
 Idle or slow clients never make the server stop accepting connections, because a new connection may
 carry a real request. Existing connections are closed instead. :mod:`hooks.server.worker` does the
@@ -48,10 +48,11 @@ class WaitingConnection:
 def select_excess_connections(
     waiting: list[WaitingConnection], first: object | None
 ) -> list[TConn]:
-    """Return the connections to close so that the number of waiting connections is within the limits.
+    """Return the connections to close when the server waits for too many idle or slow clients.
 
-    The connections that have waited longest are selected. ``first`` is the listening address that has
-    its own limit, or None if all addresses share one limit.
+    The connections that have waited longest are selected. ``first`` is the listening address that uses
+    TLS. That address has one connection limit, and all other addresses share a second limit. If ``first``
+    is None, the server does not use TLS, and all addresses share one limit.
     """
     if len(waiting) <= MAX_WAITING_ON_OTHER_ADDRESSES:
         return []
@@ -69,7 +70,10 @@ def select_excess_connections(
 def select_largest_buffers(
     waiting: list[WaitingConnection], max_bytes: int
 ) -> Iterator[WaitingConnection]:
-    """Yield the connections to close, largest buffer first, until the rest buffer at most ``max_bytes``."""
+    """Yield the connections to close so that incomplete requests use at most ``max_bytes`` bytes in total.
+
+    The connection with the most buffered bytes comes first.
+    """
     total = sum(entry.buffered_bytes for entry in waiting)
     if total <= max_bytes:
         return

@@ -28,9 +28,10 @@ LINGER: Final = 2.0
 
 @dataclass(frozen=True, slots=True)
 class LingeringConnections:
-    """The connections that the server has half-closed and that wait for the client to close its side.
+    """A manager that closes connections in two steps, so that clients do not lose the last response.
 
-    ``on_close`` is called with each connection that is ready to be closed completely.
+    First, the server closes only its sending side. When the client disconnects or a short timeout passes,
+    ``on_close`` is called to close the connection completely.
     """
 
     poller: BaseSelector
@@ -41,7 +42,7 @@ class LingeringConnections:
     def begin(self, conn: TConn) -> None:
         """Close the sending side of a connection, and start discarding what the client still sends.
 
-        The connection must already be registered with the poller.
+        The connection must already be registered with ``poller``, the event loop's selector.
         """
         self.due[conn] = time.monotonic() + LINGER
         self.poller.modify(conn.sock, EVENT_READ, partial(self._on_readable, conn))

@@ -46,8 +46,8 @@ def gunicorn_options(
 ) -> dict[str, object]:
     """Return the gunicorn settings that differ from gunicorn's defaults.
 
-    ``serving_certificates`` are the already loaded TLS files. If the argument is None and ``settings``
-    names TLS files, the files are loaded here. Raise CertificateError if they are unusable.
+    Pass ``serving_certificates`` if the TLS certificate files are already loaded. Otherwise this function
+    loads any TLS files that ``settings`` names, and raises CertificateError if they are unusable.
     """
     files = certificate_files(settings)
     if serving_certificates is None and files is not None:

@@ -57,9 +57,9 @@ class BufferedRequest:
     def __next__(self) -> bytes:
         """Return the next piece of the request, or raise ConnectionResetError if no bytes are left.
 
-        The parser may find a request incomplete although the event loop considered it ready. The thread
-        must not wait for the rest, because any client could then block a thread. StopIteration is not
-        raised, because the parser would treat it as the regular end of the body.
+        gunicorn's HTTP parser may ask for more bytes than the server has buffered. This method does not
+        wait for the client to send more, because any client could then block a thread. It does not raise
+        StopIteration, because the parser would treat that as the regular end of the body.
         """
         if not self._data:
             raise ConnectionResetError(ECONNRESET, "the rest of the request isn't waited for")

@@ -49,7 +49,10 @@ class BufferedThreadWorker(ThreadWorker):
         self.wsgi = partial(self._call_app, self.wsgi)
 
     def answer(self, conn: TConn, request: BufferedRequest) -> None:
-        """Queue a received request for a thread. gunicorn calls ``finish_request`` when the thread ends."""
+        """Submit a fully received request to the thread pool, which runs the application and responds.
+
+        gunicorn calls ``finish_request`` after a thread has handled the request.
+        """
         conn.parser = parser = RequestParser(self.cfg, request, conn.client)
         # Without this flag, gunicorn would wait for the client and read from the socket.
         conn.initialized = True
@@ -57,11 +60,18 @@ class BufferedThreadWorker(ThreadWorker):
         super().enqueue_req(conn)
 
     def unread(self) -> int:
-        """Return the number of unread bytes in all requests that are queued or being handled by a thread."""
+        """Return the total number of request bytes that are in memory and that no thread has parsed yet.
+
+        The total covers queued requests and those being handled. The worker rejects large requests while
+        the total is too high.
+        """
         return sum(request.unread for _, request in self._in_flight.values())
 
     def release_request(self, conn: TConn) -> bytes:
-        """Release the buffer of a finished request, and return the bytes that the client sent after it."""
+        """Free the buffer of a connection's finished request, and return the bytes that were left in it.
+
+        Those bytes are the start of the client's next request (HTTP pipelining).
+        """
         parser, request = self._in_flight.pop(conn.sock)
         return parser.unreader.take_buffered() + request.rest()
 
@@ -71,7 +81,11 @@ class BufferedThreadWorker(ThreadWorker):
         environ: dict[str, Any],
         start_response: Callable[..., Any],
     ) -> Iterable[bytes]:
-        """Call the WSGI application with the arrival time, background queue and URL scheme of a request."""
+        """Add details about the request to ``environ``, then call the WSGI application and return its result.
+
+        The details are the request's arrival time, its URL scheme, and a queue for jobs to run after the
+        response is sent.
+        """
         peer = environ["gunicorn.socket"]
         environ[ARRIVAL_TIME_KEY] = self._in_flight[peer][1].arrival
         environ[BACKGROUND_RUNNER_KEY] = self.background

@@ -51,12 +51,12 @@ class WholeRequestWorker(BufferedThreadWorker):
     - ``body_limit``: the maximum size of a request body, in bytes.
     - ``buffer_limit``: the maximum number of bytes buffered for all incomplete request bodies together. The
       same limit applies separately to the complete requests that wait for a thread.
-    - ``token``: the bearer token. Over plain HTTP, the worker waits for a body only if the request
-      carries this token.
+    - ``token``: the bearer token. Over plain HTTP, the worker reads a request's body only if the request
+      carries this token, so that unauthenticated clients cannot fill the buffers.
     - ``certificates``: the TLS certificates if the first listener uses TLS, otherwise None.
 
-    Over TLS, the worker waits for every body, because the client has either presented a certificate
-    already or does not need to authenticate.
+    Over TLS, the worker reads the body without checking a token. A TLS client has either presented a
+    certificate already or does not need to authenticate.
     """
 
     body_limit: int
@@ -89,11 +89,11 @@ class WholeRequestWorker(BufferedThreadWorker):
 
     @override
     def notify(self) -> None:
-        """Do nothing, instead of touching gunicorn's heartbeat file in every iteration of the event loop.
+        """Disable gunicorn's worker heartbeat by doing nothing.
 
-        gunicorn uses the file to detect a hung worker. That check is disabled (``timeout`` is 0) in
-        favour of the Kubernetes probes. Touching the file would only let a slow disk block the event
-        loop.
+        By default, this method touches a file in every iteration of the event loop, so that gunicorn can
+        detect a hung worker. That check is disabled (``timeout`` is 0) in favour of the Kubernetes probes.
+        Touching the file would only let a slow disk block the event loop.
         """
 
     # --- Receiving a request ---
@@ -139,7 +139,11 @@ class WholeRequestWorker(BufferedThreadWorker):
         self._on_data(conn, incoming, data)
 
     def _on_data(self, conn: TConn, incoming: IncomingRequest, data: bytes) -> None:
-        """Buffer received bytes, then reject the request, queue it for a thread or keep waiting."""
+        """Add received bytes to a request's buffer, and queue the request for a thread once it is complete.
+
+        Reject the request if it exceeds a size limit, or if it is large and the queued requests already use
+        too much memory.
+        """
         progress = incoming.add(data)
         if progress is Progress.OVERLONG:
             self._reject(conn, LimitRequestHeaders("the head has no end"))
@@ -177,7 +181,7 @@ class WholeRequestWorker(BufferedThreadWorker):
 
     @override
     def finish_request(self, conn: TConn, fs: Future[bool]) -> None:
-        """Keep a connection open for its next request, or close it without blocking on the client.
+        """After a response, keep the connection open for another request, or close it without blocking.
 
         gunicorn's own implementation blocks the event loop while it waits for the client to close its
         side. One such client would delay all other connections.
@@ -216,9 +220,10 @@ class WholeRequestWorker(BufferedThreadWorker):
 
     @override
     def murder_pending(self) -> None:
-        """Close the connections that have timed out or exceed a limit, and check the certificate files.
+        """Close the connections that have timed out or exceed a limit, and reload changed TLS certificates.
 
-        gunicorn calls this method after each iteration of the event loop.
+        The limits apply to the number of idle or slow connections and to the memory that they use. gunicorn
+        defines this method's name and calls it after each iteration of the event loop.
         """
         now = time.monotonic()
         for conn, incoming in list(self._reading.items()):
@@ -233,10 +238,10 @@ class WholeRequestWorker(BufferedThreadWorker):
         self._enforce_limits()
 
     def _enforce_limits(self) -> None:
-        """Close waiting connections until their number and their buffered bytes are within the limits.
+        """Close connections of idle or slow clients if there are too many or they buffer too many bytes.
 
-        This runs between iterations of the event loop, so no pending event refers to a closed
-        connection.
+        This method runs between iterations of the event loop. The loop therefore never handles a socket
+        event for a connection that this method has just closed.
         """
         tls_address = None if self._handshakes is None else self._handshakes.server
         for conn in select_excess_connections(self._waiting_connections(), tls_address):
@@ -280,9 +285,11 @@ class WholeRequestWorker(BufferedThreadWorker):
     def set_accept_enabled(self, enabled: bool | None) -> None:
         """Start or stop accepting connections, and close the listeners if the worker is shutting down.
 
-        On shutdown, the connections in the listen backlog are accepted first. A listener that stayed
-        open would keep collecting connections, which would be reset when the process exits. Idle new
-        connections and TLS handshakes get shorter deadlines, and background jobs stop pausing.
+        On shutdown, the worker accepts the connections in the listen backlog and then closes the listeners.
+        An open listener would keep collecting connections, which would be reset when the process exits.
+
+        To exit sooner, the worker also shortens the timeouts of TLS handshakes and of new connections that
+        have sent nothing. Queued background jobs then run without the usual pause between them.
         """
         super().set_accept_enabled(enabled)
         if enabled or self.alive:
