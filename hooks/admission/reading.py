@@ -41,7 +41,7 @@ class EvictionReader:
     def read_into(self, case: EvictionCase, wanted: Read) -> EvictionCase:
         """Read the ``wanted`` object from the API server, and return ``case`` with the result added.
 
-        Raise DeadlineExceeded if the request's deadline passed before the read was sent. Raise
+        Raise OutOfTime if the request's deadline passed before the read was sent. Raise
         MalformedObject if the API server returns a Pod that cannot be parsed. That is a fault of the
         webhook, and treating it as a failed read would block the drain.
         """

@@ -71,7 +71,7 @@ class Connection:
     def get(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Json:
         """Read and return the object at an API path.
 
-        Raise NotFound, NotServed, Refused, Unavailable or DeadlineExceeded if the request fails.
+        Raise NotFound, NotServed, Refused, Unavailable or OutOfTime if the request fails.
         """
         return self._call("GET", path, query=query)
 
@@ -161,9 +161,9 @@ class Connection:
             return send_request(self.http, request, min(remaining, CALL_TIMEOUT), self.clock)
         except (HTTPError, OSError, ValueError) as error:
             if not repeated and is_safe_to_retry(request.method, error):
-                # DeadlineExceeded would mean that nothing was sent, but one attempt has already
+                # OutOfTime would mean that nothing was sent, but one attempt has already
                 # failed. If there is no time for a retry, report that failure as Unavailable.
-                with suppress(DeadlineExceeded):
+                with suppress(OutOfTime):
                     return self._send(request, repeated=True)
             raise Unavailable(
                 f"cannot reach the API server at {self.host}: {_describe_error(error)}"

@@ -36,7 +36,7 @@ class DrainApi(Protocol):
     """
 
     def within(self, deadline: float) -> DrainApi:
-        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
@@ -88,7 +88,7 @@ class DrainApiClient:
     connection: Connection
 
     def within(self, deadline: float) -> DrainApiClient:
-        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """

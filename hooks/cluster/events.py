@@ -122,7 +122,7 @@ class EventRecorder:
         """Create the Kubernetes Event that ``write`` describes.
 
         The Event is skipped if it is known to exist, was rejected, or is waiting for a retry. API
-        errors are ignored. Only DeadlineExceeded is raised, which means that time ran out before
+        errors are ignored. Only OutOfTime is raised, which means that time ran out before
         the request was sent.
         """
         self.create(event_body(write))
@@ -131,7 +131,7 @@ class EventRecorder:
         """Create a Kubernetes Event from its complete manifest, ``body``.
 
         The Event is skipped if it is known to exist, was rejected, or is waiting for a retry. API
-        errors are ignored. Only DeadlineExceeded is raised, which means that time ran out before
+        errors are ignored. Only OutOfTime is raised, which means that time ran out before
         the request was sent.
         """
         self._create(self._api, body)

@@ -35,7 +35,7 @@ class Api(Protocol):
     """
 
     def within(self, deadline: float) -> Api:
-        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
@@ -102,7 +102,7 @@ class ApiClient:
     connection: Connection
 
     def within(self, deadline: float) -> ApiClient:
-        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """

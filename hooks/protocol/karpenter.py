@@ -80,7 +80,7 @@ _ROTATION_SCOPED: Final = {
     "workloads": names.WORKLOADS,
     "abort": names.ABORT,
 }
-"""The annotations that are removed when a rotation ends (``names.CLEARED_AT_THE_END``).
+"""The annotations that are removed when a rotation ends (``names.ACTIVE_ROTATION_KEYS``).
 
 Each entry maps a field of :class:`PoolAnnotations` to its annotation key.
 """

@@ -40,7 +40,7 @@ class CountedApi:
     metrics: Metrics
 
     def within(self, deadline: float) -> CountedApi:
-        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """

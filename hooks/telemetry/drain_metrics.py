@@ -102,7 +102,7 @@ class CountedDrainApi:
     metrics: Metrics
 
     def within(self, deadline: float) -> CountedDrainApi:
-        """Return a copy of this client whose calls raise DeadlineExceeded once ``deadline`` is reached.
+        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """

@@ -358,7 +358,7 @@ class Pool:
     awaited: str | None = None
     renewed_before: str | None = None
     leftovers: frozenset[str] = frozenset()
-    """The keys from ``names.CLEARED_AT_THE_END`` that are present on the NodePool, whatever their values.
+    """The keys from ``names.ACTIVE_ROTATION_KEYS`` that are present on the NodePool, whatever their values.
 
     These annotations belong to a single rotation and are removed when it ends.
     """

@@ -128,15 +128,6 @@ def last_chances_begin_at(
     return since if since is not None and since > after else None
 
 
-def open_spans(policy: Policy, after: datetime, until: datetime) -> Iterator[Occurrence]:
-    """Yield, in order, the periods in which a maintenance window is open and no exclusion applies.
-
-    Every window that overlaps ``[after, until)`` is included, and is not cut off at those two times.
-    """
-    for occurrence in occurrences(policy.windows, after, until):
-        yield from _subtract_exclusions(occurrence, merge_exclusions(policy.exclusions))
-
-
 def time_outside_exclusions(exclusions: Exclusions, after: datetime, until: datetime) -> timedelta:
     """Return how much of the period ``[after, until)`` is not covered by any exclusion."""
     parts = _subtract_exclusions(Occurrence(after, until), merge_exclusions(exclusions))

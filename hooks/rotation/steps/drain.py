@@ -154,7 +154,7 @@ def withdraw_fallback(rotation: GovernedRotation) -> Decision:
 
 
 def draining(rotation: Rotation) -> Decision:
-    """Wait for Karpenter to drain the old node, and keep the lane occupied however long that takes.
+    """Wait for Karpenter to drain the old node. The rotation stays in progress however long that takes.
 
     A lane is one of the NodePool's concurrent rotations, so no other node is rotated in its place
     meanwhile. The drain is reported as stuck once it exceeds the old NodeClaim's termination grace period

@@ -34,7 +34,7 @@ MAX_RETRY_COUNT: Final = 999_999
 
 
 def roll_back(rotation: GovernedRotation) -> Decision:
-    """Roll back a surge that timed out or that the user aborted, starting with the placeholder Pod.
+    """Roll back a rotation whose new node was not ready in time, or that the user aborted.
 
     A surge is a rotation that provisions the new node first. The first sync only removes the placeholder
     Pod. A later sync deletes unused new nodes, removes ``do-not-disrupt`` and the cordon from the Nodes,
@@ -119,7 +119,7 @@ def retry(rotation: GovernedRotation) -> Decision:
 
 
 def rest(rotation: GovernedRotation) -> Decision:
-    """End the rotation of a ``failed`` NodeClaim that cannot be retried yet, which frees the lane.
+    """End the rotation of a ``failed`` NodeClaim that cannot be retried yet, so that another may start.
 
     A lane is one of the NodePool's concurrent rotations. Once it is free, it can rotate another node. The
     NodePool's ``last-failure-at`` annotation is advanced to the time of the failure and never moved back,

@@ -149,7 +149,7 @@ def wait_again(rotation: GovernedRotation) -> Decision:
 
 
 def begin_again(rotation: GovernedRotation) -> Decision:
-    """Restart a surge whose NodeClaim lost its ``state`` annotation after the decision to delete it.
+    """Cancel the decision to delete the old NodeClaim, because its ``state`` annotation was removed.
 
     A surge is a rotation that provisions the new node first. If the RotationPolicy stops applying to the
     NodePool, a rollback removes the annotation from the old NodeClaim. If the policy applies again before
