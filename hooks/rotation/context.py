@@ -1,16 +1,13 @@
 """The inputs of the rotation steps: what one sync knows about a NodePool and its current rotation.
 
-There are four classes, so that the type of a step's argument shows which objects exist:
+The type of a step's argument shows which objects exist:
 
 - :class:`View` is any NodePool, with the related objects of the sync request.
 - :class:`Governed` is a NodePool together with its valid RotationPolicy.
-- :class:`Rotation` is a rotation in progress whose NodeClaim still exists.
+- :class:`Rotation` is a rotation in progress whose old NodeClaim still exists.
 - :class:`GovernedRotation` is a :class:`Rotation` in a NodePool that has a valid RotationPolicy.
 
-Their lazy attributes are computed at most once, and read from the API server only when they are used.
-
-The functions at the end of the module build the decision to change nothing. That decision has to list
-the existing placeholder Pod, because Metacontroller deletes a Pod that the hook response omits.
+Attributes marked ``@lazy`` are computed once, on first use, and may read from the API server.
 """
 
 from __future__ import annotations
@@ -63,17 +60,18 @@ A timestamp that lies further in the future is treated as invalid.
 class View:
     """The input of a rotation step: a NodePool and its related objects, as the sync request shows them.
 
-    A NodePool can run several rotations at once, and each has its own view. ``pod`` is this rotation's
-    placeholder Pod, if there is one. ``kept_placeholder`` is the manifest that a step puts in its decision
-    to keep that Pod. ``reader`` reads current objects from the API server.
+    Each concurrent rotation of the NodePool gets its own view.
     """
 
     def __init__(self, obs: Observation, reader: Reader) -> None:
         self.obs = obs
         self.pool = obs.pool
         self.now = obs.now
+        # Reads current objects from the API server.
         self.reader = reader
+        # This rotation's placeholder Pod, if there is one.
         self.pod = placeholder_of(obs)
+        # The manifest that a step puts in its decision to keep the placeholder Pod.
         self.kept_placeholder = manifest_to_keep(self.pod)
 
     @lazy
@@ -97,17 +95,15 @@ class View:
 
     @lazy
     def claim(self) -> Claim | None:
-        """The old NodeClaim of this rotation, or None if there is no rotation or the NodeClaim is gone.
-
-        The NodePool's ``active-rotation`` annotation names the NodeClaim. If the sync request lacks the
-        NodeClaim, it is read from the API server, because Metacontroller's cache may lag behind.
-        """
+        """The old NodeClaim of this rotation, or None if there is no rotation or the NodeClaim is gone."""
+        # The NodePool's `active-rotation` annotation names the NodeClaim.
         return None if self.pool.anchor is None else self._find_active_claim(self.pool.anchor)
 
     def _find_active_claim(self, name: str) -> Claim | None:
         cached = self.claim_named(name)
         if cached is not None and is_rotating_claim(self.pool, name, cached.uid):
             return cached
+        # Metacontroller's cache may lag behind, so ask the API server.
         current = self.reader.claim(name)
         if current is None or not is_rotating_claim(self.pool, name, current.uid):
             return None
@@ -120,22 +116,20 @@ class View:
         return is_frozen(self.pool, self.now)
 
     def stop(self, reason: Reason) -> Decision:
-        """Return a decision that changes nothing, keeps the placeholder Pod and syncs again soon."""
+        """Return a decision that changes nothing and asks for another sync soon."""
         return stop(self.obs, reason)
 
     def node_named(self, name: str) -> Node | None:
         """Return the Node with this name from the sync request, or None if the request has none.
 
-        The request contains only Nodes with the ``surge-for`` label, which noderotation sets on the Nodes
-        that take part in a rotation.
+        The request contains only the Nodes that noderotation has labeled as part of a rotation.
         """
+        # Metacontroller selects these Nodes by the `surge-for` label.
         return next((node for node in self.obs.nodes if node.name == name), None)
 
     def marked_nodes(self, claim: str) -> tuple[str, ...]:
-        """Return the names of the Nodes that noderotation has labeled for rotating the NodeClaim ``claim``.
-
-        Only the Nodes in the sync request are considered.
-        """
+        """Return the names of the Nodes that are labeled as part of the given NodeClaim's rotation."""
+        # Only the Nodes in the sync request are considered.
         return tuple(
             node.name for node in self.obs.nodes if node.marked and marked_for(node, claim)
         )
@@ -147,10 +141,7 @@ class View:
 
     @lazy
     def strays(self) -> OrphanCleanup:
-        """The plan for removing leftover annotations and labels that belong to no current rotation.
-
-        It covers those that noderotation set on the objects of this NodePool.
-        """
+        """The plan for removing the annotations and labels that past rotations left in this NodePool."""
         return plan_orphan_cleanup(self.obs, self.reader)
 
 
@@ -163,12 +154,12 @@ class Governed:
 
     @property
     def schedule(self) -> Schedule:
-        """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
+        """The timing values derived from the policy and NodePool, such as the age at which nodes rotate."""
         return self.situation.schedule
 
     @lazy
     def situation(self) -> Situation:
-        """The input of the NodePool's start checks, which decide whether a rotation may start."""
+        """The facts that determine whether a rotation may start, such as the time and the policy."""
         obs = self.obs
         return Situation(
             obs.now,
@@ -180,23 +171,20 @@ class Governed:
 
     @lazy
     def pool_blocker(self) -> StartBlocker | None:
-        """The reason why the NodePool may not start any rotation now, or None if it may."""
+        """The reason why no rotation can start in this NodePool now, or None if nothing blocks a start."""
         return pool_blocker(self.situation)
 
     def candidate(self, reader: Reader, claim: Claim, mode: Mode) -> Candidate:
-        """Return ``claim`` wrapped with the data that is needed to check whether its rotation may start.
+        """Return the NodeClaim bundled with the data needed to check whether its rotation may start.
 
-        ``mode`` is how the node would be replaced.
+        ``mode`` is how the node would be replaced, for example by provisioning the new node first.
         """
         reservations = Reservations(self.obs, reader)
         return Candidate(self.obs, self.situation, reader, reservations, claim, mode)
 
 
 class Rotation:
-    """A rotation in progress whose NodeClaim still exists.
-
-    ``claim`` is the NodeClaim being rotated, which the NodePool's ``active-rotation`` annotation names.
-    """
+    """A rotation in progress whose old NodeClaim (``claim``) still exists."""
 
     def __init__(self, view: View, claim: Claim) -> None:
         self.view = view
@@ -207,10 +195,7 @@ class Rotation:
 
     @property
     def is_surge(self) -> bool:
-        """Whether the rotation is a surge, which provisions the new node before deleting the old one.
-
-        Surge is the default mode.
-        """
+        """Whether the rotation provisions the new node before it deletes the old node (the default)."""
         return self.pool.mode is Mode.SURGE
 
     @property
@@ -220,12 +205,9 @@ class Rotation:
 
     @property
     def started_at(self) -> datetime | None:
-        """The start time of the current attempt, from the NodeClaim's ``started-at`` annotation.
-
-        The value is None if the annotation is missing, invalid, or more than ``MAX_CLOCK_SKEW`` in the
-        future.
-        """
+        """The start time of the current rotation attempt, or None if no valid time is recorded."""
         stamp = self.claim.started_at
+        # A `started-at` annotation that lies too far in the future counts as invalid.
         if stamp is None or isinstance(stamp, Malformed) or stamp - self.now > MAX_CLOCK_SKEW:
             return None
         return stamp
@@ -250,29 +232,24 @@ class Rotation:
 
     @property
     def successor(self) -> str | None:
-        """The name of the new node's NodeClaim, or None if the sync request does not contain that NodeClaim.
-
-        The new node is the Node that the placeholder Pod is bound to. The value is also None if there is no
-        such Node yet.
-        """
+        """The name of the new node's NodeClaim, or None if that NodeClaim is not known yet."""
+        # The new node is the Node that the placeholder Pod is bound to. Its NodeClaim is looked up only in
+        # the sync request.
         owner = None if self.host is None else self.view.claim_of(self.host)
         return None if owner is None else owner.name
 
     def patch(self, changes: Mapping[str, str | None]) -> PatchClaim:
-        """Return a write that changes annotations of the NodeClaim being rotated.
+        """Return a patch that changes annotations of the old NodeClaim.
 
-        The write is refused if the NodeClaim's rotation state has changed since this sync saw it.
+        The patch fails if the NodeClaim's rotation state has changed since this sync read it.
         """
         return PatchClaim.of(self.pool, self.claim, changes)
 
     def claim_precondition(self) -> PatchClaim:
-        """Return an empty patch of the old NodeClaim, which stops the sync if the sync request was stale.
-
-        The patch is refused if the NodeClaim's rotation state has changed since the request. Steps send it
-        before they end a rotation, because Metacontroller checks only the NodePool for conflicts when it
-        applies the hook response. Without the patch, a stale request could end the rotation, and a second
-        rotation could start while the first node drains.
-        """
+        """Return an empty patch that stops the sync if the old NodeClaim's state has changed meanwhile."""
+        # Steps send this patch before they end a rotation, because Metacontroller checks only the NodePool
+        # for conflicts when it applies the hook response. Without the patch, a stale request could end the
+        # rotation, and a second rotation could start while the first node drains.
         return self.patch({})
 
 
@@ -291,31 +268,26 @@ class GovernedRotation(Rotation):
 
     @property
     def placeholder_is_running(self) -> bool:
-        """Whether the sync request shows the placeholder Pod as Running and not being deleted.
-
-        Until then, there is no point in asking the API server whether the successor node is ready.
-        """
+        """Whether the sync request shows the placeholder Pod as Running and not being deleted."""
         pod = self.view.pod
+        # While this is false, there is no point in asking the API server whether the new node is ready.
         return pod is not None and pod.phase == "Running" and not pod.deleting
 
     @lazy
     def not_ready_reason(self) -> Reason | None:
-        """The reason why the old node's Pods cannot move to the successor node yet, or None if they can.
-
-        The objects that this depends on are read from the API server.
-        """
+        """The reason why the old node's Pods cannot move to the successor node yet, or None if they can."""
+        # Both checks read from the API server.
         return self.not_up_reason or (
             self._pre_delete_objection.reason if self._pre_delete_objection else None
         )
 
     @property
     def objection(self) -> Objection | None:
-        """The problem that blocks deleting the old node although the new node is up, or None.
+        """The problem that blocks deleting the old node although the new node is up.
 
-        An example is a Pod that does not fit on the new node. To save API calls, the value is None without
-        a check unless the placeholder Pod is running, the old NodeClaim is ``pending``, and the user has
-        not paused the NodePool.
+        An example is a Pod that does not fit on the new node. None means that no problem is known.
         """
+        # To save API calls, skip the check while the rotation could not delete the old node anyway.
         worth_checking = (
             self.placeholder_is_running
             and self.is_state(ClaimState.PENDING)
@@ -325,19 +297,18 @@ class GovernedRotation(Rotation):
 
     @property
     def awaits_handover(self) -> bool:
-        """Whether the only obstacle to the drain is a Pod with a special role, such as a database primary.
+        """Whether the drain is blocked only by a Pod that must first hand its role to another Pod.
 
-        A PodDisruptionBudget protects that Pod. Cordoning the old node may make the database's operator
-        promote another Pod, which removes the obstacle. See :attr:`Objection.awaits_handover`.
+        An example is a database primary that a PodDisruptionBudget protects.
         """
+        # A PodDisruptionBudget protects the Pod. Cordoning the old node may make the database's operator
+        # promote another Pod, which unblocks the drain. See Objection.awaits_handover.
         return self.objection is not None and self.objection.awaits_handover
 
     @lazy
     def not_up_reason(self) -> Reason | None:
-        """The reason why the new node is not up yet, or None if the placeholder Pod runs on a healthy Node.
-
-        Unlike :attr:`not_ready_reason`, this does not check whether the old node's Pods can move there.
-        """
+        """The reason why the placeholder Pod is not running on a healthy new node yet, or None if it is."""
+        # Unlike not_ready_reason, this does not check whether the old node's Pods can move there.
         return surge_ready(self.reader, self.pool.name, self.claim, self.successor)
 
     @lazy
@@ -346,31 +317,24 @@ class GovernedRotation(Rotation):
 
     @property
     def awaits_cordon(self) -> bool:
-        """Whether the old node has yet to be cordoned because the policy delays that (``cordon: WhenReady``).
-
-        The value is based on the sync request.
-        """
+        """Whether the old node still needs a cordon that the policy delays until the new node is ready."""
         node = self.view.node_named(self.claim.node_name)
+        # The policy delays the cordon if it has `cordon: WhenReady`.
         return not self.policy.cordon_at_once and (node is None or not node.unschedulable)
 
     @lazy
     def conflicting_reservations(self) -> tuple[WorkloadReservation, ...]:
-        """The other rotations that are moving, or have just moved, Pods of the same workloads as this one.
-
-        Each is described by its :class:`WorkloadReservation`. The other NodePools are read from the API
-        server.
-        """
+        """The other rotations that are moving, or have just moved, Pods of the same workloads as this one."""
+        # The other NodePools are read from the API server.
         reservations = reservations_of_others(
             self.reader, self.pool, self.view.obs.policies, self.now
         )
         return tuple(other for other in reservations if other.workloads & self.pool.workloads)
 
     def deletion(self) -> DeleteRotatedClaim:
-        """Return the write that deletes the NodeClaim being rotated.
-
-        The write carries the values that :func:`delete_guard` needs to check it just before it is sent.
-        """
+        """Return the request to delete the old NodeClaim, to be sent later in this sync."""
         situation = self.governed.situation
+        # delete_guard uses these values to check the deletion just before it is sent.
         return DeleteRotatedClaim(
             pool=self.pool.name,
             claim=self.claim.name,
@@ -386,15 +350,15 @@ class GovernedRotation(Rotation):
 
     @lazy
     def delete_refusal(self) -> Reason | None:
-        """The reason why the NodeClaim must not be deleted now, or None if it may be deleted.
+        """The reason why the old NodeClaim must not be deleted now, or None if deleting it is safe.
 
-        This is the result of :func:`delete_guard`, which reads from the API server.
+        The check reads current objects from the API server.
         """
         return delete_guard(self.reader, self.deletion())[0]
 
     @lazy
     def retry_blocker(self) -> StartBlocker | None:
-        """The reason why the old NodeClaim's failed rotation may not be retried now, or None if it may."""
+        """The reason why the failed rotation cannot be retried now, or None if a retry is allowed."""
         return start_blocker(self.governed.candidate(self.reader, self.claim, self.pool.mode))
 
 
@@ -408,21 +372,18 @@ def placeholder_of(obs: Observation) -> Pod | None:
 def manifest_to_keep(pod: Pod | None) -> Manifest | None:
     """Return the manifest that makes Metacontroller keep an existing placeholder Pod.
 
-    The manifest only identifies the Pod, because the other fields do not matter for a Pod that exists.
     Return None if there is no Pod or the Pod is being deleted.
     """
     if pod is None or pod.deleting:
         return None
+    # The manifest only identifies the Pod, because the other fields do not matter for a Pod that exists.
     metadata = {"name": pod.name, "namespace": pod.namespace}
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
 
 
 def stop(obs: Observation, reason: Reason) -> Decision:
-    """Return a decision that changes nothing and asks for another sync soon.
-
-    The decision has no writes and changes no annotations. It keeps an existing placeholder Pod, but does
-    not create one.
-    """
+    """Return a decision that changes nothing and asks for another sync soon."""
+    # List an existing placeholder Pod, because Metacontroller deletes a Pod that the hook response omits.
     manifest = manifest_to_keep(placeholder_of(obs))
     return Decision(
         Step.STOP,

@@ -1,22 +1,10 @@
-"""The state machine of a rotation: :func:`decide` chooses the step that one sync of a NodePool takes.
+"""Choose the next step of a node rotation, once in each sync of a NodePool.
 
-A rotation takes several syncs, and each decision is a pure function of what the sync reads. A sync sends
-its own writes first, and Metacontroller applies the hook response afterwards. Either can be lost, so a
-step relies only on state that an earlier sync persisted. For example, the sync that starts a rotation
-only records it in the NodePool's annotations. Deleting the old node takes two syncs. The first records
-the decision on the NodePool. The second sets the NodeClaim's state to ``draining``, checks every
-condition again on the API server, and deletes the NodeClaim. If the process crashes after any write, the
-next sync finds a row of the table for the state that was left behind.
+A rotation replaces one node over several syncs. Its progress is stored in annotations on the NodePool and
+on the old NodeClaim, so the next sync can continue after a crash.
 
-The state of a rotation consists of:
-
-- the NodePool's ``active-rotation`` annotation, which names the NodeClaim, and its ``rotation-mode``
-- the NodePool's ``active-rotation-state`` annotation, which records the decision to delete the NodeClaim
-- the NodeClaim's ``state`` annotation and its ``deletionTimestamp``
-
-``TABLE`` maps this state to a step. Each :class:`Section` covers one kind of situation, from the general
-to the specific, and passes its rows a context whose type shows what exists: the NodeClaim, or also a
-valid RotationPolicy. The first :class:`Row` that matches determines the step.
+``TABLE`` is the state machine. Each row has a condition and a step, and :func:`decide` takes the step of
+the first row whose condition is true.
 """
 
 from __future__ import annotations
@@ -121,13 +109,11 @@ def _is_marked_draining(rotation: Rotation) -> bool:
 
 
 def _has_not_begun(rotation: GovernedRotation) -> bool:
-    """Return whether the rotation is recorded on the NodePool but has not begun work on the old node yet.
-
-    The NodePool must list the workloads that the rotation will move. The old NodeClaim must either have no
-    ``state`` annotation, or be ``failed`` with its retry delay over.
-    """
+    """Return whether the rotation is recorded on the NodePool but has not touched the old node yet."""
     backoff = backoff_is_over(rotation.governed.situation, rotation.claim)
+    # A failed NodeClaim whose retry delay is over counts like one that has no `state` annotation.
     may_retry = rotation.is_state(ClaimState.FAILED) and backoff is None
+    # The NodePool must list the workloads that the rotation will move.
     return bool(rotation.pool.workloads) and (rotation.is_state(None) or may_retry)
 
 
@@ -151,11 +137,9 @@ def _is_delete_decided(rotation: GovernedRotation) -> bool:
 
 
 def _already_failed(rotation: GovernedRotation) -> bool:
-    """Return whether an earlier sync marked the old NodeClaim ``failed`` during this rotation.
-
-    This happens when the user aborts a rotation that does not wait for a new node. The sync marks the
-    NodeClaim, but its hook response, which should end the rotation, can be lost.
-    """
+    """Return whether an earlier sync marked the old NodeClaim ``failed`` during this rotation."""
+    # This happens when the user aborts a rotation that does not wait for a new node. The sync marks the
+    # NodeClaim, but its hook response, which should end the rotation, can be lost.
     failed_at, since = rotation.claim.failed_at, rotation.pool.draining_at
     if not isinstance(failed_at, datetime) or not isinstance(since, datetime):
         return False
@@ -176,11 +160,9 @@ def _successor_is_ready(rotation: GovernedRotation) -> bool:
 
 
 def _successor_is_up(rotation: GovernedRotation) -> bool:
-    """Return whether the placeholder Pod is running on a Ready, schedulable Node that can be the new node.
-
-    Whether the old node's Pods can move there is not checked here. The sync that decided to delete the old
-    NodeClaim checked that, and :func:`delete_guard` checks it again just before the deletion.
-    """
+    """Return whether the placeholder Pod is running on a healthy Node that can replace the old node."""
+    # The Node must be Ready and schedulable. Whether the old node's Pods can move there was checked by the
+    # sync that decided to delete the old NodeClaim, and delete_guard checks it again before the deletion.
     return rotation.not_up_reason is None
 
 
@@ -189,14 +171,27 @@ def _may_resume_delete(rotation: GovernedRotation) -> bool:
 
 
 def _may_cancel_delete(rotation: GovernedRotation) -> bool:
-    """Return whether the planned deletion of the old NodeClaim can still be cancelled.
-
-    It can if the NodeClaim is not marked ``draining`` yet. After that, it can be cancelled only if the last
-    check (:func:`delete_guard`) refuses the deletion for one of the ``STEP_BACK_REASONS``.
-    """
+    """Return whether the planned deletion of the old NodeClaim can still be cancelled."""
+    # Once the NodeClaim is marked `draining`, the deletion can be cancelled only if delete_guard refuses it
+    # for one of the STEP_BACK_REASONS.
     return not _is_marked_draining(rotation) or rotation.delete_refusal in STEP_BACK_REASONS
 
 
+# The table maps the state of a rotation to a step. The state consists of:
+#
+# - the NodePool's `active-rotation` annotation, which names the NodeClaim, and its `rotation-mode`
+# - the NodePool's `active-rotation-state` annotation, which records the decision to delete the NodeClaim
+# - the NodeClaim's `state` annotation and its `deletionTimestamp`
+#
+# A sync sends its own writes first, and Metacontroller applies the hook response afterwards. Either can be
+# lost, so a step relies only on state that an earlier sync persisted. For example, the sync that starts a
+# rotation only records it in the NodePool's annotations. Deleting the old node takes two syncs. The first
+# records the decision on the NodePool. The second sets the NodeClaim's state to `draining`, checks every
+# condition again on the API server, and deletes the NodeClaim. If the process crashes after any write, the
+# next sync finds a row for the state that was left behind.
+#
+# The sections go from the general to the specific. Each passes its rows a context whose type shows what
+# exists: the NodeClaim, or also a valid RotationPolicy.
 TABLE: Final[tuple[Section[Any], ...]] = (
     Section(
         "the NodeClaim being rotated is gone",
@@ -302,13 +297,10 @@ TABLE: Final[tuple[Section[Any], ...]] = (
 
 
 def decide(obs: Observation, reader: Reader) -> Decision:
-    """Return what this sync does for one lane (one of the concurrent rotations) of a NodePool.
+    """Return what this sync should do for one of a NodePool's concurrent rotations.
 
-    The decision for the last lane of a sync also includes the work for the whole NodePool: it removes
-    orphaned annotations and labels, and adds the NodePool's log lines, Events and gauge values.
-
-    The function is pure except for ``reader``, which is used only when a step needs current objects from
-    the API server. Any exception from ``reader`` propagates, and nothing is decided in that case.
+    The function writes nothing itself. It may read from the API server through ``reader``, and read errors
+    propagate to the caller.
     """
     view = View(obs, CachingReader(reader))
     decision = _choose_step(view)
@@ -317,6 +309,8 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     )
     if not obs.last_turn:
         return decision
+    # The last decision of a sync also includes the work for the whole NodePool: it removes orphaned
+    # annotations and labels, and adds the NodePool's log lines, Events and gauge values.
     decision = with_request_completed_event(obs, decision)
     pool_changes = (
         {}
@@ -364,12 +358,9 @@ def _choose_step(view: View) -> Decision:
 
 
 def _no_match_reason(view: View) -> Reason:
-    """Return the reason to report when no row of the state machine (``TABLE``) applies to this sync.
-
-    Usually the last check before the deletion (:func:`delete_guard`) has refused for a reason that only
-    stops the sync. That reason is returned. Otherwise the state of the rotation is reported as unknown.
-    """
+    """Return the reason to report when no row of the state machine (``TABLE``) applies to this sync."""
     rotation = _if_governed(view)
+    # Usually delete_guard has refused to delete the old NodeClaim, for a reason that only stops the sync.
     refusal = (
         rotation.delete_refusal if rotation is not None and _is_marked_draining(rotation) else None
     )

@@ -1,7 +1,7 @@
 """The rotation steps that delete the old NodeClaim and wait for Karpenter to drain its Node.
 
-These steps run after the decision to delete has been recorded on the NodePool. The NodeClaim is first
-marked ``draining`` and then deleted. Until it is deleted, the decision can still be cancelled.
+The old NodeClaim is first annotated as ``draining`` and then deleted. This module also has the steps that
+cancel a planned deletion.
 """
 
 from __future__ import annotations
@@ -47,12 +47,10 @@ MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
 
 
 def delete(rotation: GovernedRotation) -> Decision:
-    """Delete the old NodeClaim and the placeholder Pod, because the successor node is ready.
-
-    The NodeClaim is marked ``draining`` first. The placeholder Pod is removed at this point, not at the end
-    of the drain. Karpenter immediately provisions capacity for the Pods of a node that is being deleted,
-    and does not consider preemption. If the placeholder Pod stayed, Karpenter would launch an extra node.
-    """
+    """Delete the old NodeClaim and the placeholder Pod, because the successor node is ready."""
+    # The decision omits the placeholder Pod, so the Pod is deleted now and not at the end of the drain.
+    # Karpenter immediately provisions capacity for the Pods of a node that is being deleted, and does not
+    # consider preemption. If the placeholder Pod stayed, Karpenter would launch an extra node.
     return Decision(
         Step.DELETE,
         Reason.DRAIN_STARTED,
@@ -63,13 +61,9 @@ def delete(rotation: GovernedRotation) -> Decision:
 
 
 def delete_without_successor(rotation: GovernedRotation) -> Decision:
-    """Delete the old NodeClaim without waiting for a successor node (forceful fallback or Recreate).
+    """Delete the old NodeClaim without waiting for a new node.
 
-    Such a rotation deletes the old node before a new node exists. The policy allows that either for a node
-    that is about to expire (forceful fallback) or for every node (the Recreate strategy).
-
-    The NodeClaim is marked ``draining`` first and then deleted. Both writes are checked against the API
-    server just before they are sent.
+    The RotationPolicy can allow this for nodes that are about to expire, or for all nodes.
     """
     claim = rotation.claim
     selected_line = candidate_selected_line(rotation, claim, rotation.pool.mode)
@@ -81,8 +75,10 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
     )
     return Decision(
         Step.DELETE_WITHOUT_SUCCESSOR,
+        # A forceful fallback rotates a node that is about to expire. Recreate applies to every node.
         Reason.FORCEFUL_FALLBACK if rotation.pool.mode is Mode.FALLBACK else Reason.DRAIN_STARTED,
         claim=claim.name,
+        # Both writes are checked against the API server just before they are sent.
         writes=(rotation.patch(MARK_DRAINING), rotation.deletion()),
         reports=(selected_line, *_drain_started_lines(rotation)),
         events=(deleted_without_successor_event(rotation.view), *warnings),
@@ -90,11 +86,7 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
 
 
 def resume_delete(rotation: GovernedRotation) -> Decision:
-    """Delete a NodeClaim that an interrupted sync marked ``draining`` but did not delete.
-
-    If the NodePool's ``active-rotation-state`` annotation has been lost, this sync only restores the
-    annotation, and a later sync deletes the NodeClaim.
-    """
+    """Delete a NodeClaim that an interrupted sync marked ``draining`` but did not delete."""
     if rotation.pool.delete_decided:
         return Decision(
             Step.RESUME_DELETE,
@@ -104,6 +96,8 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
             reports=_drain_started_lines(rotation),
             events=() if rotation.is_surge else (deleted_without_successor_event(rotation.view),),
         )
+    # The NodePool's `active-rotation-state` annotation has been lost. This sync only restores the
+    # annotation, and a later sync deletes the NodeClaim.
     return Decision(
         Step.RESUME_DELETE,
         Reason.DECISION_RESTORED,
@@ -115,12 +109,12 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 
 
 def step_back(rotation: GovernedRotation) -> Decision:
-    """Return the NodeClaim from ``draining`` to ``pending``, because it may no longer be deleted.
+    """Go back to waiting for the new node, because deleting the old NodeClaim is no longer allowed.
 
-    This step changes the ``state`` annotation of the old NodeClaim when a last check refuses the deletion.
-    The NodeClaim has not been deleted, so no Pod has been evicted. The rotation can safely wait for its new
-    node again.
+    The step resets the old NodeClaim's ``state`` annotation from ``draining`` to ``pending``.
     """
+    # delete_guard has refused the deletion. The NodeClaim has not been deleted, so no Pod has been evicted
+    # and the rotation can safely wait again.
     return Decision(
         Step.STEP_BACK,
         rotation.delete_refusal or Reason.STATE_CHANGED,
@@ -133,10 +127,9 @@ def step_back(rotation: GovernedRotation) -> Decision:
 
 
 def withdraw_fallback(rotation: GovernedRotation) -> Decision:
-    """Cancel a forceful fallback or Recreate rotation that is no longer allowed, and keep the old node.
+    """Cancel the rotation, because deleting the old node without a new node is no longer allowed.
 
-    Both kinds of rotation delete the old node before a new node exists. They stop being allowed when, for
-    example, the maintenance window closes before the old NodeClaim is deleted.
+    This happens, for example, when the maintenance window closes before the old NodeClaim is deleted.
     """
     marked_draining = rotation.is_state(ClaimState.DRAINING)
     reset: Write = (
@@ -154,16 +147,12 @@ def withdraw_fallback(rotation: GovernedRotation) -> Decision:
 
 
 def draining(rotation: Rotation) -> Decision:
-    """Wait for Karpenter to drain the old node. The rotation stays in progress however long that takes.
-
-    A lane is one of the NodePool's concurrent rotations, so no other node is rotated in its place
-    meanwhile. The drain is reported as stuck once it exceeds the old NodeClaim's termination grace period
-    plus a margin.
-    """
+    """Wait for Karpenter to drain the old node, and report the drain as stuck if it takes too long."""
     claim, pool, now = rotation.claim, rotation.pool, rotation.now
     since = claim.deleting_since or now
     grace = claim.termination_grace_period
     max_drain_time = (grace if isinstance(grace, timedelta) else ASSUMED_GRACE_PERIOD) + SYNC_MARGIN
+    # Even a stuck drain keeps the rotation in progress, so no other node is rotated in its place.
     stuck = now - since > max_drain_time
     lines, events = report_drain_problems(rotation, since, stuck=stuck)
     if not rotation.is_surge and now - since <= EVENT_REPEAT_PERIOD:
@@ -186,10 +175,11 @@ def draining(rotation: Rotation) -> Decision:
 def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
     """Return the write that protects the new node from disruption and labels it as part of this rotation.
 
-    The result is empty if that is already done. The write is needed for a rotation started by the Go
-    controller that preceded noderotation, which set no ``surge-for`` label. Once the old NodeClaim is gone,
-    that label is the only way to find the new node and remove its protection.
+    The result is empty if no change is needed.
     """
+    # The Go controller that preceded noderotation may have started the rotation, and it set no `surge-for`
+    # label. Once the old NodeClaim is gone, that label is the only way to find the new node and remove its
+    # protection.
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
     return protect(rotation, successor.node_name) if successor is not None else ()
 

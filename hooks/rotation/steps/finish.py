@@ -1,8 +1,7 @@
-"""The steps that end a rotation that has succeeded or has been overtaken by an outside change.
+"""The steps that end a rotation after it has succeeded, or when it cannot continue.
 
-An outside change is the deletion of the NodeClaim or the NodePool by someone else, or the loss of the
-RotationPolicy. The steps remove noderotation's annotations and labels from the Nodes, and clear the
-NodePool's ``active-rotation`` annotation.
+A rotation cannot continue if someone else deletes the old NodeClaim or the NodePool, or if no
+RotationPolicy applies any more. The steps remove the annotations and labels that the rotation set.
 """
 
 from __future__ import annotations
@@ -30,17 +29,14 @@ from hooks.rotation.steps.start import NOT_GOVERNED
 
 
 def stand_down(view: View) -> Decision:
-    """Release the Nodes of the current rotation, because their NodePool is being deleted.
-
-    The step removes the ``do-not-disrupt`` annotation and the cordon that noderotation set. No rotation
-    starts and no NodeClaim is deleted in such a NodePool.
-    """
+    """Undo the rotation's changes to Nodes, such as the cordon, because the NodePool is being deleted."""
     anchor, writes = view.pool.anchor, unprotect(view)
+    # No rotation starts and no NodeClaim is deleted in a NodePool that is being deleted.
     return Decision(Step.STAND_DOWN, Reason.POOL_DELETING, claim=anchor, writes=writes)
 
 
 def completed(view: View) -> Decision:
-    """Record a successful rotation, because the old NodeClaim is gone after noderotation's drain."""
+    """Record a successful rotation, because the old NodeClaim that noderotation deleted is now gone."""
     changed = _outcome_changed(view)
     if changed is not None:
         return view.stop(changed)
@@ -58,14 +54,12 @@ def completed(view: View) -> Decision:
 
 
 def vanished(view: View) -> Decision:
-    """End the rotation as expired, because the NodeClaim is gone before noderotation decided to delete it.
-
-    Something else removed the old NodeClaim, for example Karpenter when the node expired. The outcome is
-    counted as "expired" whatever the cause was.
-    """
+    """End the rotation, because something other than noderotation has removed the old NodeClaim."""
     changed = _outcome_changed(view)
     if changed is not None:
         return view.stop(changed)
+    # The NodeClaim is gone before noderotation decided to delete it, for example because Karpenter expired
+    # the node. The outcome is counted as "expired" whatever the cause was.
     announce = events.expired_event(view)
     return Decision(
         Step.VANISHED,
@@ -78,18 +72,15 @@ def vanished(view: View) -> Decision:
 
 
 def deleted_by_others(rotation: Rotation) -> Decision:
-    """End the rotation as expired, because a user or another controller is deleting the NodeClaim.
-
-    "Expired" is the outcome of any rotation whose old NodeClaim is deleted by something other than
-    noderotation. An Event counts that outcome. The Event is created before the NodeClaim is marked
-    ``expired``, so that a crash between the two writes cannot lose the Event.
-    """
+    """End the rotation, because a user or another controller is deleting the old NodeClaim."""
+    # The Event counts the outcome as "expired", whoever deleted the NodeClaim.
     announce = events.expired_event(rotation.view)
     end_attempt = rotation.patch(record_attempt_end(ClaimState.EXPIRED, rotation.now))
     return Decision(
         Step.DELETED_BY_OTHERS,
         Reason.ROTATION_EXPIRED,
         claim=rotation.claim.name,
+        # Create the Event before marking the NodeClaim, so that a crash in between cannot lose the Event.
         writes=(rotation.claim_precondition(), *unprotect(rotation.view), announce, end_attempt),
         annotations=clear_rotation(rotation.pool),
         reports=(LogLine("rotation expired", once=announce.name, warning=True),),
@@ -97,11 +88,9 @@ def deleted_by_others(rotation: Rotation) -> Decision:
 
 
 def expired(rotation: Rotation) -> Decision:
-    """Finish cleaning up after a NodeClaim that an earlier sync marked ``expired``.
-
-    That sync (:func:`deleted_by_others`) found that a user or another controller was deleting the old
-    NodeClaim, and has already emitted the Event. This step only releases the Nodes and ends the rotation.
-    """
+    """Finish cleaning up a rotation whose old NodeClaim was deleted by a user or another controller."""
+    # An earlier sync (deleted_by_others) marked the NodeClaim `expired` and emitted the Event. This step
+    # only releases the Nodes and ends the rotation.
     return Decision(
         Step.EXPIRED,
         Reason.ROTATION_EXPIRED,
@@ -112,11 +101,7 @@ def expired(rotation: Rotation) -> Decision:
 
 
 def governance_lost(rotation: Rotation) -> Decision:
-    """Roll back the rotation, because no valid RotationPolicy applies to the NodePool any more.
-
-    If the old NodeClaim is marked ``failed`` from an earlier attempt, the mark stays. The delay before its
-    next attempt therefore still applies.
-    """
+    """Roll back the rotation, because no valid RotationPolicy applies to the NodePool any more."""
     claim, view = rotation.claim, rotation.view
     has_new_node = any(
         created_during_attempt(other, claim) and not other.deleting for other in view.obs.claims
@@ -135,6 +120,8 @@ def governance_lost(rotation: Rotation) -> Decision:
         )
     cleanup = unused_node_deletions(view.obs, claim, None) if needs_cleanup else ()
     has_leftovers = claim.started_at is not None or claim.surge_claim is not None
+    # A NodeClaim that is `failed` from an earlier attempt keeps that state, so its retry delay still
+    # applies.
     in_flight = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
     needs_reset = in_flight or (claim.state is None and has_leftovers)
     end_attempt = rotation.patch(record_attempt_end(None, rotation.now)) if needs_reset else None
@@ -161,11 +148,9 @@ def governance_lost(rotation: Rotation) -> Decision:
 
 
 def _outcome_changed(view: View) -> Reason | None:
-    """Return a reason to stop the sync if the request's rotation state is stale, or None if it is current.
-
-    The NodePool is read from the API server and compared with the request, so that a stale request cannot
-    count a rotation as completed or expired.
-    """
+    """Return a reason to stop the sync if its copy of the rotation's state is out of date, or else None."""
+    # Compare the request with the API server, so that a stale request cannot count a rotation as completed
+    # or expired.
     current = view.reader.pool(view.pool.name)
     if current is None:
         return Reason.POOL_GONE
@@ -181,12 +166,13 @@ def _rotation_state(pool: Pool) -> tuple[str | None, str | None, bool, Mode]:
 
 
 def _fallback_events(view: View) -> tuple[EmitEvent, ...]:
-    """Return the Event that reports that the old node was recently deleted before a new node existed.
+    """Return the Event that reports that the old node was deleted without waiting for a new node.
 
-    The result is empty if the rotation provisioned the new node first, or if the deletion is not recent.
-    The sync that deleted the old NodeClaim may have crashed before it emitted this Event, and the NodeClaim
-    may be gone by the next sync. The Event is therefore attempted again when the rotation completes.
+    The result is empty if the rotation did wait for a new node, or if the deletion is not recent.
     """
+    # The sync that deleted the old NodeClaim may have crashed before it emitted this Event, and the
+    # NodeClaim may be gone by the next sync. The Event is therefore attempted again when the rotation
+    # completes.
     pool = view.pool
     since = pool.draining_at
     recent = isinstance(since, datetime) and view.now - since <= events.EVENT_REPEAT_PERIOD

@@ -4,12 +4,7 @@ The placeholder Pod requests capacity for the old node's Pods, so that Karpenter
 before the old one is drained. Metacontroller creates the Pod if the hook response lists it, and deletes the
 Pod if the response omits it.
 
-The Pod is created only when the old NodeClaim's ``state`` is ``pending``, the old Node is cordoned or has
-the ``avoid`` label, and the sync has nothing else to write. A cordoned Node accepts no new Pods, so the
-placeholder Pod can be sized from the Pods that are there.
-
-The placeholder Pod is recreated if it was preempted, has terminated, or is bound to a Node that cannot
-replace the old node. :mod:`hooks.rotation.successor` builds its manifest.
+:mod:`hooks.rotation.successor` builds the Pod's manifest.
 """
 
 from __future__ import annotations
@@ -40,17 +35,13 @@ from hooks.rotation.successor.scheduling_warnings import pending_pod_warning
 
 @dataclass(frozen=True, slots=True)
 class DesiredPlaceholder:
-    """The result of deciding whether a placeholder Pod should exist, which a step copies into its decision.
-
-    A placeholder Pod makes Karpenter provision the new node. The result has the Pod's manifest (or None),
-    the reason to report, and the log lines and Events to emit.
-    """
+    """The placeholder Pod that should exist, if any, with the reason, log lines and Events to report."""
 
     placeholder: Manifest | None
     """The manifest of the Pod to create or keep, or None if there should be no placeholder Pod."""
     reason: Reason
     refused: bool = False
-    """Whether :func:`create_guard` found that the sync request is stale, so that no Pod may be created."""
+    """Whether creating the Pod was refused because the sync request is out of date."""
     reports: tuple[LogLine, ...] = ()
     announcements: tuple[EmitEvent, ...] = ()
     detail: str = ""
@@ -59,12 +50,13 @@ class DesiredPlaceholder:
 def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> DesiredPlaceholder:
     """Decide whether to create, keep or delete the placeholder Pod while the rotation waits for a new node.
 
-    The result has the manifest to list in the hook response, or no manifest if there should be no Pod.
-    ``settled`` means that the sync has no other writes to send. Only then can a new Pod be created.
+    A new Pod is created only if ``settled`` is true, which means that the sync has no other changes to
+    make.
     """
     pod = rotation.view.pod
     if pod is None:
         return _create_if_allowed(rotation, settled=settled)
+    # Omit a Pod that was preempted, has terminated or is on an unusable Node. A later sync recreates it.
     if (
         pod.deleting
         or pod.phase in {"Succeeded", "Failed"}
@@ -76,20 +68,17 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
 
 
 def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
-    """Return the time after which a missing placeholder Pod is assumed to be rejected by the API server.
+    """Return the time by which the placeholder Pod should have been created.
 
-    Metacontroller creates the Pod, so the hook can detect a rejection only by a timeout. The timeout starts
-    at the latest of these times:
-
-    - the start of the rotation attempt
-    - the end of the user's pause (the NodePool's ``freeze`` annotation)
-    - the last sync in which this process saw that the Pod existed or was not requested
-
-    The third time covers a pause that was lifted early, and a Pod that existed and has to be recreated.
+    If the Pod is still missing after that time, the API server is assumed to have rejected it.
     """
+    # Metacontroller creates the Pod, so the hook can detect a rejection only by a timeout.
     view = rotation.view
     # The remembered time matters only while the placeholder Pod is missing.
     remembered = view.obs.none_missing_at if view.pod is None else None
+    # The timeout starts at the latest of three times: the start of the attempt, the end of the user's
+    # freeze, and the last sync in which this process saw that the Pod existed or was not requested. The
+    # third covers a freeze that was lifted early, and a Pod that has to be recreated.
     since = [rotation.started_at or rotation.now, rotation.pool.freeze, remembered]
     return add_clamped(
         max(at for at in since if isinstance(at, datetime)), PLACEHOLDER_CREATION_TIMEOUT
@@ -103,7 +92,7 @@ def _is_unschedulable(pod: Pod) -> bool:
 def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredPlaceholder:
     """Return a new placeholder Pod for a rotation that has none, or the reason not to create one now.
 
-    ``settled`` means that the sync has no other writes to send. Only then can the Pod be created.
+    The Pod is created only if ``settled`` is true, which means that the sync has no other changes to make.
     """
     if rotation.view.frozen:
         return DesiredPlaceholder(None, Reason.FROZEN)
@@ -123,6 +112,8 @@ def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredP
     node = rotation.reader.node(current_claim.node_name) if current_claim.node_name else None
     if node is None:
         return DesiredPlaceholder(None, Reason.CANDIDATE_NODE_GONE)
+    # Wait until the old Node is cordoned or has the `avoid` label. A cordoned Node accepts no new Pods, so
+    # the placeholder Pod can be sized from the Pods that are there.
     if not node.unschedulable and not node.avoided:
         return DesiredPlaceholder(None, Reason.SURGE_PENDING)
     return _new_placeholder(rotation, pool, current_claim, node)
@@ -131,10 +122,9 @@ def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredP
 def _new_placeholder(
     rotation: GovernedRotation, pool: Pool, claim: Claim, node: Node
 ) -> DesiredPlaceholder:
-    """Build the placeholder Pod that requests capacity for the Pods on the old Node, ``node``.
+    """Build the placeholder Pod that requests capacity for the Pods of the old node.
 
-    The result includes the log line and Events about the Pod. If no new node could replace the old one, the
-    result has no Pod, and its ``detail`` explains why.
+    If no new node could replace the old node, the result has an explanation instead of a Pod.
     """
     obs = rotation.view.obs
     old_hostname = claim.hostname or claim.node_name
@@ -168,12 +158,7 @@ def _new_placeholder(
 
 
 def _created_line(built: Placeholder, attempt: str, none_missing_at: datetime | None) -> LogLine:
-    """Return the "placeholder created" log line, which describes the size of the placeholder Pod.
-
-    Every sync returns this line until the Pod exists, but the line is logged only when it changes.
-    ``none_missing_at`` is the last time at which the Pod existed or was not requested. A different time
-    also counts as a change, so that a recreated Pod of the same size is logged too.
-    """
+    """Return the "placeholder created" log line, which describes the size of the placeholder Pod."""
     requests = ",".join(f"{k}={format_quantity(v)}" for k, v in sorted(built.requests.items()))
     fields: list[tuple[str, LogValue]] = [("requests", requests)]
     fields.append(("pods", built.census.counted))
@@ -184,6 +169,9 @@ def _created_line(built: Placeholder, attempt: str, none_missing_at: datetime | 
         fields.append(("given_up", ",".join(built.dropped_keys)))
     if built.relaxed_keys:
         fields.append(("relaxed", ",".join(built.relaxed_keys)))
+    # Every sync returns this line until the Pod exists, but the line is logged only when it changes.
+    # none_missing_at is the last time at which the Pod existed or was not requested. A different time also
+    # counts as a change, so that a recreated Pod of the same size is logged too.
     level = repr((fields, none_missing_at))
     return LogLine(
         "placeholder created", tuple(fields), on_change=True, about=attempt, change_key=level

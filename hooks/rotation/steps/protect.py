@@ -1,10 +1,9 @@
-"""Choose the Nodes that a rotation protects from Karpenter, and the Nodes to release when it ends.
+"""Protect the old and the new node from Karpenter during a rotation, and remove the protection afterwards.
 
-Protecting a Node means setting ``karpenter.sh/do-not-disrupt`` on it, together with labels and annotations
-that record what noderotation changed. :mod:`hooks.rotation.state.node_marks` defines those, and
-distinguishes them from the user's.
+Protecting a Node means setting ``karpenter.sh/do-not-disrupt`` on it.
+:mod:`hooks.rotation.state.node_marks` tracks which changes were made by noderotation and which by the user.
 
-This module also judges whether the Node that the placeholder Pod was scheduled on can replace the old node.
+This module also checks whether the Node that runs the placeholder Pod can replace the old node.
 """
 
 from __future__ import annotations
@@ -24,15 +23,13 @@ from hooks.rotation.successor.node_fit import AvoidReason
 
 
 def unprotect(view: View) -> tuple[Write, ...]:
-    """Return the writes that remove noderotation's ``do-not-disrupt`` and cordon from a rotation's Nodes.
-
-    The writes cover every Node that is labeled for the rotation (``surge-for``). They also cover the old
-    node, the new node and the placeholder Pod's Node even without that label. The Go controller that
-    preceded noderotation did not set the label, and may have started the rotation.
-    """
+    """Return the writes that remove noderotation's ``do-not-disrupt`` and cordon from a rotation's Nodes."""
     anchor = view.pool.anchor
     if anchor is None:
         return ()
+    # Cover every Node that has the rotation's `surge-for` label. Also cover the old node, the new node and
+    # the placeholder Pod's Node without that label: the Go controller that preceded noderotation did not
+    # set the label, and may have started the rotation.
     nodes = list(view.marked_nodes(anchor))
     claim = view.claim
     if claim is not None:
@@ -48,10 +45,10 @@ def unprotect(view: View) -> tuple[Write, ...]:
 def protect(
     rotation: Rotation, node: str, *, cordon: bool = False, avoid: str | None = None
 ) -> tuple[Write, ...]:
-    """Return the write that protects a Node from disruption by Karpenter during the rotation.
+    """Return the write that keeps Karpenter from disrupting a Node, or nothing if no change is needed.
 
-    ``cordon`` also cordons the Node. ``avoid`` is the value of a label that keeps placeholder Pods off the
-    Node. The result is empty if ``node`` is empty or the sync request shows that nothing would change.
+    If ``cordon`` is true, the write also cordons the Node. ``avoid`` is the value of an optional label that
+    keeps placeholder Pods off the Node.
     """
     claim = rotation.claim.name
     related = rotation.view.node_named(node)
@@ -63,21 +60,16 @@ def protect(
 
 
 def protect_successor(rotation: Rotation) -> tuple[Write, ...]:
-    """Return the write that keeps Karpenter from disrupting the new node, where the placeholder Pod is bound.
+    """Return the write that keeps Karpenter from disrupting the new node.
 
-    The result is empty if there is no such Node, if it cannot replace the old node, or if it is already
-    protected.
+    The result is empty if there is no suitable new node yet, or if the new node is already protected.
     """
     host = successor_node(rotation)
     return protect(rotation, host.name) if host is not None else ()
 
 
 def successor_node(rotation: Rotation) -> Node | None:
-    """Return the Node that is to replace the old node, or None if there is no suitable Node yet.
-
-    This is the Node that the placeholder Pod is bound to. It must belong to the same NodePool, and
-    :func:`placeholder_is_on_unusable_node` must not reject it.
-    """
+    """Return the placeholder Pod's Node if that Node can replace the old node, or else None."""
     host = rotation.host
     if host is None or placeholder_is_on_unusable_node(rotation):
         return None
@@ -87,14 +79,14 @@ def successor_node(rotation: Rotation) -> Node | None:
 def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
     """Return whether the placeholder Pod is bound to a Node that cannot replace the old node.
 
-    That is the case if the Node is the old node itself, is gone or being removed, or belongs to another
-    rotation. It is also the case if the Node has the ``avoid`` label, which noderotation sets to keep
-    placeholder Pods off a Node.
+    Examples are a Node that is being removed and a Node that another rotation uses.
     """
     pod = rotation.view.pod
     if pod is None or not pod.node_name:
         return False
     host = rotation.host
+    # The Node is the old node itself, is gone, or has the `avoid` label, which noderotation sets to keep
+    # placeholder Pods off a Node.
     if pod.node_name == rotation.claim.node_name or host is None or host.avoided:
         return True
     return belongs_to_other_lane(rotation.pool, host) or is_being_removed(
@@ -103,15 +95,10 @@ def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
 
 
 def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | None:
-    """Return the write that rejects the intended new node if it is unsuitable, or None to keep that node.
+    """Return a write that labels an unsuitable new node so that placeholder Pods avoid it.
 
-    The intended new node is the Node that the placeholder Pod is bound to. It is unsuitable if it is due
-    for rotation itself, or if the old node's Pods do not fit on it. The write sets the ``avoid`` label,
-    which keeps the next placeholder Pod off the Node.
-
-    A Node that was provisioned during this attempt is kept while it may still be starting up. An attempt
-    also rejects at most one such Node. Otherwise a fault that all new Nodes share would make Karpenter
-    provision one after another.
+    A new node is unsuitable if it is due for rotation itself, or if the old node's Pods do not fit on it.
+    Return None to keep the node.
     """
     view, claim, host = rotation.view, rotation.claim, successor_node(rotation)
     owner = None if host is None else view.claim_of(host)
@@ -124,6 +111,9 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
     rejected_new_node = any(
         other is not None and created_during_attempt(other, claim) for other in rejected
     )
+    # A Node that was provisioned during this attempt is kept while it may still be starting up. An attempt
+    # also rejects at most one such Node. Otherwise a fault that all new Nodes share would make Karpenter
+    # provision one after another.
     if cause is None or (
         created_during_attempt(owner, claim)
         and (cause is AvoidReason.UNPREPARED or rejected_new_node)
@@ -133,10 +123,9 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
 
 
 def record_successor(rotation: Rotation) -> dict[str, str | None]:
-    """Return the annotation change that records the new node's NodeClaim name on the old NodeClaim.
+    """Return the annotation that records the name of the new NodeClaim on the old NodeClaim.
 
-    The annotation is ``surge-claim``. The result is empty if the new NodeClaim is not known yet or is
-    already recorded.
+    The result is empty if the new NodeClaim is not known yet or is already recorded.
     """
     host = successor_node(rotation)
     owner = rotation.view.claim_of(host) if host is not None else None
@@ -147,16 +136,16 @@ def record_successor(rotation: Rotation) -> dict[str, str | None]:
 
 
 def record_freeze(rotation: Rotation) -> Changes:
-    """Return the annotation change that records on the old NodeClaim that the user paused this attempt.
+    """Return the NodeClaim annotation that records that the user paused this rotation attempt.
 
-    The user pauses rotations with the NodePool's ``freeze`` annotation. If a paused attempt times out, that
-    is not a failure. The record is needed because the user may remove ``freeze``, which leaves no other
-    trace. The result is empty if the NodePool is not paused, the pause is already recorded, or the attempt
-    is in its first minute.
+    The result is empty if there is nothing new to record.
     """
+    # If a paused attempt times out, the timeout is not a failure. The record is needed because the user may
+    # remove the NodePool's `freeze` annotation, which leaves no other trace.
     started_at = rotation.started_at
     if started_at is None or not rotation.view.frozen or rotation.claim.was_frozen:
         return {}
+    # A pause in the first minute of the attempt is not recorded.
     return (
         {names.FROZEN_ATTEMPT: format_timestamp(started_at)}
         if rotation.now - started_at >= DEFAULT_RESYNC_DELAY

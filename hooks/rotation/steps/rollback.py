@@ -36,16 +36,13 @@ MAX_RETRY_COUNT: Final = 999_999
 def roll_back(rotation: GovernedRotation) -> Decision:
     """Roll back a rotation whose new node was not ready in time, or that the user aborted.
 
-    A surge is a rotation that provisions the new node first. The first sync only removes the placeholder
-    Pod. A later sync deletes unused new nodes, removes ``do-not-disrupt`` and the cordon from the Nodes,
-    and records the failure.
-
-    A timeout does not count as a failure if the user's pause (``freeze``) or another rotation caused it.
-    The attempt is then postponed instead.
+    The rollback removes the placeholder Pod and any unused new node, and uncordons the old node.
     """
     claim = rotation.claim
     timeout_reason = Reason.FROZEN if _was_frozen(rotation) else Reason.ROTATION_FAILED
     reason = Reason.ABORTED if rotation.aborted else timeout_reason
+    # The first sync only removes the placeholder Pod. A later sync deletes unused new nodes, removes
+    # `do-not-disrupt` and the cordon from the Nodes, and records the failure.
     if rotation.view.kept_placeholder is not None or (
         not rotation.aborted and is_new_node_ambiguous(rotation.view.obs, claim)
     ):
@@ -59,6 +56,8 @@ def roll_back(rotation: GovernedRotation) -> Decision:
             writes=(rotation.patch(change),) if change else (),
             resync_after=SHORT_RESYNC_DELAY,
         )
+    # A timeout does not count as a failure if the user's freeze or another rotation caused it. The attempt
+    # is postponed instead.
     if reason is Reason.FROZEN:
         text = f"{names.FREEZE} held the surge beyond readyTimeout; it begins anew after the freeze"
         return _postpone_attempt(rotation, reason, text)
@@ -82,22 +81,16 @@ def roll_back(rotation: GovernedRotation) -> Decision:
 
 
 def abort_fallback(rotation: GovernedRotation) -> Decision:
-    """Record a forceful fallback or Recreate rotation that the user aborted as a failed attempt.
-
-    Both kinds of rotation delete the old node before a new node exists. The recorded failure delays the
-    next attempt for the old NodeClaim, as a timeout does. Without that delay, the next sync would start the
-    same rotation again.
-    """
+    """Record a failure, because the user aborted a rotation that does not wait for a new node."""
+    # The recorded failure delays the next attempt for the old NodeClaim, as a timeout does. Without that
+    # delay, the next sync would start the same rotation again.
     return _fail_attempt(rotation, Step.ABORT_FALLBACK, Reason.ABORTED, ABORTED)
 
 
 def retry(rotation: GovernedRotation) -> Decision:
-    """Start a new attempt for a ``failed`` NodeClaim, which waits for a successor with a fresh timeout.
-
-    The old NodeClaim's ``state`` annotation goes back to ``pending``. The new attempt has the policy's full
-    ``readyTimeout`` to get a new node (the successor).
-    """
+    """Start a new attempt to rotate a NodeClaim whose last attempt failed."""
     unreported = _unreported_failure(rotation) or ()
+    # The new start time gives the attempt the policy's full readyTimeout to get a new node.
     changes: Changes = {
         names.STATE: ClaimState.PENDING,
         names.STARTED_AT: format_timestamp(rotation.now),
@@ -119,16 +112,13 @@ def retry(rotation: GovernedRotation) -> Decision:
 
 
 def rest(rotation: GovernedRotation) -> Decision:
-    """End the rotation of a ``failed`` NodeClaim that cannot be retried yet, so that another may start.
-
-    A lane is one of the NodePool's concurrent rotations. Once it is free, it can rotate another node. The
-    NodePool's ``last-failure-at`` annotation is advanced to the time of the failure and never moved back,
-    so that the policy's ``failurePause`` always applies.
-    """
+    """End a failed rotation that cannot be retried yet, so that another node can be rotated."""
     claim, last = rotation.claim, rotation.pool.last_failure_at
     unreported = _unreported_failure(rotation) or ()
     annotations = clear_rotation(rotation.pool)
     failed_at = claim.failed_at
+    # Advance the NodePool's `last-failure-at` to the time of the failure, and never move it back, so that
+    # the policy's failurePause always applies.
     if isinstance(failed_at, datetime) and not isinstance(last, Malformed):
         # A failed-at in the future must not block every rotation in the NodePool.
         past = min(failed_at, rotation.now)
@@ -185,9 +175,9 @@ def _fail_attempt(
 
 
 def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> Decision:
-    """Return the decision that ends the attempt without recording a failure or starting a backoff.
+    """Return the decision that ends the rotation attempt without counting it as a failure.
 
-    A successor node that was already provisioned is normally kept for the next attempt.
+    A new node that was already provisioned is normally kept for the next attempt.
     """
     claim = rotation.claim
     event = attempt_event(rotation.pool, claim, names.ROTATION_POSTPONED, text, rotation.now)
@@ -198,6 +188,7 @@ def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> 
     cleanup = (
         () if keep_successor else unused_node_deletions(rotation.view.obs, claim, rotation.policy)
     )
+    # The NodeClaim is not marked `failed`, so no backoff starts.
     end_attempt = rotation.patch(record_attempt_end(None, rotation.now))
     return Decision(
         Step.ROLL_BACK,
@@ -216,12 +207,9 @@ def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> 
 
 
 def _blocking_reservation(rotation: GovernedRotation) -> WorkloadReservation | None:
-    """Return another rotation that blocks deleting the old node because both move Pods of one workload.
-
-    The other rotation is described by its :class:`WorkloadReservation`. Return None if there is none. Also
-    return None if the API server does not respond quickly, so that the rollback is not delayed.
-    """
+    """Return another rotation that blocks this one by moving Pods of the same workload, or None."""
     reservation, policies = None, rotation.view.obs.policies
+    # Return None if the API server does not respond quickly, so that the rollback is not delayed.
     with suppress(ReadError):
         reservation = blocking_reservation(
             rotation.reader.briefly(), rotation.pool, rotation.claim, policies, rotation.now
@@ -237,12 +225,11 @@ def _was_frozen(rotation: GovernedRotation) -> bool:
 
 
 def _failed_for_capacity(rotation: GovernedRotation) -> bool:
-    """Return whether the attempt failed for lack of capacity: its placeholder Pod never got a Node.
-
-    The result is False if the user aborted the attempt, or if the placeholder Pod could not be created.
-    """
+    """Return whether the rotation attempt failed because no Node was available for the placeholder Pod."""
     remembered = rotation.view.obs.none_missing_at is not None and rotation.view.pod is None
     never_created = remembered and rotation.now > placeholder_creation_deadline(rotation)
+    # Capacity was not the cause if the user aborted the attempt, if the placeholder Pod got a Node, or if
+    # the Pod could not be created.
     return not (rotation.aborted or rotation.claim.surge_claim or never_created)
 
 
@@ -259,10 +246,9 @@ def _failure_line(
 
 
 def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine] | None:
-    """Return the Event and the log line for a failure that may not have been reported yet, or None.
+    """Return the Event and log line for a failed attempt, or None if the failure needs no report.
 
-    A sync can mark the NodeClaim ``failed`` and then crash before it emits the Event that counts the
-    failure. The NodePool's ``last-failure-at`` is then missing or older than the NodeClaim's ``failed-at``.
+    A report is needed if an earlier sync might have crashed before it reported the failure.
     """
     claim, last = rotation.claim, rotation.pool.last_failure_at
     failed_at = claim.failed_at
@@ -271,6 +257,8 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
     # Another lane may have written last-failure-at. In that case, try the Event again for a while: its
     # fixed name prevents the failure from being counted twice.
     in_doubt = rotation.policy.parallelism > 1 and rotation.now - failed_at <= EVENT_REPEAT_PERIOD
+    # After a crash before the Event, the NodePool's `last-failure-at` is missing or older than the
+    # NodeClaim's `failed-at`.
     if last is not None and last >= failed_at and not in_doubt:
         return None
     count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT

@@ -55,10 +55,9 @@ _MAX_TRIED_PER_TYPE: Final = 2
 
 
 def begin(view: View) -> Decision:
-    """Start rotating the next NodeClaim if all start checks pass, or report why no rotation starts.
+    """Start rotating the next NodeClaim that is due, or report why no rotation can start.
 
-    If the policy is a dry run, a NodeClaim is still selected and checked. The decision then only reports
-    which NodeClaim would be rotated.
+    In a dry run, only report which NodeClaim would be rotated.
     """
     governed = view.governed
     if governed is None:
@@ -92,9 +91,9 @@ def begin(view: View) -> Decision:
 
 
 def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBlocker | None:
-    """Return why a new node cannot be provisioned for ``claim`` now, or None if nothing prevents it.
+    """Return why no new node can be provisioned to replace ``claim``, or None if nothing prevents it.
 
-    This runs ``CAPACITY_CHECKS``, which include the NodePool's ``spec.limits``.
+    An example is that the new node would exceed the NodePool's ``spec.limits``.
     """
     candidate = governed.candidate(view.reader, claim, mode_for(governed.policy, claim, view.now))
     return candidate_blocker(candidate, CAPACITY_CHECKS)
@@ -103,15 +102,14 @@ def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBloc
 def _select_within_limits(
     view: View, governed: Governed, first: Claim
 ) -> tuple[Claim, Selection] | None:
-    """Find another NodeClaim to rotate when the new node for ``first`` would exceed the NodePool's limits.
+    """Find another NodeClaim to rotate, because replacing ``first`` would exceed the NodePool's limits.
 
-    Return the next NodeClaim that may be rotated and whose new node fits, together with its
-    :class:`Selection`. Return None if none is found. Only a few NodeClaims of each instance type, and a few
-    in total, are tried.
+    Return that NodeClaim and the details of its selection, or None if none is found.
     """
     tried = [first]
 
     def should_skip(claim: Claim) -> bool:
+        # Try only a few NodeClaims of each instance type, and a few in total.
         same_type = [other.name for other in tried if other.instance_type == claim.instance_type]
         return (
             claim.name in same_type
@@ -129,11 +127,10 @@ def _select_within_limits(
 
 
 def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decision:
-    """Return the decision that starts a rotation by setting the NodePool's ``active-rotation`` annotation.
-
-    No NodeClaim or Node is changed yet, because every later step relies on the annotation being persisted.
-    """
+    """Return the decision that starts a rotation by setting the NodePool's ``active-rotation`` annotation."""
     is_fallback = mode is Mode.FALLBACK
+    # No NodeClaim or Node is changed yet, because every later step relies on the annotation being
+    # persisted.
     return Decision(
         Step.START_FALLBACK if is_fallback else Step.START,
         Reason.FORCEFUL_FALLBACK if is_fallback else Reason.ROTATION_STARTED,
@@ -150,15 +147,15 @@ def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decisi
 
 
 def give_way(rotation: GovernedRotation) -> Decision:
-    """Cancel a rotation that has not begun, because of a freeze or another rotation of the same workload.
+    """Cancel a rotation before it changes any Node, because of a pause or a conflicting rotation.
 
-    A freeze is the user's pause on the NodePool. No Node has been changed at this point.
-
-    Two NodePools can start rotations at the same moment on nodes that run Pods of the same workload.
-    Neither rotation may continue while the other exists. The NodePool whose name sorts later cancels its
-    rotation. The other NodePool keeps its rotation and waits for that.
+    The user pauses rotations with the NodePool's ``freeze`` annotation. Two rotations conflict if they
+    would move Pods of the same workload.
     """
     rivals = () if rotation.view.frozen else rotation.conflicting_reservations
+    # Two NodePools can start conflicting rotations at the same moment. Neither rotation is allowed to
+    # continue while the other exists. The NodePool whose name sorts later cancels its rotation, and the
+    # other NodePool waits for the cancellation.
     if rivals and all(_will_give_way(rotation, rival) for rival in rivals):
         return rotation.view.stop(Reason.WORKLOAD_BUSY)
     return Decision(
@@ -172,23 +169,18 @@ def give_way(rotation: GovernedRotation) -> Decision:
 
 
 def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bool:
-    """Return whether ``rival``, another rotation that affects the same workload, will cancel itself.
-
-    It will if the name of its NodePool sorts after this NodePool's name, and it has not begun an attempt.
-    """
+    """Return whether a conflicting rotation will cancel itself, so that this rotation can continue."""
+    # The rival cancels itself if the name of its NodePool sorts later and it has not begun an attempt.
     later = rival.pool.name > rotation.pool.name
     claim = rotation.reader.claim(rival.pool.anchor) if later and rival.pool.anchor else None
     return claim is not None and claim.state in {None, ClaimState.FAILED}
 
 
 def _selection_blocker(selection: Selection) -> StartBlocker:
-    """Return the reason to report when no NodeClaim was selected for rotation.
-
-    The reason is that of the first blocked NodeClaim in rotation order, or ``NoCandidate`` if none is
-    blocked. The result's ``until`` is the earliest time at which the block on any NodeClaim ends.
-    """
+    """Return the reason to report when no NodeClaim was selected for rotation."""
     if not selection.blocked:
         return StartBlocker(Reason.NO_CANDIDATE)
+    # Report the first blocked NodeClaim in rotation order, and the earliest time at which any block ends.
     claim, blocker = selection.blocked[0]
     until = min((other.until for _, other in selection.blocked if other.until), default=None)
     return replace(blocker, until=until, detail=f"NodeClaim {claim.name}: {blocker.detail}")
@@ -213,11 +205,9 @@ def _skipped_node_lines(selection: Selection) -> tuple[LogLine, ...]:
 
 
 def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, ...]:
-    """Return a warning Event for each NodeClaim that cannot be rotated until the user fixes something.
-
-    Such a NodeClaim will expire unless the user acts. The Event is emitted once a day for each NodeClaim
-    and reason.
-    """
+    """Return a warning Event for each NodeClaim that cannot be rotated until the user fixes something."""
+    # Such a NodeClaim will expire unless the user acts. The date in the Event's name makes the Event appear
+    # once a day for each NodeClaim and reason.
     day = view.now.date().isoformat()
     return tuple(
         claim_event(
@@ -233,18 +223,17 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
 
 
 def _awaited_annotation(view: View, selection: Selection) -> str | None:
-    """Return the value of the ``awaited`` annotation, which asks other NodePools to let a node go first.
+    """Return the annotation value that asks other NodePools to let a waiting node be rotated first.
 
-    A node has to wait while another NodePool rotates a node with Pods of the same workload. The value lists
-    the waiting node's expiry time and workloads.
-
-    Return None if no node waits for another NodePool, or if the waiting node never expires. Also return
-    None if the waiting node fails the capacity checks, because other NodePools should yield only to a node
-    that could then be rotated.
+    A node waits while another NodePool is moving Pods of the same workload. Return None if no node needs
+    this priority.
     """
     if selection.awaited is None or view.governed is None:
         return None
     claim, workloads = selection.awaited
+    # Other NodePools should yield only to a node that could then be rotated, so the node must pass the
+    # capacity checks. The value lists the node's expiry time and workloads, and is None if the node never
+    # expires.
     return (
         None
         if _capacity_blocker(view, view.governed, claim)
@@ -253,12 +242,12 @@ def _awaited_annotation(view: View, selection: Selection) -> str | None:
 
 
 def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
-    """Return the Event that warns that a deleted node or its Pods still have no ready replacement.
+    """Return the warning Event for a deleted node whose replacement node or Pods are not ready in time.
 
-    The warning applies once the wait exceeds the policy's ``readyTimeout``. The Event is emitted once a day
-    for each such rotation.
+    The time limit is the policy's ``readyTimeout``.
     """
     pool, day = view.pool, view.now.date().isoformat()
+    # The name makes the Event appear once a day for each such rotation.
     name = event_name(pool.uid, blocker.reason, str(pool.last_rotation_at), day)
     note = (
         f"{blocker.detail}, for longer than readyTimeout; no further node goes without a successor"

@@ -1,6 +1,6 @@
 """The steps that wait for the new node to be ready, up to the decision to delete the old node.
 
-They apply to a surge, which is a rotation that provisions the new node (the successor) first.
+These steps apply only to rotations that provision the new node (the successor) first.
 """
 
 from __future__ import annotations
@@ -48,14 +48,12 @@ from hooks.rotation.successor.node_fit import AvoidReason
 
 
 def await_successor(rotation: GovernedRotation) -> Decision:
-    """Protect and cordon the old node, create or keep the placeholder Pod, and wait for a successor node.
-
-    Every sync also restores missing annotations on the NodeClaim, such as ``state: pending``. If the policy
-    has ``cordon: WhenReady``, the cordon is delayed until the successor node is ready.
-    """
+    """Protect and cordon the old node, create or keep the placeholder Pod, and wait for a successor node."""
     claim, now, view = rotation.claim, rotation.now, rotation.view
     started_at = rotation.started_at or now
     rejection = reject_unsuitable_successor(rotation)
+    # Every sync restores missing annotations on the NodeClaim, such as `state: pending`. If the policy has
+    # `cordon: WhenReady`, the cordon is delayed until the successor node is ready.
     writes = _update_claim(rotation, has_host=rejection is None) + _protect_old_node(rotation)
     writes += protect_successor(rotation) if rejection is None else (rejection,)
     placeholder = desired_placeholder(rotation, settled=not writes and not view.strays.writes)
@@ -96,14 +94,12 @@ def await_successor(rotation: GovernedRotation) -> Decision:
 
 
 def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
-    """Return the write that protects the old node from disruption and keeps the placeholder Pod off it.
-
-    Normally the node is cordoned at once. If the policy has ``cordon: WhenReady``, the node first gets only
-    the ``avoid`` label, which placeholder Pods stay away from. It is cordoned once the new node is ready.
-    """
+    """Return the write that protects the old node from disruption and keeps the placeholder Pod off it."""
     claim = rotation.claim
     if rotation.policy.cordon_at_once:
         return protect(rotation, claim.node_name, cordon=True)
+    # With `cordon: WhenReady`, the node first gets only the `avoid` label, which placeholder Pods stay away
+    # from. The node is cordoned once the new node is ready.
     ready = (
         rotation.placeholder_is_running
         and not rotation.view.frozen
@@ -116,7 +112,7 @@ def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
 def decide_to_delete(rotation: GovernedRotation) -> Decision:
     """Record on the NodePool that the old NodeClaim will be deleted, because the successor node is ready.
 
-    A later sync deletes the NodeClaim, once its request shows that this decision has been persisted.
+    A later sync performs the deletion.
     """
     started_at = rotation.started_at
     change = record_successor(rotation)
@@ -132,6 +128,7 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         Reason.SURGE_READY,
         claim=rotation.claim.name,
         writes=((rotation.patch(change),) if change else ()) + protect_successor(rotation),
+        # The NodeClaim is deleted only once a sync request shows that this decision has been persisted.
         annotations=record_delete_decision(rotation.pool, started_at, rotation.now) | reserved,
         placeholder=rotation.view.kept_placeholder,
         reports=lines,
@@ -140,33 +137,27 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
 
 
 def wait_again(rotation: GovernedRotation) -> Decision:
-    """Cancel the decision to delete the old NodeClaim, because its conditions are no longer met.
+    """Cancel the planned deletion of the old NodeClaim, and go back to waiting for the new node.
 
-    For example, the new node is no longer ready, or the user has paused rotations. The rotation goes back
-    to waiting for its new node, provided that the old NodeClaim is still ``pending`` on the API server.
+    This happens, for example, when the new node is no longer ready or the user has paused rotations.
     """
     return _cancel_delete_decision(rotation, Step.WAIT_AGAIN, _cancel_reason(rotation))
 
 
 def begin_again(rotation: GovernedRotation) -> Decision:
-    """Cancel the decision to delete the old NodeClaim, because its ``state`` annotation was removed.
-
-    A surge is a rotation that provisions the new node first. If the RotationPolicy stops applying to the
-    NodePool, a rollback removes the annotation from the old NodeClaim. If the policy applies again before
-    that rollback is complete, the NodePool still records the decision to delete. This step removes that
-    record, so that the rotation starts over.
-    """
+    """Cancel the planned deletion and start over, because the old NodeClaim lost its ``state`` annotation."""
+    # If the RotationPolicy stops applying to the NodePool, a rollback removes the annotation from the old
+    # NodeClaim. If the policy applies again before that rollback is complete, the NodePool still records
+    # the decision to delete. Removing that record makes the rotation start over.
     return _cancel_delete_decision(rotation, Step.BEGIN_AGAIN, Reason.RETRYING)
 
 
 def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reason) -> Decision:
-    """Cancel the planned deletion of the old NodeClaim by removing its record from the NodePool.
-
-    The returned decision changes nothing if the API server shows that the old NodeClaim is gone or is being
-    deleted, or that its ``state`` annotation differs from the sync request.
-    """
+    """Return the decision that cancels the planned deletion of the old NodeClaim."""
     claim = rotation.claim
     current = rotation.reader.claim(claim.name)
+    # Change nothing if the API server shows that the old NodeClaim is gone or is being deleted, or that its
+    # `state` annotation differs from the sync request.
     if current is None or (current.uid, current.state, current.deleting) != (
         claim.uid,
         claim.state,
@@ -194,9 +185,7 @@ def _cancel_reason(rotation: GovernedRotation) -> Reason:
 def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...]:
     """Return the patch that updates the old NodeClaim's annotations while the rotation waits for a new node.
 
-    The result is empty if the annotations are up to date. ``has_host`` is False if the intended new node
-    has just been rejected as unsuitable. The ``surge-claim`` annotation, which names that node's NodeClaim,
-    is then removed.
+    The result is empty if the annotations are up to date.
     """
     claim = rotation.claim
     # A freeze delays the attempt only if there is no placeholder Pod. Karpenter provisions a node for an
@@ -207,6 +196,7 @@ def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write,
     if rotation.started_at is None:
         changes[names.STARTED_AT] = format_timestamp(rotation.now)
     if not has_host:
+        # The intended new node has just been rejected as unsuitable, so remove the name of its NodeClaim.
         changes |= {names.SURGE_CLAIM: None} if claim.surge_claim else {}
     elif claim.state is not None:
         # An attempt that inherits a placeholder Pod records its successor one sync after reporting its
@@ -236,15 +226,15 @@ def candidate_selected_line(
 def _report_start(
     rotation: GovernedRotation, at: datetime
 ) -> tuple[tuple[EmitEvent, ...], tuple[LogLine, ...]]:
-    """Return the Event and the log line that report the start of the attempt, or two empty tuples.
+    """Return the Event and the log line that report that a rotation attempt started at the time ``at``.
 
-    ``at`` is the start time. An earlier sync may have crashed before it emitted the Event, so later syncs
-    return the Event again. They stop once the new node is recorded on the old NodeClaim, or once
-    ``EVENT_REPEAT_PERIOD`` has passed.
+    Both tuples are empty if the start no longer needs to be reported.
     """
     claim = rotation.claim
     started_earlier = rotation.started_at is None and rotation.view.pod is not None
     under_way = claim.state is not None and (claim.surge_claim is not None or started_earlier)
+    # An earlier sync may have crashed before it emitted the Event, so later syncs return the Event again.
+    # They stop once the new node is recorded on the old NodeClaim, or after EVENT_REPEAT_PERIOD.
     if under_way or rotation.now - at > EVENT_REPEAT_PERIOD:
         return (), ()
     start_event = started_event(rotation.view, claim, at)
