@@ -1,16 +1,10 @@
-"""Finds the Pods that block the drain of a node, and describes what blocks each of them.
+"""Finds the Pods that block the drain of a node, and describes what blocks each Pod.
 
-The module answers two questions:
+- :func:`describe_blocking_pods` explains why a drain in progress is stuck.
+- :func:`why_drain_cannot_finish` predicts whether a drain would be stuck forever. noderotation does not
+  begin such a drain, because the deletion of a NodeClaim cannot be undone.
 
-- What blocks a drain right now? :mod:`hooks.rotation.reports.stuck_drain` reads the Pods and
-  PodDisruptionBudgets (PDBs), and reports what :func:`describe_blocking_pods` and
-  :func:`termination_progress` return.
-- Could a drain never finish? The start checks and the checks before the delete ask
-  :func:`why_drain_cannot_finish`. noderotation does not begin such a drain, because the deletion of a
-  NodeClaim cannot be undone.
-
-The rules follow the eviction API (which PDBs apply to a Pod) and Karpenter (which Pods a drain waits
-for).
+The rules follow those of Karpenter and of the Kubernetes eviction API.
 """
 
 from __future__ import annotations
@@ -41,11 +35,9 @@ _TRUE: Final = "True"
 def describe_blocking_pods(
     pods: Iterable[Pod], budgets: Iterable[Budget], now: datetime
 ) -> tuple[str, ...]:
-    """Return a description of each Pod that blocks the drain now, sorted by namespace and name.
+    """Return one description for each Pod that blocks the drain now, with the Pod's name and the cause.
 
-    ``pods`` are the Pods on the draining Node. A Pod blocks the drain if a PodDisruptionBudget or the
-    ``do-not-disrupt`` annotation prevents its eviction. A Pod that is stuck in Terminating is also listed,
-    during the first minute after its grace period ends.
+    ``pods`` are the Pods on the draining Node. The result is sorted by namespace and name.
     """
     all_budgets = tuple(budgets)
     checked = ((pod, _blockers_of_pod(pod, all_budgets, now)) for pod in pods_to_drain(pods))
@@ -99,11 +91,9 @@ def _format_stage(status: str, reason: str) -> str:
 
 
 def pods_to_drain(pods: Iterable[Pod]) -> list[Pod]:
-    """Return the Pods that a drain waits for, sorted by namespace and name.
-
-    A drain does not wait for finished Pods, mirror Pods, or Pods that tolerate Karpenter's disruption
-    taint.
-    """
+    """Return the Pods that Karpenter waits for when it drains a node, sorted by namespace and name."""
+    # A drain does not wait for finished Pods, mirror Pods, or Pods that tolerate Karpenter's disruption
+    # taint.
     remaining = (
         pod
         for pod in pods
@@ -127,21 +117,18 @@ def _blockers_of_pod(pod: Pod, budgets: Iterable[Budget], now: datetime) -> tupl
 
 
 def _termination_blocker(pod: Pod, now: datetime) -> str:
-    """Return a message if the terminating Pod's grace period ended within the last minute, or else "".
-
-    After that minute Karpenter stops waiting for the Pod, so the Pod no longer blocks the drain.
-    """
+    """Return a message if the Pod is stuck in Terminating and still blocks the drain, or else ""."""
+    # The Pod is reported only in the first minute after its grace period ends. After that minute, Karpenter
+    # stops waiting for the Pod.
     if not isinstance(pod.ends_by, datetime) or not ZERO < now - pod.ends_by <= _WAIT_AFTER_GRACE:
         return ""
     return f"terminating, its grace ended at {format_timestamp(pod.ends_by)}"
 
 
 def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
-    """Return a description of the Pod's ``do-not-disrupt`` annotation if it blocks eviction at ``now``.
-
-    The annotation's value is "true", or a duration that counts from the Pod's start. Return "" if the
-    annotation is missing, invalid or expired.
-    """
+    """Return a message if the Pod's ``do-not-disrupt`` annotation blocks eviction at ``now``, or else ""."""
+    # The value is "true", or a duration that counts from the Pod's start. A missing, invalid or expired
+    # annotation does not block.
     text = pod.do_not_disrupt or ""
     if text == names.TRUE:
         return names.DO_NOT_DISRUPT
@@ -180,13 +167,12 @@ def _refuses_eviction(budget: Budget, pod: Pod) -> bool:
 def why_drain_cannot_finish(
     reader: Reader, claim: Claim, *, before_cordon: bool = False
 ) -> str | None:
-    """Return a message that explains why a drain of the NodeClaim's Node could never finish, or else None.
+    """Return why a drain of the NodeClaim's Node could never finish, or None if the drain can finish.
 
-    A NodeClaim with a ``terminationGracePeriod`` always yields None, because that period ends every
-    drain. Otherwise the Pods and PodDisruptionBudgets (PDBs) are read from the API server. With
-    ``before_cordon``, PDBs that may stop blocking once the Node is cordoned are ignored (see
-    :func:`pdbs_after_cordon`).
+    If ``before_cordon`` is True, ignore PodDisruptionBudgets that are expected to stop blocking once the
+    Node is cordoned.
     """
+    # A terminationGracePeriod ends every drain, so the Pods and PDBs need not be read.
     if claim.termination_grace_period is not None:
         return None
     pods = reader.pods_on(claim.node_name)
@@ -201,12 +187,14 @@ def why_drain_cannot_finish(
 
 
 def pdbs_after_cordon(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
-    """Return the PodDisruptionBudgets (PDBs) that are expected to still matter once a Node is cordoned.
+    """Return the PodDisruptionBudgets, except those expected to stop blocking once a Node is cordoned.
 
-    ``pods`` are the Pods on that Node. Some PDBs never allow an eviction and select only the Pod that has a
-    special role, such as a database's primary. Such a PDB is left out if its Pod is in ``pods``, because
-    the database's operator moves the role to another Pod when the Node is cordoned.
+    ``pods`` are the Pods on that Node. For example, the budget of a database's primary Pod stops blocking
+    if the cordon triggers a failover.
     """
+    # Some PDBs never allow an eviction and select only the Pod that has a special role, such as a
+    # database's primary. Such a PDB is left out if its Pod is on this Node, because the database's operator
+    # moves the role to another Pod when the Node is cordoned.
     return [
         budget
         for budget in reader.budgets()
@@ -215,18 +203,18 @@ def pdbs_after_cordon(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
 
 
 def _is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
-    """Return whether the PodDisruptionBudget seems to protect a role of ``pod``, such as a database primary.
+    """Return whether the PodDisruptionBudget selects only ``pod`` out of several Pods of one controller.
 
-    That is assumed if the PDB selects only this Pod, although the Pod's controller has other Pods. Return
-    False for a Pod of a ReplicaSet, for a Pod without a controller, and if the namespace has too many Pods
-    to list.
+    Such a budget usually protects a Pod with a special role, such as a database's primary.
     """
     alone = budget.expected == 1 and pdb_selects_pod(budget, pod)
+    # A Pod of a ReplicaSet, or a Pod without a controller, is assumed to have no special role.
     if not alone or pod.controller_kind in {"", "ReplicaSet"}:
         return False
     try:
         others = reader.pods_in(pod.namespace)
     except ListTooLongError:
+        # The namespace has too many Pods to list, so assume that the Pod has no special role.
         return False
     return any(
         (other.controller_kind, other.controller_name) == (pod.controller_kind, pod.controller_name)
@@ -241,11 +229,10 @@ def describe_unevictable_pods(
     is_rolled: Callable[[str, str], bool],
     expiry: datetime | None = None,
 ) -> list[str]:
-    """Return a description of each Pod that a drain could not evict, ever or before the node expires.
+    """Return a description of each Pod that would block a drain forever, or until the node's ``expiry``.
 
-    ``expiry`` is the time at which the node expires. ``is_rolled(namespace, deployment)`` returns whether
-    noderotation's eviction webhook would restart that Deployment instead of evicting its only Pod. A
-    PodDisruptionBudget cannot block such a restart.
+    ``is_rolled(namespace, deployment)`` returns whether noderotation would move the Deployment's only Pod
+    with a rolling restart, which needs no eviction.
     """
     to_evict = (pod for pod in pods_to_drain(pods) if not pod.deleting and pod.surge_for is None)
     checked = (
@@ -256,12 +243,10 @@ def describe_unevictable_pods(
 
 
 def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:
-    """Return a message if the Pod's ``do-not-disrupt`` annotation still blocks eviction at ``expiry``.
-
-    ``expiry`` is the time at which the node expires, and the annotation's value can be a duration. Draining
-    such a node would achieve nothing, and would block the NodePool's other rotations. Return "" if the
-    annotation ends earlier, or if ``expiry`` or the Pod's start time is unknown.
-    """
+    """Return a message if the Pod's ``do-not-disrupt`` annotation lasts until the node expires, else ""."""
+    # The annotation's value can be a duration. If the duration outlasts the node, a drain would achieve
+    # nothing and would block the NodePool's other rotations. Nothing is reported if the node's expiry or
+    # the Pod's start time is unknown.
     blocker = (
         do_not_disrupt_blocker(pod, expiry) if expiry and isinstance(pod.started, datetime) else ""
     )
@@ -293,12 +278,10 @@ def _permanent_blocker(
 
 
 def _may_be_rolled(pod: Pod) -> bool:
-    """Return whether the Pod belongs to a Deployment that the graceful drain webhook could restart.
-
-    Pods of an Argo Rollout do not qualify, although they also belong to a ReplicaSet. Neither do Pods in
-    ``kube-system``, because the webhook is not called for that namespace.
-    """
+    """Return whether the Pod belongs to a Deployment that noderotation's eviction webhook could restart."""
+    # Pods of an Argo Rollout also belong to a ReplicaSet, but have no Deployment to restart.
     in_deployment = (
         pod.controller_kind == "ReplicaSet" and "rollouts-pod-template-hash" not in pod.labels
     )
+    # The webhook is not called for kube-system.
     return in_deployment and pod.namespace != "kube-system"

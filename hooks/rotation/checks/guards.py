@@ -1,17 +1,14 @@
-"""The guards: checks that run on fresh data from the API server just before a dangerous write.
+"""Checks that read the API server again just before a dangerous write, such as deleting a NodeClaim.
 
-Metacontroller's request can be stale, repeated or forged, so the request alone never justifies a write.
-Each guard returns None if the write may proceed, and otherwise the :class:`Reason` for refusing it.
+The checks are needed because Metacontroller's request can be stale, repeated or forged.
 
-- :func:`delete_guard` runs before the NodeClaim being rotated is deleted.
+- :func:`delete_guard` runs before the old NodeClaim is deleted.
 - :func:`claim_guard` runs before a NodeClaim is patched.
 - :func:`create_guard` runs before a placeholder Pod is created.
 
-Most new checks before the delete belong in :func:`hooks.rotation.checks.pre_delete.find_delete_objection`,
-which :func:`delete_guard` calls; that module's docstring lists the steps. Add a check here only if it is
-about the state of the rotation itself (``_anchor_refusal``, ``_claim_refusal``, ``_readiness_refusal``), or
-about whether the successor node is up (:func:`surge_ready`). In either case, add the new reason to
-:data:`STEP_BACK_REASONS` if the rotation should return to waiting. Any other reason only stops the sync.
+To add a check before the delete, follow the steps in :mod:`hooks.rotation.checks.pre_delete`. Only checks of
+the rotation's recorded state, or of whether the new node is up, belong in this module. Add the check's reason
+to :data:`STEP_BACK_REASONS` if a failure should send the rotation back to waiting.
 """
 
 from __future__ import annotations
@@ -30,6 +27,8 @@ from hooks.rotation.policy.due import fallback_applies
 from hooks.rotation.state.lanes import is_rotating_claim, lane_of
 from hooks.rotation.successor import placeholder
 
+# If `delete_guard` gives one of these reasons, a rotation that provisions the new node first goes back to
+# waiting (the `step-back` step), and any other rotation is withdrawn. Other reasons only stop the sync.
 STEP_BACK_REASONS: Final = frozenset(
     {
         Reason.FROZEN,
@@ -51,29 +50,19 @@ STEP_BACK_REASONS: Final = frozenset(
         Reason.HOST_OF_ANOTHER_POOL,
     }
 )
-"""The refusals of :func:`delete_guard` that make noderotation cancel its decision to delete the NodeClaim.
-
-A surge then returns to waiting (the ``step-back`` step), and a rotation without a successor node is
-withdrawn.
-"""
+"""The reasons for which noderotation cancels its decision to delete the old NodeClaim."""
 
 
 def is_frozen(pool: Pool, now: datetime) -> bool:
-    """Return whether the NodePool's ``freeze`` annotation pauses rotations at ``now``.
-
-    An annotation that cannot be parsed counts as a freeze.
-    """
+    """Return whether the NodePool's ``freeze`` annotation pauses rotations at ``now``."""
     if pool.freeze is None:
         return False
+    # An annotation that cannot be parsed also pauses rotations.
     return isinstance(pool.freeze, Malformed) or now < pool.freeze
 
 
 def is_being_removed(host: Node, claim: Claim | None) -> bool:
-    """Return whether the Node is being removed from the cluster.
-
-    That is the case if the Node or its NodeClaim (``claim``) is being deleted, or if the Node has
-    Karpenter's disruption taint.
-    """
+    """Return whether the Node or its NodeClaim is being deleted, or Karpenter is disrupting the Node."""
     disrupted = any(taint.key == names.DISRUPTED_TAINT for taint in host.taints)
     return host.deleting or disrupted or (claim is not None and claim.deleting)
 
@@ -81,15 +70,11 @@ def is_being_removed(host: Node, claim: Claim | None) -> bool:
 def surge_ready(
     reader: Reader, pool: str, claim: Claim, successor: str | None = None
 ) -> Reason | None:
-    """Return why the new node that replaces ``claim`` is not up yet, or None if it is up.
+    """Return why the new node that replaces ``claim`` is not ready for Pods, or None if the node is ready.
 
-    The new node is the Node on which the placeholder Pod runs. It is up if it belongs to the NodePool, is
-    Ready and schedulable, is not being removed, and is not the old node. The Pod and the Node are read from
-    the API server.
-
-    ``successor`` is the name of the new node's NodeClaim according to the sync request. It is used if the
-    Node has no owner reference to its NodeClaim.
+    ``successor`` is the expected name of the new node's NodeClaim, if known.
     """
+    # The new node is the Node on which the placeholder Pod runs. Both are read from the API server.
     pod = reader.placeholder(placeholder.placeholder_name_for(claim.name))
     if pod is None:
         return Reason.PLACEHOLDER_MISSING
@@ -110,6 +95,7 @@ def _successor_node_refusal(
         return Reason.HOST_OF_ANOTHER_POOL
     if host.owner_claim == claim.name:
         return Reason.PLACEHOLDER_ON_CANDIDATE
+    # `successor` comes from the sync request. It is used if the Node's owner reference finds no NodeClaim.
     owner = read_claim_of_node(reader, host, successor)
     if owner is None or is_being_removed(host, owner):
         return Reason.HOST_LEAVING
@@ -119,30 +105,24 @@ def _successor_node_refusal(
 
 
 def may_delete_without_successor(situation: Situation, claim: Claim) -> bool:
-    """Return whether the NodeClaim may be deleted without first provisioning a successor node.
-
-    The policy must ask for that, through the Recreate strategy or through a forceful fallback for a node
-    that is about to expire. All start checks of the NodePool must pass as well.
-    """
+    """Return whether the old NodeClaim may be deleted now, without waiting for a new node."""
+    # The policy must ask for this: through the Recreate strategy, or through a forceful fallback for a node
+    # that is about to expire.
     wanted = situation.policy.recreate or fallback_applies(situation.policy, claim, situation.now)
+    # Whatever blocks new rotations in the NodePool, such as a closed maintenance window, blocks this too.
     return wanted and pool_blocker(situation) is None
 
 
 def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | None, Claim | None]:
-    """Check against the API server whether the NodeClaim being rotated may be deleted now.
+    """Check whether the old NodeClaim may be deleted now, using fresh data from the API server.
 
-    Return the reason for refusing (None if the delete may proceed), together with the NodeClaim as it was
-    read. The caller uses the NodeClaim's UID and resourceVersion as preconditions of the delete.
-
-    Only the first refusal is returned, so the order of the checks matters:
-
-    1. Refusals that only stop this sync, such as a NodeClaim that is already gone.
-    2. Refusals that cancel the decision to delete (:data:`STEP_BACK_REASONS`).
-    3. A NodePool that lacks the ``active-rotation-state: draining`` annotation. If only that is missing,
-       the ``resume-delete`` step restores the annotation.
+    Return ``(None, NodeClaim)`` if the deletion is allowed. Otherwise return ``(reason, NodeClaim or
+    None)``.
     """
     reader = CachingReader(reader)
     pool = lane_of(reader.pool(write.pool), write.claim)
+    # The order of the checks matters, because only the first refusal is returned. Refusals that only stop
+    # this sync come first, such as a NodeClaim that is already gone.
     refusal = _anchor_refusal(pool, write)
     if refusal is not None or pool is None:
         return refusal, None
@@ -150,6 +130,8 @@ def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | No
     refusal = _claim_refusal(claim, write.uid)
     if refusal is not None or claim is None:
         return refusal, None
+    # Refusals that cancel the decision to delete (STEP_BACK_REASONS) come next. The caller uses the
+    # returned NodeClaim's UID and resourceVersion as preconditions of the delete.
     return _readiness_refusal(reader, write, pool, claim), claim
 
 
@@ -188,16 +170,18 @@ def _readiness_refusal(
     found = find_delete_objection(reader, write, pool, claim)
     if found is not None:
         return found.reason
+    # The `active-rotation-state: draining` annotation is checked last. If only that annotation is missing,
+    # the `resume-delete` step restores it.
     return None if pool.delete_decided else Reason.DECISION_MISSING
 
 
 def claim_guard(
     guard: ClaimGuard, name: str, uid: str, pool: Pool | None, claim: Claim | None
 ) -> Reason | None:
-    """Return why a patch of the NodeClaim must not be sent, or None if it may be sent.
+    """Return why a planned patch of the NodeClaim is out of date, or None if the patch is safe to send.
 
-    ``guard`` is the state from which the patch was computed. ``pool`` and ``claim`` were just read from
-    the API server (None if not found), and must still match that state.
+    ``guard`` is the state that the patch expects. ``pool`` and ``claim`` are the current objects from the
+    API server, or None if not found.
     """
     pool = lane_of(pool, name)
     if pool is None:
@@ -214,14 +198,14 @@ def claim_guard(
 
 
 def create_guard(pool: Pool | None, claim: Claim | None, name: str, uid: str) -> Reason | None:
-    """Return why a placeholder Pod must not be created for the NodeClaim ``name``, or None if it may be.
+    """Return why no placeholder Pod is allowed for the NodeClaim ``name``, or None if one is allowed.
 
-    ``pool`` and ``claim`` were just read from the API server (None if not found). The NodePool's
-    ``active-rotation`` annotation must name the NodeClaim, and neither object may be terminating.
+    ``pool`` and ``claim`` are the current objects from the API server, or None if not found.
     """
     pool = lane_of(pool, name)
     if pool is None or pool.deleting:
         return Reason.POOL_GONE
+    # The NodePool's `active-rotation` annotation must name the NodeClaim.
     if not is_rotating_claim(pool, name, uid):
         return Reason.ANCHOR_ELSEWHERE
     if claim is None or claim.uid != uid:

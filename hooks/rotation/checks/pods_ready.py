@@ -1,7 +1,7 @@
-"""Start checks that wait until the previous rotation's node and Pods have been replaced.
+"""Checks that delay a rotation until the previous rotation's node and Pods have been replaced.
 
-The Recreate strategy and the forceful fallback delete a node without provisioning a successor node
-first. Such a rotation starts only after the cluster has recovered from the previous one.
+The checks apply to rotations that delete the old node without waiting for a new one. Such a rotation starts
+only after the cluster has recovered from the previous rotation.
 """
 
 from __future__ import annotations
@@ -21,21 +21,16 @@ from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.workloads import reserved_until, workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
+# A Pod that disappeared with its node is recreated only after the garbage collector has noticed.
 _POD_RECREATION_DELAY: Final = timedelta(minutes=2)
-"""How long after the end of a rotation a newly created Pod still counts as a replacement.
-
-A Pod that disappeared with its node is recreated only after the garbage collector has noticed.
-"""
+"""How long after a rotation ends a new Pod still counts as the replacement of a Pod from the old node."""
 _MAX_NODES_TO_READ: Final = 10
-"""The maximum number of new nodes whose Pods are checked for readiness.
-
-The nodes created closest to the end of the rotation are chosen.
-"""
+"""The maximum number of new nodes whose Pods are checked for readiness."""
 
 
 @dataclass(frozen=True, slots=True)
 class PendingReplacement:
-    """A node or Pod that is not ready yet, and that delays the next rotation until it is.
+    """A replacement node or Pod that is not ready yet, and that the next rotation waits for.
 
     ``what`` describes the problem to the user, and ``since`` is when the wait began.
     """
@@ -45,10 +40,9 @@ class PendingReplacement:
 
 
 def replacement_blocker(obs: Observation, policy: Policy, reader: Reader) -> StartBlocker | None:
-    """Return a reason to wait if the nodes or Pods that the NodePool last rotated are not replaced yet.
+    """Return a reason to wait until the NodePool's last rotated nodes and their Pods have been replaced.
 
-    Also return a reason while the NodePool has a concurrent rotation that deletes its node before a new
-    node exists. Return None if everything has been replaced, or if there was no rotation.
+    Return None if there is nothing to wait for.
     """
     lanes = lanes_of(obs.pool)
     return _to_start_blocker(
@@ -61,11 +55,12 @@ def replacement_blocker(obs: Observation, policy: Policy, reader: Reader) -> Sta
 def unscheduled_pod_blocker(
     policy: Policy, reader: Reader, workloads: frozenset[str], now: datetime
 ) -> StartBlocker | None:
-    """Return a reason to wait if one of ``workloads`` has an unscheduled Pod, or None otherwise.
+    """Return a reason to delay the rotation if one of ``workloads`` has an unscheduled Pod, else None.
 
-    This applies only to the Recreate strategy, which deletes a node before a new node exists. Such a
-    workload must not lose another Pod, whatever made the first one unschedulable.
+    Only policies with the Recreate strategy, which deletes the old node first, are delayed.
     """
+    # Recreate deletes a node before a new node exists. A workload with an unscheduled Pod must not lose
+    # another Pod, whatever made the first Pod unschedulable.
     pods = _pending_pods(reader, workloads) if policy.recreate else ()
     missing = (
         PendingReplacement(f"Pod {p.key} has no node", _created_at(p, now))
@@ -78,16 +73,15 @@ def unscheduled_pod_blocker(
 def should_verify_replacement(pool: Pool, policy: Policy, now: datetime) -> bool:
     """Return whether it is time to verify that the last rotation's node and Pods have been replaced.
 
-    This applies only to the Recreate strategy, which deletes a node before a new node exists. It is time
-    once both ``readyTimeout`` and ``cooldownAfter`` have passed since the rotation ended. The NodePool must
-    also still have the ``last-workloads`` annotation, which lists the workloads that were moved.
-
-    The caller verifies even if no other node needs rotating. It then either emits a warning or removes the
-    annotation, so that later problems of those workloads are not blamed on the rotation.
+    Only policies with the Recreate strategy need this verification.
     """
     ended = pool.last_rotation_at
+    # The `last-workloads` annotation lists the workloads that were moved. The caller verifies them even if
+    # no other node needs rotating. The caller then emits a warning or removes the annotation, so that later
+    # problems of those workloads are not blamed on the rotation.
     if not policy.recreate or not pool.last_workloads or not isinstance(ended, datetime):
         return False
+    # Both `readyTimeout` and `cooldownAfter` must have passed since the rotation ended.
     return is_overdue(policy, ended, now) and reserved_until(pool, policy, now) is None
 
 
@@ -104,6 +98,7 @@ def _to_start_blocker(
 def _missing_in_lane(
     obs: Observation, pool: Pool, policy: Policy, reader: Reader
 ) -> Iterator[PendingReplacement]:
+    # Also wait for a concurrent rotation that deletes its old node before a new node exists.
     if pool.anchor is not None and pool.mode is not Mode.SURGE:
         yield PendingReplacement(
             f"NodeClaim {pool.anchor} goes without a successor already", obs.now
@@ -148,14 +143,13 @@ def _missing_in_lane(
 def _unready_pods(
     reader: Reader, workloads: frozenset[str], new_claims: list[Claim], ended: datetime
 ) -> list[Pod]:
-    """Return the Pods of ``workloads`` that are Running on one of the new nodes but are not Ready.
-
-    A Pod that crashes on a new node is not Pending, so the list of Pending Pods does not include it.
-    """
+    """Return the Pods of ``workloads`` that are Running on one of the new nodes but are not Ready."""
+    # Read only the nodes that were created closest to the end of the rotation.
     nearest = sorted(new_claims, key=lambda claim: (abs(claim.created - ended), claim.name))[
         :_MAX_NODES_TO_READ
     ]
     pods = (pod for claim in nearest if workloads for pod in reader.pods_on(claim.node_name))
+    # A Pod that crashes on a new node is not Pending, so the list of Pending Pods does not include it.
     return _pods_of_workloads(
         workloads, (pod for pod in pods if pod.phase == "Running" and pod.unready)
     )

@@ -1,18 +1,14 @@
-"""The last checks before a NodeClaim is deleted: can its Pods be evicted, and can they run elsewhere?
+"""Checks that the old node's Pods can be evicted and can run elsewhere, before the node is deleted.
 
-:func:`find_delete_objection` runs the checks on fresh data from the API server. It is called while a surge
-waits, and again by :func:`hooks.rotation.checks.guards.delete_guard` just before the delete.
+:func:`find_delete_objection` runs the checks while a rotation waits, and again just before the deletion.
 
-To add a check before the delete:
+To add a check:
 
 1. Add a :class:`Reason` in :mod:`hooks.rotation.model.reasons`, and describe it in ``docs/runbook.md``.
-2. Return an :class:`Objection` with that reason from :func:`find_delete_objection`. A check of the successor
-   node belongs in ``_check_successor_node``. Put cheap checks before those that list objects.
-3. Add the reason to :data:`hooks.rotation.checks.guards.STEP_BACK_REASONS`, so that the rotation returns to
-   waiting if the check fails at the last moment.
-
-:mod:`hooks.rotation.checks.guards` checks whether the successor node is up at all.
-:mod:`hooks.rotation.successor.node_fit` has the scheduler's rules for whether a Pod fits on a Node.
+2. Return an :class:`Objection` with that reason from :func:`find_delete_objection`. A check of the new node
+   belongs in ``_check_successor_node``. Put cheap checks before those that list objects.
+3. Add the reason to :data:`hooks.rotation.checks.guards.STEP_BACK_REASONS`, so that the rotation goes back to
+   waiting if the check fails just before the deletion.
 """
 
 from __future__ import annotations
@@ -42,29 +38,24 @@ from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 @dataclass(frozen=True, slots=True)
 class Objection:
-    """A reason why the NodeClaim being rotated must not be deleted yet.
+    """A reason why the old NodeClaim must not be deleted yet.
 
-    ``detail`` explains the reason to the user. ``cause`` is set if the problem lies with the chosen
-    successor node, so that a different node might solve it.
+    ``detail`` explains the reason to the user. ``cause`` is set if choosing a different new node might
+    solve the problem.
     """
 
     reason: Reason
     detail: str
     cause: AvoidReason | None = None
     awaits_handover: bool = False
-    """Whether the only obstacle is a PodDisruptionBudget that protects a role, such as a database's primary.
-
-    Cordoning the old node may make the database's operator move that role to another Pod.
-    """
+    """Whether cordoning the old node might solve the problem, for example through a database failover."""
 
 
 def find_delete_objection(
     reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim
 ) -> Objection | None:
-    """Return the first reason not to delete the old NodeClaim ``claim`` now, or None if all checks pass.
-
-    Call this function once the new node is up, or if the rotation does not wait for a new node.
-    """
+    """Return the first reason not to delete the old NodeClaim ``claim`` now, or None if all checks pass."""
+    # The caller has checked that the new node is up (`guards.surge_ready`), if the rotation waits for one.
     node = reader.node(claim.node_name)
     if node is not None and node.opted_out:
         return Objection(
@@ -85,6 +76,8 @@ def find_delete_objection(
     if reservation is not None:
         return Objection(Reason.WORKLOAD_BUSY, reservation.message)
     fit_objection = None if host is None else _check_pods_fit(reader, pool, claim, host)
+    # A remaining `drain_problem` is a PDB that protects a role, such as a database's primary. Cordoning the
+    # old node may make the database's operator move that role to another Pod.
     if fit_objection is None and drain_problem is not None:
         return Objection(Reason.DRAIN_CANNOT_END, drain_problem, awaits_handover=True)
     return fit_objection
@@ -97,13 +90,13 @@ def blocking_reservation(
     policies: tuple[Policy | InvalidPolicy, ...],
     now: datetime,
 ) -> WorkloadReservation | None:
-    """Return another rotation that blocks the drain of ``claim`` because of a shared workload, or None.
+    """Return a record of another rotation that must finish before ``claim`` is drained, or None.
 
-    Two rotations must not evict Pods of one workload at the same time. Another rotation blocks if it is
-    evicting Pods of a workload on this Node, is about to, or has just done so. The result is that
-    rotation's :class:`WorkloadReservation`, which lists its workloads.
+    Two rotations are not allowed to evict Pods of the same workload at the same time.
     """
     reservations = reservations_of_others(reader, pool, policies, now)
+    # Another rotation blocks if it is evicting Pods of a workload on this Node, is about to evict them, or
+    # has just evicted them.
     blocking = [reservation for reservation in reservations if reservation.blocks_deletion_by(pool)]
     return (
         find_overlapping_reservation(blocking, workloads_on(reader, claim.node_name))
@@ -146,6 +139,7 @@ def _first_pod_not_fitting(
         host = Host(node, pods_with_volumes(reader, node.name), reader.volume_limits(node.name))
     else:
         host = Host(node, reader.pods_on(node.name))
+    # `successor.node_fit` has the scheduler's rules for whether a Pod fits on a Node.
     failure = first_fit_failure(pods_to_move, old_node, host)
     if failure is None or failure.cause is AvoidReason.UNPREPARED:
         return failure
@@ -163,12 +157,12 @@ def created_during_attempt(other: Claim, candidate: Claim) -> bool:
 def is_successor_due(
     policy: Policy, pool: Pool, host: Claim, candidate: Claim, now: datetime
 ) -> bool:
-    """Return whether ``host``, the successor node's NodeClaim, is itself due for rotation.
+    """Return whether the new node is itself due for rotation, so that Pods moved there would move again.
 
-    Pods that moved to such a node would soon have to move again. A NodeClaim created since the attempt
-    to rotate ``candidate`` started never counts as due, because otherwise no successor might ever be
-    accepted.
+    ``host`` is the new node's NodeClaim, and ``candidate`` is the old node's NodeClaim.
     """
+    # A NodeClaim created since the attempt started never counts as due. Otherwise no new node might ever be
+    # accepted.
     if created_during_attempt(host, candidate) or host.created == candidate.started_at:
         return False
     return is_due(policy, pool, host, compute_schedule(policy, pool, now), now)
@@ -177,8 +171,7 @@ def is_successor_due(
 def read_claim_of_node(reader: Reader, host: Node, successor: str | None) -> Claim | None:
     """Return the NodeClaim of the Node ``host`` from the API server, or None if none is found.
 
-    The NodeClaim is looked up by the Node's owner reference. ``successor`` is the NodeClaim name that the
-    caller expects. It is tried if the first lookup fails, and accepted if its status names this Node.
+    ``successor`` is a NodeClaim name to try if the Node's owner reference leads to no NodeClaim.
     """
     owner = reader.claim(host.owner_claim) if host.owner_claim else None
     if owner is not None or successor is None:

@@ -1,11 +1,11 @@
-"""The start checks: the one ordered list that decides whether a rotation may start.
+"""The checks that decide whether a rotation may start, in one ordered list: :data:`START_CHECKS`.
 
-A new rotation, the retry of a failed attempt and the forecast all run :data:`START_CHECKS`. To add a
-rule, write a function that returns a :class:`StartBlocker` or None, and add the function to that list.
-The class of an entry says what the check can read, and what happens when the check blocks.
+Each check returns a blocker (a :class:`StartBlocker`, the reason not to start), or None if the check passes.
+The list applies to new rotations, to retries and to the forecast command. The checks for a rotation that has
+already started are in :mod:`hooks.rotation.checks.pre_delete`.
 
-These checks do not stop a surge that has started. The checks before the delete are in
-:mod:`hooks.rotation.checks.pre_delete`.
+To add a check, write such a function and add it to the list. Wrap the function in the class for what it
+examines, such as :class:`PoolCheck` or :class:`NodeCheck`.
 """
 
 from __future__ import annotations
@@ -76,11 +76,11 @@ from hooks.rotation.successor.template_checks import find_template_problem, find
 class Situation:
     """The input of the checks that decide whether a NodePool may start a rotation at the time ``now``.
 
-    ``pool`` shows the state of one lane (one of the NodePool's concurrent rotations). ``still_drains``
-    names a NodeClaim that noderotation deleted and that Karpenter is still draining.
+    ``still_drains`` is the name of a deleted NodeClaim that Karpenter is still draining, or None.
     """
 
     now: datetime
+    # The NodePool, with the annotations of only one of its concurrent rotations.
     pool: Pool
     policy: Policy
     suspended: bool
@@ -98,10 +98,9 @@ class Situation:
 
 
 class Reservations:
-    """A cache of the workloads that other rotations are moving or have just moved.
+    """A cache, for one sync, of the workloads whose Pods other rotations are moving or have just moved.
 
-    A node with Pods of such a workload has to wait. The workloads are looked up once and reused for all
-    NodeClaims that a sync considers.
+    A node that runs Pods of such a workload has to wait before it is rotated.
     """
 
     def __init__(self, obs: Observation, reader: Reader) -> None:
@@ -126,18 +125,16 @@ class Reservations:
 
 @dataclass(frozen=True)
 class Candidate:
-    """A NodeClaim that is considered for rotation, as the input of the checks that read the cluster.
-
-    ``mode`` is how the node would be replaced. ``known_workloads`` are the workloads with Pods on the Node,
-    if the caller has read them already.
-    """
+    """A NodeClaim that is considered for rotation, with access to its Node, Pods and workloads."""
 
     obs: Observation
     situation: Situation
     reader: Reader
     reservations: Reservations
     claim: Claim
+    # How the node would be replaced.
     mode: Mode
+    # The workloads with Pods on the Node, if the caller has read them already.
     known_workloads: frozenset[str] | None = None
 
     @lazy
@@ -147,10 +144,8 @@ class Candidate:
 
     @property
     def node(self) -> Node:
-        """The NodeClaim's Node, or an empty Node of that name if it does not exist.
-
-        Checks that run after :func:`node_exists` use this property, so that they need not handle None.
-        """
+        """The NodeClaim's Node, or a Node object with only a name if the Node does not exist."""
+        # Checks that run after `node_exists` use this property, so that they need not handle None.
         return self.found_node or Node(self.claim.node_name)
 
     @lazy
@@ -160,12 +155,13 @@ class Candidate:
 
     @lazy
     def workloads(self) -> frozenset[str]:
-        """The workloads that lose a Pod when the Node is drained, each identified by a short hash.
+        """The IDs of the workloads that have Pods to evict from the Node.
 
-        A workload is a Pod's controller or a PodDisruptionBudget that selects the Pod.
+        A workload is a group of Pods that share a controller or a PodDisruptionBudget.
         """
         if self.known_workloads is not None:
             return self.known_workloads
+        # Each ID is a short hash.
         return workloads_on(self.reader, self.claim.node_name)
 
 
@@ -179,40 +175,35 @@ class _Check(Generic[_Function]):
     run: _Function
 
 
+# A rotation that deletes the old node before a new node exists must pass these checks again immediately
+# before the deletion.
 class PoolCheck(_Check[Callable[[Situation], StartBlocker | None]]):
-    """A start check that examines the NodePool and its policy. If it blocks, no NodeClaim is selected.
-
-    A rotation that deletes the old node before a new node exists must pass these checks again immediately
-    before the deletion.
-    """
+    """A check of the NodePool and its policy. If the check fails, the NodePool starts no rotation."""
 
 
 class ClaimCheck(_Check[Callable[[Situation, Claim], StartBlocker | None]]):
-    """A check of one NodeClaim that makes no API call. If the check blocks, the NodeClaim is skipped."""
+    """A check of one NodeClaim that makes no API call. If the check fails, the NodeClaim is not rotated."""
 
 
+# A failure is cached for a minute, so that the same Node is not read in every sync.
 class NodeCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
-    """A start check that reads a NodeClaim's Node and Pods. If it blocks, the next NodeClaim is tried.
-
-    A blocking result is cached for a minute, so that the same Node is not read in every sync.
-    """
+    """A check of one Node and its Pods. If the check fails, the next node is considered for rotation."""
 
 
+# The result is never cached. These checks run in every sync, even if the Node's list of workloads comes
+# from an earlier sync.
 class WorkloadCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
-    """A start check of whether the workloads on a Node may be disrupted now.
+    """A check of whether the workloads on a Node may be disrupted now.
 
-    If the check blocks, the next NodeClaim is tried. The result is never cached: the check runs in every
-    sync, even if the Node's list of workloads comes from an earlier sync.
+    If the check fails, the next node is considered for rotation.
     """
 
 
+# If such a check fails, no rotation starts and no other NodeClaim is tried. The exception is the reason
+# `NoHeadroom` (the NodePool's limits would be exceeded). A few more NodeClaims are then tried, because a
+# smaller node may fit.
 class CapacityCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
-    """A start check of whether a new node can be provisioned now for the NodeClaim that was selected.
-
-    If the check blocks, no rotation starts and no other NodeClaim is tried. The exception is the reason
-    ``NoHeadroom`` (the NodePool's limits would be exceeded). A few more NodeClaims are then tried, because
-    a smaller node may fit.
-    """
+    """A check of whether a new node can be provisioned now to replace the node selected for rotation."""
 
 
 StartCheck: TypeAlias = PoolCheck | ClaimCheck | NodeCheck | WorkloadCheck | CapacityCheck
@@ -240,10 +231,8 @@ def not_suspended(situation: Situation) -> StartBlocker | None:
 
 
 def not_frozen(situation: Situation) -> StartBlocker | None:
-    """Return a blocker if the user has paused rotations with the NodePool's ``freeze`` annotation, else None.
-
-    The annotation is the time at which the pause ends. An invalid value also blocks.
-    """
+    """Return a blocker while the NodePool's ``freeze`` annotation pauses rotations, else None."""
+    # The user sets the annotation to the time at which the pause ends. An invalid value also blocks.
     freeze = situation.pool.freeze
     if isinstance(freeze, Malformed):
         return StartBlocker(Reason.MALFORMED_STATE, detail=f"freeze is unreadable: {freeze.text!r}")
@@ -269,20 +258,16 @@ def not_excluded(situation: Situation) -> StartBlocker | None:
 
 
 def no_untracked_drain(situation: Situation) -> StartBlocker | None:
-    """Return a blocker while a node that noderotation deleted earlier is still draining, else None.
-
-    A node does not count if its rotation is still recorded on the NodePool as in progress.
-    """
+    """Return a blocker while the old node of a rotation that has ended is still draining, else None."""
+    # `still_drains` leaves out a node whose rotation is still recorded on the NodePool as in progress.
     if situation.still_drains is None:
         return None
     return StartBlocker(Reason.DRAINING, detail=f"{situation.still_drains} still drains")
 
 
 def cooldown_is_over(situation: Situation) -> StartBlocker | None:
-    """Return a blocker until the policy's ``cooldownAfter`` has passed since the last success, else None.
-
-    Each lane (one of the NodePool's concurrent rotations) counts from its own last successful rotation.
-    """
+    """Return a blocker until ``cooldownAfter`` has passed since the last successful rotation, else None."""
+    # Each lane (one of the NodePool's concurrent rotations) counts from its own last successful rotation.
     last, pause = situation.pool.last_rotation_at, situation.policy.cooldown_after
     return _paused(last, pause, situation.now, Reason.COOLING_DOWN, "last-rotation-at")
 
@@ -312,10 +297,10 @@ def pool_is_ready(situation: Situation) -> StartBlocker | None:
 def provisioning_problem(pool: Pool, *, recreate: bool) -> str | None:
     """Return why the NodePool is unlikely to get a new node, or None if no problem is known.
 
-    A NodePool that is not Ready is always a problem. Nodes that fail to register are a problem only with
-    ``recreate``, the strategy that deletes the old node first. A rotation that waits for the new node first
-    may still try, because no Pod is evicted if the node never registers.
+    ``recreate`` is whether the policy uses the Recreate strategy, which deletes the old node first.
     """
+    # Nodes that fail to register are a problem only with Recreate. A rotation that waits for the new node
+    # first may still try, because no Pod is evicted if the node never registers.
     return pool.not_ready or (pool.not_registering if recreate else None)
 
 
@@ -328,8 +313,9 @@ def not_a_dry_run(situation: Situation) -> StartBlocker | None:
 
 # --- Checks of a NodeClaim. ---
 
+# These blockers are built once, because a NodePool can be large.
 _SKIP: Final = {why: StartBlocker(Reason.NO_CANDIDATE, skip=why) for why in SkipReason}
-"""Blockers that only appear as counts in the log. They are built once, because a NodePool can be large."""
+"""One shared result for each reason to skip a NodeClaim. The log only shows a count for each reason."""
 
 
 def not_in_another_lane(situation: Situation, claim: Claim) -> StartBlocker | None:
@@ -338,15 +324,13 @@ def not_in_another_lane(situation: Situation, claim: Claim) -> StartBlocker | No
 
 
 def claim_is_idle(_: Situation, claim: Claim) -> StartBlocker | None:
-    """Return a blocker if the NodeClaim is already being deleted or rotated, else None.
-
-    An invalid ``state`` annotation on the NodeClaim also blocks.
-    """
+    """Return a blocker if the NodeClaim is already being deleted or rotated, else None."""
     state = claim.state
     if claim.deleting or state is ClaimState.EXPIRED:
         return _SKIP[SkipReason.DELETING]
     if state is None or state is ClaimState.FAILED:
         return None
+    # An invalid `state` annotation also blocks.
     return _SKIP[SkipReason.UNREADABLE if isinstance(state, Malformed) else SkipReason.IN_FLIGHT]
 
 
@@ -358,21 +342,17 @@ def claim_is_ready(_: Situation, claim: Claim) -> StartBlocker | None:
 
 
 def claim_is_due(situation: Situation, claim: Claim) -> StartBlocker | None:
-    """Return a blocker if the NodeClaim does not need to be rotated yet, else None.
-
-    A NodeClaim usually needs rotating because of its age. :func:`is_due` lists the other causes.
-    """
+    """Return a blocker if the NodeClaim does not need to be rotated yet, else None."""
+    # A NodeClaim usually needs rotating because of its age. `is_due` lists the other causes.
     due = is_due(situation.policy, situation.pool, claim, situation.schedule, situation.now)
     return None if due else _SKIP[SkipReason.TOO_YOUNG]
 
 
 def backoff_is_over(situation: Situation, claim: Claim) -> StartBlocker | None:
-    """Return a blocker until the retry delay after the NodeClaim's failed attempt has passed, else None.
-
-    An invalid ``failed-at`` annotation blocks the NodeClaim until the user fixes the annotation.
-    """
+    """Return a blocker if the NodeClaim's last rotation attempt failed too recently to retry, else None."""
     if claim.state is not ClaimState.FAILED or claim.failed_at is None:
         return None
+    # An invalid `failed-at` annotation blocks the NodeClaim until the user fixes the annotation.
     if isinstance(claim.failed_at, Malformed):
         return StartBlocker(Reason.BACKING_OFF, skip=SkipReason.IN_BACKOFF)
     until = add_clamped(claim.failed_at, backoff(situation.policy, claim.retry_count))
@@ -440,13 +420,11 @@ def drain_can_end(candidate: Candidate) -> StartBlocker | None:
 
 
 def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker if another rotation is moving Pods of a workload that runs on this Node, else None.
-
-    A finished rotation still blocks until its policy's ``cooldownAfter`` has passed.
-    """
+    """Return a blocker if another rotation is moving Pods of a workload that runs on this Node, else None."""
     wanted, reservations = candidate.workloads, candidate.reservations
     if not wanted:
         return None
+    # A finished rotation still blocks until its policy's `cooldownAfter` has passed.
     other = find_overlapping_reservation(
         reservations.in_pool, wanted
     ) or find_overlapping_reservation(reservations.in_cluster, wanted)
@@ -458,13 +436,11 @@ def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
 
 
 def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker if a node of another NodePool must be rotated before this Node, else None.
-
-    The other node goes first if it expires earlier and is already waiting for its turn to move Pods of a
-    workload that also runs on this Node.
-    """
+    """Return a blocker if a more urgent node of another NodePool must be rotated first, else None."""
     obs, wanted = candidate.obs, candidate.workloads
     others = other_pools(candidate.reader, obs.pool) if wanted else ()
+    # The other node goes first if it expires earlier and is already waiting for its turn to move Pods of a
+    # workload that also runs on this Node.
     ahead = find_pool_with_priority(others, candidate.claim, wanted, obs.now)
     if ahead is None:
         return None
@@ -473,9 +449,9 @@ def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
 
 
 def no_unscheduled_pods(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker if a workload on this Node already has an unscheduled Pod, else None.
+    """Return a blocker if a workload on this Node has an unscheduled Pod, else None.
 
-    This applies only to the Recreate strategy, which deletes a node before a new node exists.
+    Only policies with the Recreate strategy, which deletes the old node first, are blocked.
     """
     situation = candidate.situation
     blocker = unscheduled_pod_blocker(
@@ -488,10 +464,8 @@ def no_unscheduled_pods(candidate: Candidate) -> StartBlocker | None:
 
 
 def pool_can_surge(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker if the rotation needs the new node first but the NodePool is static, else None.
-
-    A static NodePool has ``spec.replicas``, so a pending placeholder Pod cannot make Karpenter add a node.
-    """
+    """Return a blocker if the rotation needs an extra node but the NodePool has a fixed size, else None."""
+    # A static NodePool has `spec.replicas`, so a pending placeholder Pod cannot make Karpenter add a node.
     if candidate.mode is not Mode.SURGE or not candidate.obs.pool.static:
         return None
     detail = "spec.replicas is set: only a fallback, or strategy Recreate, may rotate it"
@@ -499,11 +473,10 @@ def pool_can_surge(candidate: Candidate) -> StartBlocker | None:
 
 
 def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker while another rotation of the NodePool is rolled back after a timeout, else None.
-
-    The rollback has to identify the unused node that it caused Karpenter to provision. A second new node
-    would make that ambiguous. Only rotations that provision the new node first are blocked.
-    """
+    """Return a blocker while a timed-out rotation of the same NodePool is being rolled back, else None."""
+    # The rollback has to identify the unused node that Karpenter provisioned for the failed rotation. A
+    # second new node would make that ambiguous. So only rotations that provision the new node first are
+    # blocked.
     others = other_claims_awaiting_successor(candidate.obs) if candidate.mode is Mode.SURGE else ()
     policy, now = candidate.situation.policy, candidate.obs.now
     if not any(is_overdue(policy, other.started_at, now) for other in others):
@@ -512,22 +485,18 @@ def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
 
 
 def last_replacement_is_ready(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker until the previously rotated node and its Pods have been replaced, else None.
-
-    Only rotations that delete the old node before a new node exists are blocked.
-    """
+    """Return a blocker until the previously rotated node and its Pods have been replaced, else None."""
+    # Only rotations that delete the old node before a new node exists have to wait.
     if candidate.mode is Mode.SURGE:
         return None
     return replacement_blocker(candidate.obs, candidate.situation.policy, candidate.reader)
 
 
 def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker if the new node would exceed the NodePool's ``spec.limits``, else None.
-
-    A forceful fallback is never blocked. It deletes a node that is about to expire anyway, without waiting
-    for a new node.
-    """
+    """Return a blocker if the new node would exceed the NodePool's ``spec.limits``, else None."""
     obs, reader, claim = candidate.obs, candidate.reader, candidate.claim
+    # A forceful fallback is never blocked. It deletes a node that is about to expire anyway, without
+    # waiting for a new node.
     if candidate.mode is Mode.FALLBACK:
         return None
     surge = candidate.mode is Mode.SURGE
@@ -542,11 +511,7 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
 
 
 def _with_pending_successors(obs: Observation, reader: Reader) -> Observation:
-    """Return a copy of ``obs`` whose NodePool usage includes the nodes that other rotations still need.
-
-    The caller compares this usage with ``spec.limits``, so that concurrent rotations do not count on the
-    same free capacity.
-    """
+    """Return a copy of ``obs`` whose NodePool resource usage includes other rotations' future nodes."""
     pool = obs.pool
     claims = (
         reader.claim(claim.name) for claim in other_claims_awaiting_successor(obs) if pool.limits
@@ -556,11 +521,14 @@ def _with_pending_successors(obs: Observation, reader: Reader) -> Observation:
         for claim in claims
         if claim is not None
     )
+    # The caller compares this usage with `spec.limits`, so that concurrent rotations do not count on the
+    # same free capacity.
     return replace(obs, pool=replace(pool, used=sum_resources((pool.used, *successors))))
 
 
 # --- The list. ---
 
+# Keep the entries of one class together. Add each new entry to `forecast.model.start_checks` too.
 START_CHECKS: Final[tuple[StartCheck, ...]] = (
     PoolCheck(no_fatal_finding),
     PoolCheck(not_suspended),
@@ -592,10 +560,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     CapacityCheck(last_replacement_is_ready),
     CapacityCheck(limits_allow_a_new_node),
 )
-"""All checks that a rotation must pass before it starts. The first check that blocks is reported.
-
-Keep the entries of one class together. Add each new entry to :mod:`forecast.model.start_checks` too.
-"""
+"""All checks that a rotation must pass before it starts. The first check that fails is reported."""
 
 POOL_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, PoolCheck))
 CLAIM_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, ClaimCheck))
@@ -607,7 +572,7 @@ CAPACITY_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(che
 def pool_blocker(
     situation: Situation, checks: Iterable[PoolCheck] = POOL_CHECKS
 ) -> StartBlocker | None:
-    """Run the checks of the NodePool, and return the first blocker, or None if all checks pass."""
+    """Return the first reason why the NodePool cannot start a rotation, or None if all ``checks`` pass."""
     for check in checks:
         if (blocker := check.run(situation)) is not None:
             return blocker
@@ -617,7 +582,7 @@ def pool_blocker(
 def claim_blocker(
     situation: Situation, claim: Claim, checks: Iterable[ClaimCheck] = CLAIM_CHECKS
 ) -> StartBlocker | None:
-    """Run the checks of one NodeClaim, and return the first blocker, or None if all checks pass."""
+    """Return the first reason why the NodeClaim cannot be rotated now, or None if all ``checks`` pass."""
     for check in checks:
         if (blocker := check.run(situation, claim)) is not None:
             return blocker
@@ -627,7 +592,7 @@ def claim_blocker(
 def candidate_blocker(
     candidate: Candidate, checks: Iterable[NodeCheck | WorkloadCheck | CapacityCheck]
 ) -> StartBlocker | None:
-    """Run checks that read the cluster, and return the first blocker, or None if all checks pass."""
+    """Return the first reason why the node cannot be rotated now, or None if all ``checks`` pass."""
     for check in checks:
         if (blocker := check.run(candidate)) is not None:
             return blocker
@@ -635,7 +600,7 @@ def candidate_blocker(
 
 
 def start_blocker(candidate: Candidate) -> StartBlocker | None:
-    """Run all start checks for one NodeClaim, and return the first blocker, or None if it may start."""
+    """Return the first reason why the candidate node's rotation cannot start, or None if it can start."""
     return (
         pool_blocker(candidate.situation)
         or claim_blocker(candidate.situation, candidate.claim)
@@ -644,11 +609,12 @@ def start_blocker(candidate: Candidate) -> StartBlocker | None:
 
 
 def still_draining(claims: tuple[Claim, ...], tracked: Container[str] = ()) -> str | None:
-    """Return the name of a NodeClaim that noderotation deleted and that still exists, or None.
+    """Return the name of a NodeClaim that noderotation deleted and Karpenter is still draining, or None.
 
-    ``tracked`` names the NodeClaims to ignore, because other rotations in progress already wait for them.
+    NodeClaims named in ``tracked`` are ignored.
     """
     for claim in claims:
+        # Other rotations in progress already wait for the `tracked` NodeClaims.
         if claim.deleting and claim.state is ClaimState.DRAINING and claim.name not in tracked:
             return claim.name
     return None

@@ -1,8 +1,7 @@
 """Cleans up the annotations and labels that noderotation set for a rotation that no longer exists.
 
-Every NodePool sync does this cleanup. Nodes are cleaned up without a log line. A NodeClaim whose
-annotations still show a rotation in progress is marked as failed. That case is logged as a warning, because
-noderotation never leaves a NodeClaim in that state, even if it crashes.
+Every NodePool sync does this cleanup. Leftover annotations and labels are removed from Nodes. A NodeClaim
+that is still annotated as being rotated is marked as failed.
 """
 
 from __future__ import annotations
@@ -21,13 +20,10 @@ from hooks.rotation.state.node_marks import marked_for
 
 
 def is_orphaned_claim(claim: Claim, pools: Sequence[Pool]) -> bool:
-    """Return whether the NodeClaim's annotations show a rotation that none of ``pools`` is running.
-
-    Only the values ``pending`` and ``draining`` of the ``state`` annotation count. The values ``failed``
-    and ``expired`` are meant to remain after a rotation. Return False for a NodeClaim that is being
-    deleted, which is left to Karpenter.
-    """
+    """Return whether the NodeClaim is annotated as being rotated, although no NodePool is rotating it."""
+    # The states `failed` and `expired` do not count, because they are meant to remain after a rotation.
     in_progress = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
+    # A NodeClaim that is being deleted is left to Karpenter.
     if not in_progress or claim.deleting:
         return False
     return not any(is_rotating_claim(pool, claim.name, claim.uid) for pool in pools)
@@ -42,11 +38,7 @@ class OrphanCleanup:
 
 
 def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
-    """Return the writes that clean up Nodes and NodeClaims marked for a rotation that no longer exists.
-
-    The objects are found in Metacontroller's request. The request may be stale, so the NodePool is read
-    from the API server to confirm that the rotation no longer exists.
-    """
+    """Return the writes that clean up Nodes and NodeClaims after rotations that no longer exist."""
     nodes = [node for node in obs.nodes if _has_orphaned_markers(obs.pool, node)]
     claims = [
         claim
@@ -55,6 +47,8 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
     ]
     if not nodes and not claims:
         return OrphanCleanup()
+    # The objects come from Metacontroller's request, which may be stale. Read the NodePool from the API
+    # server to confirm that the rotation no longer exists.
     current_pool = reader.pool(obs.pool.name)
     if current_pool is None:
         return OrphanCleanup()
@@ -66,6 +60,8 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
     orphaned = [claim for claim in claims if is_orphaned_claim(claim, lanes_of(current_pool))]
     failed = record_attempt_end(ClaimState.FAILED, obs.now)
     writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
+    # Nodes are cleaned up without a log line. Each NodeClaim is logged as a warning, because noderotation
+    # never leaves a NodeClaim in this state, even if it crashes.
     return OrphanCleanup(tuple(writes), tuple(_orphaned_claim_report(claim) for claim in orphaned))
 
 

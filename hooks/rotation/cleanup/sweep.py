@@ -13,6 +13,7 @@ from hooks import names
 from hooks.rotation.model.objects import Node, Pool
 from hooks.rotation.successor.placeholder import label_value
 
+# The `freeze` annotation belongs to the user and is not listed.
 POOL_KEYS: Final = (
     *names.ACTIVE_ROTATION_KEYS,
     names.LAST_ROTATION_AT,
@@ -23,9 +24,10 @@ POOL_KEYS: Final = (
     names.AWAITED,
     *names.LANE_KEYS,
 )
-"""The annotations that noderotation writes on NodePools. ``freeze`` belongs to the user and is not listed."""
+"""The annotations that noderotation writes on NodePools."""
 
 
+# The retry backoff state is included, because it has no use after noderotation is uninstalled.
 CLAIM_KEYS: Final = (
     names.STATE,
     names.STARTED_AT,
@@ -36,25 +38,21 @@ CLAIM_KEYS: Final = (
     names.SURGE_CLAIM,
     names.DUE,
 )
-"""The annotations that noderotation writes on NodeClaims.
-
-The retry backoff state is included, because it has no use after noderotation is uninstalled.
-"""
+"""The annotations that noderotation writes on NodeClaims."""
 
 
 @dataclass(frozen=True, slots=True)
 class RotationMarker:
     """The annotation and label values that show which rotation a Node or a placeholder Pod belongs to.
 
-    A placeholder Pod is the Pod that reserves capacity on a rotation's new node.
-
-    ``claim`` is the full name of the NodeClaim being rotated, from the ``surge-for`` annotation. ``label``
-    is the value of the ``surge-for`` label, in which a long name is truncated and hashed. ``pool`` is the
-    name of the NodePool. A field is None if the object does not have that information.
+    A field is None if the Node or Pod does not have that value.
     """
 
+    # The full name of the NodeClaim being rotated, from the `surge-for` annotation.
     claim: str | None
+    # The same name from the `surge-for` label, in which a long name is truncated and hashed.
     label: str | None
+    # The name of the NodePool.
     pool: str | None
 
 
@@ -66,19 +64,18 @@ def marker_of(node: Node) -> RotationMarker:
 
 
 def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
-    """Return whether the rotation that ``mark`` refers to has ended, so its Node or Pod can be cleaned up.
+    """Return whether the rotation that a Node or placeholder Pod belongs to has certainly ended.
 
-    ``mark`` has the annotation and label values of that Node or Pod. ``pools`` must be read after the Node
-    or Pod, so that a rotation that starts between the two reads is seen.
-
-    When in doubt, return False. If ``mark`` names only a NodePool and no NodeClaim, that NodePool must have
-    no rotation in progress. If ``mark`` names neither, no NodePool may have a rotation in progress.
+    ``mark`` identifies the rotation. Read ``pools`` after the Node or Pod, so that a rotation that has just
+    started is not missed.
     """
     rotating = [pool.anchor for pool in pools if pool.anchor is not None]
     if mark.claim is not None:
         return mark.claim not in rotating
     if mark.label is not None:
         return mark.label not in {label_value(name) for name in rotating}
+    # The NodeClaim is unknown, so the NodePool must have no rotation in progress. If the NodePool is
+    # unknown too, every NodePool must have none.
     if mark.pool is None:
         return not rotating
     return not any(pool.anchor is not None for pool in pools if pool.name == mark.pool)

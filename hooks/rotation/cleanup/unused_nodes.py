@@ -22,10 +22,9 @@ _MAX_EXTRA_NODES: Final = 5
 def unused_node_deletions(
     obs: Observation, claim: Claim, policy: Policy | None
 ) -> tuple[DeleteUnusedClaim, ...]:
-    """Return the requests to delete the nodes that were provisioned for a failed rotation of ``claim``.
+    """Return requests to delete the new nodes that a failed rotation of ``claim`` may have left unused.
 
-    The first request is for the intended replacement node. The others are for up to five more nodes that
-    registered during the attempt, oldest first. Each request is checked again before anything is deleted.
+    The requests are only proposals: each node is checked again before it is deleted.
     """
     starting = tuple(c.name for c in obs.claims if _is_starting(c) and c != claim)
     for_successor = DeleteUnusedClaim(
@@ -37,6 +36,8 @@ def unused_node_deletions(
         if created_during_attempt(c, claim) and c.registered and not c.deleting
     )
     others = sorted((c.created, c.name) for c in new_claims if c.name != claim.surge_claim)
+    # The first request is for the intended successor node. The others are for up to five more nodes that
+    # registered during the attempt, oldest first.
     return (
         for_successor,
         *(replace(for_successor, suspect=name) for _, name in others[:_MAX_EXTRA_NODES]),
@@ -44,17 +45,12 @@ def unused_node_deletions(
 
 
 def is_new_node_ambiguous(obs: Observation, claim: Claim) -> bool:
-    """Return whether it is unclear which rotation a node that is still starting was provisioned for.
-
-    The node could belong to the rotation of ``claim`` or to a concurrent one. Three conditions must be
-    true:
-
-    - The rotation of ``claim`` has not recorded its replacement node.
-    - A placeholder Pod (which makes Karpenter provision a replacement node) is still unscheduled.
-    - A NodeClaim that was created during this rotation attempt is not initialized yet.
-    """
+    """Return whether a starting node could belong to either the rotation of ``claim`` or a concurrent one."""
+    # An unscheduled placeholder Pod makes Karpenter provision a node.
     unscheduled = any(not pod.node_name and not pod.deleting for pod in obs.placeholders)
+    # `surge_claim` is None until the rotation of `claim` has recorded its successor node.
     successor_unknown = unscheduled and claim.surge_claim is None
+    # Look for a NodeClaim that was created during this attempt and is not initialized yet.
     return successor_unknown and any(
         _is_starting(c) and created_during_attempt(c, claim) for c in obs.claims
     )
@@ -65,20 +61,21 @@ def _is_starting(claim: Claim) -> bool:
 
 
 def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | None:
-    """Return the new NodeClaim that a failed rotation left unused, if it is safe to delete, or else None.
-
-    All objects are read from the API server. The rotation attempt must have timed out or been aborted, or
-    the NodePool must no longer have a RotationPolicy. The placeholder Pod that reserved capacity on the new
-    node must be gone or terminating, and that node must be empty. When in doubt, return None.
-    """
+    """Return the new NodeClaim that a failed rotation left unused, if it is safe to delete, or else None."""
+    # All objects are read from the API server. When in doubt, the node is kept.
     pool = lane_of(reader.pool(write.pool), write.claim)
     if pool is None or pool.delete_decided or not is_rotating_claim(pool, write.claim, write.uid):
         return None
+    # The new node must not be deleted while the placeholder Pod exists. An expired timeout does not prove
+    # that the rotation failed, because the timeout comes from the hook request, which could be forged. The
+    # Pod is deleted only when Metacontroller applies a hook response, so its absence shows that the
+    # rotation is really being rolled back.
     if _placeholder_exists(reader, write):
         return None
     candidate = reader.claim(write.claim)
     if candidate is None or candidate.uid != write.uid or candidate.state is not ClaimState.PENDING:
         return None
+    # The attempt must have timed out or been aborted, or the NodePool must have lost its RotationPolicy.
     overdue = write.policy is None or is_overdue(write.policy, candidate.started_at, write.now)
     if not overdue and pool.abort != candidate.name:
         return None
@@ -89,13 +86,7 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
 
 
 def _placeholder_exists(reader: Reader, write: DeleteUnusedClaim) -> bool:
-    """Return whether the Pod that reserves capacity on the rotation's new node exists and is not terminating.
-
-    The new node must not be deleted while this placeholder Pod exists. An expired timeout is not enough
-    proof that the rotation failed, because the timeout comes from the hook request, which could be forged.
-    The Pod is deleted only when Metacontroller applies a hook response, so its absence shows that the
-    rotation is really being rolled back.
-    """
+    """Return whether the rotation's placeholder Pod exists and is not terminating."""
     pod = reader.placeholder(placeholder.placeholder_name_for(write.claim))
     return pod is not None and not pod.deleting
 
@@ -110,6 +101,7 @@ def _find_unused_claim(
         for c in current
         if c and c.name != candidate.name and created_during_attempt(c, candidate)
     ]
+    # If the rotation did not record the node as its successor, the unused node has to be inferred.
     if new_claims and (write.suspect or not named):
         return _infer_unused_claim(reader, write, pool, new_claims)
     node = reader.node(new_claims[0].node_name) if new_claims and pool.siblings else None
@@ -123,16 +115,13 @@ def _find_unused_claim(
 def _infer_unused_claim(
     reader: Reader, write: DeleteUnusedClaim, pool: Pool, new_claims: list[Claim]
 ) -> Claim | None:
-    """Return the NodeClaim in ``new_claims`` that a failed rotation most likely left unused, or None.
+    """Return the NodeClaim in ``new_claims`` that a failed rotation most likely left unused.
 
-    This is needed for new nodes that the rotation did not record as its replacement. Return None while a
-    concurrent rotation is waiting for a node for its placeholder Pod, because it may need this node.
-
-    Each rotation is assumed to leave at most one unused node. If there are more unused nodes than that,
-    something else may have provisioned them, so return None.
+    Return None if there is no such NodeClaim, or if the evidence is unclear.
     """
     waiting = (lane.anchor for lane in pool.siblings if lane.anchor and not lane.delete_decided)
     pods = [reader.placeholder(placeholder.placeholder_name_for(name)) for name in waiting]
+    # A concurrent rotation whose placeholder Pod is still unscheduled may need one of these nodes.
     if any(pod is not None and not pod.node_name for pod in pods):
         return None
     new_claims = [
@@ -146,6 +135,8 @@ def _infer_unused_claim(
         new_claims = [
             c for c in new_claims if _is_starting(c) and not _is_opted_out_or_cordoned(reader, c)
         ]
+    # Each rotation is assumed to leave at most one unused node. If there are more unused nodes, something
+    # else may have provisioned them.
     accounted_for = len(new_claims) <= 1 + pods.count(None)
     return (
         min(new_claims, key=lambda c: (c.created, c.name), default=None) if accounted_for else None
@@ -159,21 +150,18 @@ def _is_opted_out_or_cordoned(reader: Reader, claim: Claim) -> bool:
 
 
 def _is_unusable(reader: Reader, write: DeleteUnusedClaim, pool: Pool, claim: Claim) -> bool:
-    """Return whether the new node of ``claim`` is of no use as a replacement, and so may be deleted.
-
-    That is the case if this rotation rejected the node. It is also the case if the NodeClaim is older than
-    half of ``readyTimeout`` and its node still cannot accept Pods. A node cannot accept Pods if it is not
-    initialized, or has a taint that is not in the NodePool's template.
-
-    Karpenter never consolidates an uninitialized node, so such a node would otherwise remain.
-    """
+    """Return whether the new node ``claim`` was rejected by this rotation, or is stuck unable to run Pods."""
     node = reader.node(claim.node_name)
     if node is None or _is_opted_out_or_cordoned(reader, claim):
         return False
+    # A node that noderotation has annotated is unusable only if this rotation rejected the node.
     if node.marked:
         return node.avoided is not None and node.surge_for == write.claim
     tainted = any(t not in pool.taints and t.effect != "PreferNoSchedule" for t in node.taints)
     waited = write.policy is not None and write.now - claim.created > write.policy.ready_timeout / 2
+    # The node is stuck if, after half of `readyTimeout`, it is not initialized or has a taint that is not
+    # in the NodePool's template. Karpenter never consolidates an uninitialized node, so such a node would
+    # otherwise remain.
     return waited and (tainted or not claim.initialized)
 
 

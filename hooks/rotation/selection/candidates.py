@@ -12,24 +12,17 @@ from hooks.rotation.policy.due import due_at, is_due, is_due_only_to_drift, orde
 
 
 def is_eligible(obs: Observation, situation: Situation, claim: Claim) -> bool:
-    """Return whether the NodeClaim qualifies for rotation, as far as is known without API calls.
-
-    It must pass ``CLAIM_CHECKS``: for example, it is Ready and needs rotating. It does not qualify if an
-    earlier sync found the user's ``do-not-disrupt`` annotation on its Node.
-    """
+    """Return whether the NodeClaim is due for rotation and passes the checks that need no API call."""
     return _blocker(obs, situation, claim) is None
 
 
 def rotation_queue(
     obs: Observation, situation: Situation
 ) -> tuple[list[Claim], Counter[str], datetime | None]:
-    """Return the NodeClaims that qualify for rotation, in the order in which they should be rotated.
+    """Return the NodeClaims to rotate, most urgent first, with a summary of the skipped NodeClaims.
 
-    The NodeClaim that expires first comes first. NodeClaims that need rotating only because they have
-    drifted come after all others.
-
-    The second result counts the skipped NodeClaims by reason. The third is the next time at which a skipped
-    NodeClaim will qualify, or None if no such time is known.
+    The second value counts the skipped NodeClaims by reason. The third value is the earliest time at which
+    a skipped NodeClaim can join the queue, or None if unknown.
     """
     policy, pool, schedule, now = situation.policy, obs.pool, situation.schedule, obs.now
     skipped: Counter[str] = Counter()
@@ -45,21 +38,25 @@ def rotation_queue(
         until = due_at(policy, pool, claim, schedule, now) if young else blocker.until
         if until is not None and until > now:
             times.append(until)
+    # The NodeClaim that expires first comes first. NodeClaims that need rotating only because they have
+    # drifted come after all others.
     queue.sort(key=lambda c: (is_due_only_to_drift(policy, pool, c, schedule, now), order_key(c)))
     return queue, skipped, min(times, default=None)
 
 
 def _blocker(obs: Observation, situation: Situation, claim: Claim) -> StartBlocker | None:
+    # An earlier sync may have found the user's `do-not-disrupt` annotation on the NodeClaim's Node.
     known = obs.examined.get(claim.uid)
     opted_out = known.blocker if known is not None and known.is_opted_out else None
     return claim_blocker(situation, claim) or opted_out
 
 
 def near_deadline_hosts(obs: Observation, situation: Situation, candidate: str) -> tuple[str, ...]:
-    """Return the hostnames of the nodes that need rotating, except the node of the NodeClaim ``candidate``.
+    """Return the hostnames of the other nodes that need rotating, which the placeholder Pod should avoid.
 
-    The placeholder Pod should avoid these nodes, because Pods that moved there would soon move again.
+    ``candidate`` is the name of the NodeClaim being rotated.
     """
+    # Pods that moved to one of these nodes would soon have to move again.
     due = (
         claim
         for claim in obs.claims

@@ -1,8 +1,7 @@
-"""Select the NodeClaim to rotate next: the most urgent one whose Node and workloads pass the start checks.
+"""Selects the NodeClaim to rotate next: the most urgent one whose Node and Pods may be disrupted now.
 
-The checks read Nodes from the API server, and one sync has only a short time for that. The results for
-skipped Nodes are therefore cached, so that the next sync can continue with the remaining Nodes. A cached
-result can only skip a NodeClaim. Before a NodeClaim is selected, its Node is always read again.
+One sync may not have time to read every Node from the API server. The reasons for skipping Nodes are
+therefore cached, so that the next sync can continue with the remaining Nodes.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.state.workloads import find_overlapping_reservation
 
 MEMORY: Final = timedelta(seconds=60)
-"""How long a NodeClaim is skipped without reading its Node again."""
+"""How long the reason for skipping a Node is cached before the Node is read again."""
 MAX_NODE_READS: Final = 100
 """The maximum number of Nodes that one sync reads."""
 
@@ -40,25 +39,24 @@ MAX_NODE_READS: Final = 100
 class Selection:
     """The result of the search for the next NodeClaim to rotate.
 
-    ``claim`` is the selected NodeClaim, or None. Most other fields describe the NodeClaims that were
-    skipped.
+    ``claim`` is the selected NodeClaim, or None if none was found.
     """
 
     claim: Claim | None = None
     workloads: frozenset[str] = frozenset()
     census: SkipCounts = ()
     eligible: int | None = None
-    """The number of NodeClaims in the queue, or None if no selection took place."""
+    """The number of NodeClaims that qualify for rotation, or None if no search took place."""
     examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
-    """The results to remember for the next syncs, by the UID of the NodeClaim."""
+    """The results of checking Nodes, by NodeClaim UID, to be cached for the next syncs."""
     blocked: tuple[tuple[Claim, StartBlocker], ...] = ()
-    """The NodeClaims earlier in the queue that are blocked for a reason that users should see."""
+    """The NodeClaims that were skipped for a reason that users should see, each with that reason."""
     next_change: datetime | None = None
-    """When the next skipped NodeClaim becomes due or finishes its backoff."""
+    """The earliest time at which a skipped NodeClaim becomes due for rotation or can be retried."""
     partial: bool = False
-    """Whether more Nodes are due than one sync reads, so that the counts are incomplete."""
+    """Whether the search stopped early, because this sync could not read all Nodes that need rotating."""
     awaited: tuple[Claim, frozenset[str]] | None = None
-    """The first NodeClaim that waits for its workloads, if it waits for another NodePool."""
+    """The NodeClaim that waits for another NodePool's rotation, and the workloads on its Node, or None."""
 
 
 def select(
@@ -112,7 +110,7 @@ def select(
 
 
 class _Search:
-    """A helper for one call of :func:`select`, which runs the checks on each Node and keeps the results."""
+    """The state of one search for a NodeClaim to rotate, such as the results for the Nodes checked so far."""
 
     def __init__(self, obs: Observation, situation: Situation, reader: Reader) -> None:
         self._obs = obs
@@ -128,13 +126,14 @@ class _Search:
         return self._reader.briefly()
 
     def examine(self, claim: Claim) -> NodeCheckResult | None:
-        """Check whether the NodeClaim's Node can be rotated, and return the result.
+        """Return the result of checking whether the NodeClaim's Node can be rotated.
 
-        A cached result is reused if it still blocks the NodeClaim. Return None if the Node was not read,
-        because this sync has reached its limit of reads or the read failed.
+        Return None if reading the Node failed, or if this sync has already read too many Nodes.
         """
         known = self._obs.examined.get(claim.uid)
         still_blocked = known is not None and self.blocker(claim, known) is not None
+        # A cached result can only skip a NodeClaim. Before a NodeClaim is selected, its Node is always read
+        # again.
         return known if still_blocked else self._read_if_in_time(claim)
 
     def _read_if_in_time(self, claim: Claim) -> NodeCheckResult | None:
@@ -163,12 +162,12 @@ class _Search:
         return Candidate(obs, situation, reader, self._reservations, claim, mode, workloads)
 
     def reserve(self, claim: Claim, examined: NodeCheckResult) -> None:
-        """Give ``claim`` priority for its workloads, if it is the first to wait for another rotation.
+        """Make less urgent NodeClaims wait behind ``claim`` if they run Pods of the same workloads.
 
-        Less urgent NodeClaims with Pods of the same workloads then wait too. Otherwise they could keep
-        overtaking ``claim`` forever. Only the first waiting NodeClaim gets this priority, because otherwise
-        few rotations could run concurrently.
+        Only the first call in a search has an effect.
         """
+        # `claim` waits for another rotation, and without priority it could be overtaken forever. Only the
+        # first waiting NodeClaim gets priority, because otherwise few rotations could run concurrently.
         if self._first_waiting is not None:
             return
         self._first_waiting = examined
@@ -183,7 +182,7 @@ class _Search:
     def blocker(self, claim: Claim, examined: NodeCheckResult) -> StartBlocker | None:
         """Return why the NodeClaim cannot be rotated now, or None if its Node and workloads pass the checks.
 
-        ``examined`` is the result of the Node checks. The workload checks run only if those passed.
+        ``examined`` is the result of checking the NodeClaim's Node.
         """
         if examined.blocker is not None:
             return examined.blocker
