@@ -14,12 +14,9 @@ Severity: TypeAlias = Literal["fatal", "warning"]
 
 
 class ObjectCode(StrEnum):
-    """The codes for configuration problems of a RotationPolicy or NodePool that are not about timing.
+    """The codes for problems in a RotationPolicy or NodePool object, such as an unknown field."""
 
-    Examples are an unknown field and a conflict between two policies. These problems are not reported as
-    Events.
-    """
-
+    # These problems are not about timing, and are not reported as Events.
     POLICY_INVALID = "PolicyInvalid"
     POLICY_CONFLICT = "PolicyConflict"
     POLICY_UNUSED = "PolicyUnused"
@@ -33,12 +30,10 @@ class ObjectCode(StrEnum):
 
 
 class Code(StrEnum):
-    """The codes for configuration problems that arise when a RotationPolicy is applied to a NodePool.
+    """The codes for configuration problems that arise when a RotationPolicy is applied to a NodePool."""
 
-    Problems are reported in the order of the members, with those that prevent rotation first. The others
-    are warnings. The code of a warning is also used as the reason of an Event.
-    """
-
+    # Problems are reported in this order, with those that prevent rotation first. The others are warnings.
+    # The code of a warning is also used as the reason of an Event.
     NO_WINDOWS = "NoWindows"
     K_BELOW_ONE = "KBelowOne"
     A_NON_POSITIVE = "ANonPositive"

@@ -1,7 +1,7 @@
 """Defines :class:`Decision`, which describes everything that a NodePool sync does for one rotation.
 
-:mod:`hooks.rotation.reconcile` chooses the step and builds the decision. Other packages then send its
-writes to the API server, return the hook response to Metacontroller, and emit its log lines and Events.
+:mod:`hooks.rotation.reconcile` builds the decision. Other packages carry the decision out: they write to
+the API server, respond to Metacontroller, and emit log lines and Events.
 """
 
 from __future__ import annotations
@@ -22,8 +22,9 @@ DEFAULT_RESYNC_DELAY: Final = timedelta(seconds=60)
 """The maximum time between two syncs of a NodePool."""
 POLL_DELAY: Final = timedelta(seconds=10)
 """The time between syncs while waiting on Pods or other NodePools, whose changes do not trigger a sync."""
+# Used when a sync was stopped early or did only the first part of a step.
 SHORT_RESYNC_DELAY: Final = timedelta(seconds=2)
-"""The delay before the next sync, if this sync was stopped early or did only the first part of a step."""
+"""The delay before the next sync, if this sync left work unfinished."""
 
 
 class Step(StrEnum):
@@ -69,21 +70,16 @@ class LogLine:
     event: str
     fields: tuple[tuple[str, LogValue], ...] = ()
     """The fields of the line. ``nodeclaim`` and ``reason`` override the values from the decision."""
+    # `once` applies even if `on_change` is set.
     once: str | None = None
-    """The name of the Event that deduplicates this line, or None.
-
-    If that Event already existed, the line is not written, even if ``on_change`` is set.
-    """
+    """The name of a Kubernetes Event, or None. If that Event already existed, the line is not logged."""
+    # The line is compared with the last line that had the same `event` and NodePool.
     on_change: bool = False
-    """Whether the line describes an ongoing condition and is therefore written only when it changes.
-
-    The line is compared with the last one that had the same ``event`` and NodePool.
-    """
+    """Whether the line describes an ongoing condition, and is logged only when the line changes."""
+    # Needed if one sync can log several lines of this kind. Each subject is tracked regardless of what the
+    # sync decided.
     about: str = ""
-    """Identifies the subject of an ``on_change`` line, if one sync can log several lines of this kind.
-
-    Changes are tracked separately for each subject, regardless of what the sync decided.
-    """
+    """The subject of the line, so that ``on_change`` tracks the changes of each subject separately."""
     change_key: str = ""
     """The value that ``on_change`` compares in place of ``fields``. If empty, ``fields`` is compared.
 
@@ -97,11 +93,10 @@ class LogLine:
 class PoolGauges:
     """The values of a NodePool's Prometheus gauges. A value that does not apply is zero."""
 
+    # Eligibility is judged by the NodeClaims alone, except that NodeClaims whose Nodes are known to have
+    # opted out are not counted.
     candidates: int = 0
-    """The number of NodeClaims that are due for rotation and eligible, judged by the NodeClaims alone.
-
-    NodeClaims whose Nodes are known to have opted out are not counted.
-    """
+    """The number of NodeClaims that are due for rotation and eligible for it."""
     in_progress: int = 0
     window_active: bool = False
     conflict: bool = False
@@ -124,28 +119,26 @@ class PoolGauges:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """The step that a NodePool sync takes for one rotation, with its reason and all of its effects.
+    """What one NodePool sync has decided to do for one rotation, and why.
 
-    ``writes`` are sent to the API server first, in order.
-
-    ``annotations`` and ``placeholder`` form the hook response to Metacontroller. ``annotations`` are set
-    on the NodePool, and a value of None removes the annotation. ``placeholder`` is the manifest of the
-    placeholder Pod to create, or only the Pod's name if an existing Pod is to be kept. None makes
-    Metacontroller delete the Pod.
-
-    ``events`` are the Events to emit after the writes have succeeded, with the most important
-    first. No write waits for these Events.
+    A decision lists the API writes, the response to Metacontroller, the log lines and the Events.
     """
 
     step: Step
     reason: Reason
     detail: str = ""
     claim: str | None = None
+    # The writes are sent to the API server first, in order.
     writes: tuple[Write, ...] = ()
+    # `annotations` and `placeholder` form the hook response to Metacontroller. The annotations are set on
+    # the NodePool, and a value of None removes the annotation.
     annotations: Mapping[str, str | None] = field(default_factory=dict)
+    # The manifest of the placeholder Pod to create, or only the Pod's name to keep an existing Pod. None
+    # makes Metacontroller delete the Pod.
     placeholder: Manifest | None = None
     resync_after: timedelta = DEFAULT_RESYNC_DELAY
     reports: tuple[LogLine, ...] = ()
+    # The Events to emit after the writes have succeeded, most important first. No write waits for them.
     events: tuple[EmitEvent, ...] = ()
     census: SkipCounts = ()
     examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
@@ -160,10 +153,9 @@ class Decision:
 
 
 def delay_until_next_sync(now: datetime, *times: datetime | None) -> timedelta:
-    """Return how long to wait before the next sync, so that it runs at the earliest of ``times``.
+    """Return the delay until the earliest future time in ``times``, for scheduling the next sync.
 
-    Times that are None or have passed are ignored. The result is at least one second and at most
-    :data:`DEFAULT_RESYNC_DELAY`.
+    The delay is at least one second and at most :data:`DEFAULT_RESYNC_DELAY`.
     """
     delays = [time - now for time in times if time is not None and time > now]
     nearest = min(delays, default=DEFAULT_RESYNC_DELAY)

@@ -54,17 +54,16 @@ _RFC3339: Final = re.compile(
 def parse_duration(text: str) -> timedelta:
     """Parse a Go duration such as ``1h17m`` or ``1.5s``, truncated to whole microseconds.
 
-    Raise :class:`ValueError` with a message for the user if Go's ``time.ParseDuration`` would reject the
-    text, if the text is longer than 64 characters, or if the duration exceeds 292 years.
+    Raise :class:`ValueError` with a message for the user if the text is invalid, too long or out of range.
     """
     _check_length(text)
     return _parse_go(text)
 
 
 def parse_flag_duration(text: str) -> timedelta:
-    """Parse a duration from a command line flag: a Go duration that may include days, such as ``1d12h``.
+    """Parse a duration from a command line flag: a Go duration that can include days, such as ``1d12h``.
 
-    Raise :class:`ValueError` in the same cases as :func:`parse_duration`.
+    Raise :class:`ValueError` if the text is invalid, too long or out of range.
     """
     _check_length(text)
     return _parse(text, _FLAG_UNITS)
@@ -88,8 +87,7 @@ def parse_karpenter_duration(text: str | None) -> ParsedDuration:
 def parse_timestamp(text: str | None) -> ParsedTime:
     """Parse an RFC 3339 timestamp into a UTC datetime, truncated to microseconds.
 
-    Return None if ``text`` is None. Return :class:`Malformed` for any other invalid text, including an
-    empty string and a timestamp without a time zone.
+    Return None if ``text`` is None, and :class:`Malformed` if ``text`` is invalid.
     """
     if text is None:
         return None
@@ -153,10 +151,8 @@ def add_clamped(at: datetime, by: timedelta) -> datetime:
 
 
 def elapsed(since: datetime, now: datetime) -> timedelta:
-    """Return the time from ``since`` to ``now`` in whole seconds, or zero if ``since`` is in the future.
-
-    Fractions of a second are dropped because the timestamps in annotations have none.
-    """
+    """Return the time from ``since`` to ``now`` in whole seconds, or zero if ``since`` is in the future."""
+    # Fractions of a second are dropped because the timestamps in annotations have none.
     return timedelta(seconds=max(int((now - since).total_seconds()), 0))
 
 
@@ -218,6 +214,7 @@ def _unit_names(units: Mapping[str, int]) -> list[str]:
 
 @lru_cache(maxsize=16_384)
 def _parse_stamp(text: str) -> datetime | Malformed:
+    # An empty string and a timestamp without a time zone are both invalid.
     match = _RFC3339.fullmatch(text)
     if match is None:
         return Malformed(text)

@@ -1,8 +1,7 @@
-"""The Kubernetes objects as the rotation logic sees them: small immutable values, already parsed.
+"""Defines small immutable classes for the Kubernetes objects that the rotation logic reads.
 
-:mod:`hooks.protocol` builds these values from JSON, and the other modules of :mod:`hooks.rotation` make
-decisions from them. For an annotation, a missing value (None), an invalid value (:class:`Malformed`) and
-a value of zero are three different cases.
+:mod:`hooks.protocol` builds these objects from JSON. A missing annotation becomes None, and an invalid
+annotation becomes :class:`Malformed`. Neither is the same as a value of zero.
 """
 
 from __future__ import annotations
@@ -37,10 +36,7 @@ Resources: TypeAlias = Mapping[str, Quantity]
 
 
 class ClaimState(StrEnum):
-    """The progress of a NodeClaim's rotation, as stored in the NodeClaim's ``state`` annotation.
-
-    A NodeClaim without the annotation has the state None.
-    """
+    """The progress of a NodeClaim's rotation, as stored in the NodeClaim's ``state`` annotation."""
 
     PENDING = "pending"
     DRAINING = "draining"
@@ -85,11 +81,7 @@ class Taint:
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """A Karpenter NodeClaim, with the rotation state from its annotations.
-
-    ``requirements`` and the fields after it are set only if the NodeClaim was read from the API server.
-    They are empty if the NodeClaim came from Metacontroller's request.
-    """
+    """A Karpenter NodeClaim, including the annotations that record the progress of its rotation."""
 
     name: str
     uid: str
@@ -107,6 +99,7 @@ class Claim:
     instance_type: str = ""
     expire_after: ParsedDuration = None
     termination_grace_period: ParsedDuration = None
+    # None if the NodeClaim has no `state` annotation.
     state: ClaimState | Malformed | None = None
     started_at: ParsedTime = None
     failed_at: ParsedTime = None
@@ -115,6 +108,8 @@ class Claim:
     frozen_attempt: ParsedTime = None
     surge_claim: str | None = None
     due_requested: bool = False
+    # The remaining fields are set only if the NodeClaim was read from the API server. They are empty if the
+    # NodeClaim came from Metacontroller's request.
     requirements: tuple[Requirement, ...] = ()
     allocatable: Resources | None = None
     conditions: tuple[tuple[str, str, str], ...] = ()
@@ -122,22 +117,17 @@ class Claim:
 
     @property
     def initialized(self) -> bool:
-        """Whether Karpenter has seen the node's startup taints removed and its devices registered.
-
-        If the ``Initialized`` condition is not available, ``ready`` is used, because Ready implies
-        Initialized.
-        """
+        """Whether Karpenter has seen the node's startup taints removed and its devices registered."""
         statuses = (
             status == "True" for kind, status, _ in self.conditions if kind == "Initialized"
         )
+        # Without the Initialized condition, use `ready`, because Ready implies Initialized.
         return next(statuses, self.ready)
 
     @property
     def was_frozen(self) -> bool:
-        """Whether a user's pause (the NodePool's ``freeze`` annotation) delayed this rotation attempt.
-
-        The value stays true for the rest of the attempt, even after the pause has ended.
-        """
+        """Whether this rotation attempt was ever paused by the NodePool's ``freeze`` annotation."""
+        # This stays true for the rest of the attempt, even after the pause has ended.
         return self.frozen_attempt is not None and self.frozen_attempt == self.started_at
 
     @property
@@ -148,11 +138,7 @@ class Claim:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """A Kubernetes Node, reduced to the fields that rotation needs.
-
-    The fields also show whether noderotation or an administrator cordoned the Node or set
-    ``karpenter.sh/do-not-disrupt`` on it.
-    """
+    """A Kubernetes Node, reduced to the fields that rotation needs."""
 
     name: str
     uid: str = ""
@@ -163,6 +149,8 @@ class Node:
     surge_for: str | None = None
     surge_for_label: str | None = None
     do_not_disrupt: str | None = None
+    # These two fields show whether noderotation, rather than an administrator, set
+    # `karpenter.sh/do-not-disrupt` and cordoned the Node.
     do_not_disrupt_owned: bool = False
     cordoned_by_us: bool = False
     unschedulable: bool = False
@@ -178,11 +166,8 @@ class Node:
 
     @property
     def avoided(self) -> str | None:
-        """The reason why this Node must not serve as a rotation's replacement node, or None.
-
-        The reason is the value of the Node's ``avoid`` label. That label keeps placeholder Pods, which
-        reserve capacity for a rotation, off the Node.
-        """
+        """Why no rotation is allowed to use this Node as its new node, or None if that is allowed."""
+        # The label keeps placeholder Pods off the Node.
         return self.labels.get(names.AVOID)
 
     @property
@@ -204,24 +189,20 @@ class Container:
     requests: Resources = field(default_factory=dict)
     limits: Resources = field(default_factory=dict)
     restartable: bool = False
+    # The larger of the resources that the kubelet has allocated and those that the container runs with.
     granted: Resources | None = None
-    """The larger of the resources that the kubelet has allocated and those that the container runs with.
-
-    This differs from the spec during an in-place resize.
-    """
+    """The resources that the container really has, which differ from the spec during an in-place resize."""
 
 
 @dataclass(frozen=True, slots=True)
 class Toleration:
-    """A toleration from a Pod's spec.
+    """A toleration from a Pod's spec."""
 
-    An empty ``key`` matches every taint key, an empty ``effect`` matches every effect, and a ``value`` of
-    None matches every value. ``timed`` is true if the toleration sets ``tolerationSeconds``.
-    """
-
+    # An empty `key`, an empty `effect` and a `value` of None each match anything.
     key: str = ""
     effect: str = ""
     value: str | None = None
+    # Whether the toleration sets `tolerationSeconds`.
     timed: bool = False
 
 
@@ -267,12 +248,10 @@ class Volume:
 
 @dataclass(frozen=True, slots=True)
 class Pod:
-    """A Kubernetes Pod, reduced to the fields that rotation needs.
+    """A Kubernetes Pod, reduced to the fields that rotation needs."""
 
-    The fields are used to work out how much capacity to reserve on the new node, to check readiness, and to
-    check that an unused node is safe to delete.
-    """
-
+    # The fields are used to work out how much capacity to reserve on the new node, to check readiness, and
+    # to check that an unused node is safe to delete.
     name: str
     namespace: str = ""
     uid: str = ""
@@ -329,10 +308,9 @@ class Pod:
 
 @dataclass(frozen=True, slots=True)
 class Pool:
-    """A Karpenter NodePool: the rotation state from its annotations, and parts of its spec and status.
+    """A Karpenter NodePool, together with the progress of one of its node rotations.
 
-    A NodePool can run several rotations concurrently. Each rotation stores its state in a numbered slot,
-    called a lane. One ``Pool`` has the state of one lane, and lists the other lanes in ``siblings``.
+    A NodePool can run several rotations at once. The other rotations are listed in ``siblings``.
     """
 
     name: str
@@ -344,7 +322,7 @@ class Pool:
     """The name of the NodeClaim being rotated (the ``active-rotation`` annotation), or None."""
     anchor_uid: str | None = None
     delete_decided: bool = False
-    """Whether the decision to delete that NodeClaim is recorded (``active-rotation-state: draining``)."""
+    """Whether the decision to delete the old NodeClaim is recorded (``active-rotation-state: draining``)."""
     draining_at: ParsedTime = None
     surge_wait: str | None = None
     mode: Mode = Mode.SURGE
@@ -357,11 +335,9 @@ class Pool:
     due_before: ParsedTime = None
     awaited: str | None = None
     renewed_before: str | None = None
+    # A subset of `names.ACTIVE_ROTATION_KEYS`. These annotations are removed when the rotation ends.
     leftovers: frozenset[str] = frozenset()
-    """The keys from ``names.ACTIVE_ROTATION_KEYS`` that are present on the NodePool, whatever their values.
-
-    These annotations belong to a single rotation and are removed when it ends.
-    """
+    """The keys of this rotation's annotations that are present on the NodePool, whatever their values."""
     static: bool = False
     replicas: int = 0
     auto_mode: bool = False
@@ -380,37 +356,35 @@ class Pool:
     """The resources in use (``status.resources``), with the number of nodes under the key ``nodes``."""
     not_ready: str | None = None
     """Why the NodePool is not ready, from its ``Ready`` condition. None if Karpenter can provision nodes."""
+    # This does not block a rotation that provisions the new node first. Such a rotation puts no Pod at
+    # risk, and the condition clears if the new node joins.
     not_registering: str | None = None
-    """A message if the NodePool's latest nodes failed to join the cluster, and otherwise None.
-
-    A rotation that provisions the new node first may still start. Such a rotation puts no Pod at risk,
-    and the condition clears if the new node joins.
-    """
+    """A message if the NodePool's latest nodes failed to join the cluster, and otherwise None."""
     drift_is_held: bool = False
     """Whether the NodePool's disruption budgets never allow Karpenter to replace a drifted node."""
+    # See `hooks.rotation.state.lanes`.
     lane: int = 1
-    """The number of the lane whose rotation state this object has. See :mod:`hooks.rotation.state.lanes`."""
+    """The number that distinguishes this rotation from the NodePool's other concurrent rotations."""
     siblings: tuple[Pool, ...] = ()
-    """One view of this NodePool for each other lane (concurrent rotation) that has any stored state."""
+    """The NodePool's other concurrent rotations, including finished ones that still have annotations."""
 
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """One entry of a RotationPolicy's ``maintenanceWindows``.
-
-    ``start`` and ``end`` are minutes since local midnight, and ``end`` may be up to 1440. If ``end <=
-    start``, the window closes on the next day. ``days`` range from 0 (Monday) to 6 (Sunday).
-    """
+    """One weekly maintenance window, from a RotationPolicy's ``maintenanceWindows``."""
 
     timezone: str
+    # From 0 (Monday) to 6 (Sunday).
     days: frozenset[int]
+    # Minutes since local midnight. `end` can be up to 1440. If `end <= start`, the window closes on the
+    # next day.
     start: int
     end: int
 
 
 @dataclass(frozen=True, slots=True)
 class Exclusion:
-    """A period in which no rotation may start. The period includes ``start`` and excludes ``end``."""
+    """A period in which no rotation is allowed to start. It includes ``start`` and excludes ``end``."""
 
     start: datetime
     end: datetime
@@ -487,15 +461,12 @@ class Policy:
 
 @dataclass(frozen=True, slots=True)
 class InvalidPolicy:
-    """A RotationPolicy that failed validation, with all the problems that were found in it.
-
-    ``selector`` is the policy's NodePool selector, or None if the selector is invalid too. When several
-    policies select a NodePool, the most specific selector wins. An invalid policy with a valid selector
-    takes part in that comparison, and can win it.
-    """
+    """A RotationPolicy that failed validation, with all the problems that were found in it."""
 
     name: str
     problems: tuple[Finding, ...]
+    # The policy's NodePool selector, or None if the selector is invalid too. When several policies select a
+    # NodePool, the most specific selector wins, even if it belongs to an invalid policy.
     selector: Selector | None = None
     uid: str = ""
     generation: int = 0
@@ -517,7 +488,7 @@ class StartBlocker:
 
     @property
     def counted_as(self) -> str:
-        """The name of this obstacle in the log line that counts skipped NodeClaims, such as ``optedOut``."""
+        """The reason why the rotation cannot start, as the log spells it, such as ``optedOut``."""
         return self.reason[0].lower() + self.reason[1:] if self.skip is None else self.skip.value
 
 
@@ -525,11 +496,11 @@ class StartBlocker:
 class NodeCheckResult:
     """The result of checking whether a NodeClaim's Node can be rotated now.
 
-    If it cannot, ``blocker`` gives the reason. Otherwise ``workloads`` identifies the controllers and
-    PodDisruptionBudgets of the Node's Pods.
+    ``blocker`` is the reason why the Node cannot be rotated, or None if the Node can be.
     """
 
     blocker: StartBlocker | None = None
+    # If the Node can be rotated, this identifies the controllers and PodDisruptionBudgets of its Pods.
     workloads: frozenset[str] = frozenset()
 
     @property
@@ -558,14 +529,10 @@ class Observation:
 
     A cached result can only make the sync skip a NodeClaim. It never allows a rotation to start.
     """
+    # The last time at which this rotation's placeholder Pod either existed or was not requested. The time
+    # is kept only in the hook server's memory.
     none_missing_at: datetime | None = None
-    """The last time at which this rotation's placeholder Pod either existed or was not requested.
-
-    This measures how long a requested Pod has been missing. The time is kept in the hook server's memory,
-    and is None if this process has not recorded one.
-    """
+    """The time from which to measure how long the placeholder Pod has been missing, or None if unknown."""
+    # The work that concerns the whole NodePool is done together with the last rotation.
     last_turn: bool = True
-    """Whether this is the last lane (concurrent rotation) that the sync processes.
-
-    The last lane also does the work that concerns the whole NodePool.
-    """
+    """Whether this is the last of the NodePool's concurrent rotations that the sync processes."""

@@ -34,14 +34,12 @@ _DECIMAL: Final = {"n": -9, "u": -6, "m": -3, "k": 3, "M": 6, "G": 9, "T": 12, "
 
 
 def parse_quantity(text: object) -> Quantity:
-    """Parse a Kubernetes resource quantity from a string or a JSON number.
+    """Parse a Kubernetes resource quantity, such as ``500m``, from a string or a JSON number.
 
-    A number is treated like its text. As in Kubernetes, precision finer than nano is rounded away from
-    zero, and a quantity with a binary suffix is capped at 2^63 - 1.
-
-    Raise ValueError if the value is invalid. So that any input is handled quickly, the text may have at
-    most 256 characters, and the exponent must be between -300 and 300.
+    Raise ValueError if the value is invalid or unreasonably large.
     """
+    # The limits on the length and on the exponent ensure that any input is handled quickly. A number is
+    # treated like its text.
     match text:
         case str() if len(text) <= _MAX_TEXT_LENGTH:
             return _parse(text)
@@ -65,6 +63,8 @@ def _parse(text: str) -> Quantity:
     part = match["part"] or match["only_part"] or ""
     digits = (match["whole"] or "") + part
     amount = Fraction(int(digits), 10 ** len(part)) * _suffix_multiplier(match)
+    # As in Kubernetes, a quantity with a binary suffix is capped, and precision finer than nano is rounded
+    # away from zero.
     if match["binary"]:
         amount = min(amount, _MAX_BINARY_QUANTITY)
     nanos = ceil(amount * _NANO)
@@ -84,15 +84,13 @@ def _suffix_multiplier(match: re.Match[str]) -> Fraction:
 
 
 def format_quantity(amount: Quantity) -> str:
-    """Format a resource quantity as a Kubernetes quantity string, such as ``2`` or ``1500m``.
-
-    A whole number has no suffix. Any other value gets the largest of the suffixes ``m``, ``u`` and ``n``
-    that makes it a whole number. Precision finer than nano is rounded away from zero.
-    """
+    """Format a resource quantity as a Kubernetes quantity string, such as ``2`` or ``1500m``."""
     if amount.denominator == 1:
         return str(amount.numerator)
+    # Precision finer than nano is rounded away from zero.
     nanos = ceil(abs(amount) * _NANO)
     sign = "-" if amount < 0 else ""
+    # Use the largest suffix that makes the value a whole number.
     for suffix, unit in (("", 10**9), ("m", 10**6), ("u", 10**3)):
         if nanos % unit == 0:
             return f"{sign}{nanos // unit}{suffix}"

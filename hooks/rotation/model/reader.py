@@ -46,10 +46,7 @@ class Reader(Protocol):
         """Return the Pods of all namespaces that are bound to the named Node."""
 
     def placeholder(self, name: str) -> Pod | None:
-        """Return the named placeholder Pod, which reserves capacity for a rotation, or None if it is absent.
-
-        The Pod is looked up in noderotation's namespace.
-        """
+        """Return the named placeholder Pod from noderotation's namespace, or None if it does not exist."""
 
     def budgets(self) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of all namespaces."""
@@ -79,15 +76,14 @@ class Reader(Protocol):
         """
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether noderotation's eviction webhook replaces this Deployment's Pods before eviction.
+        """Return whether the eviction webhook starts a new Pod before a Pod of this Deployment is evicted.
 
-        For such a Deployment, the webhook starts a new Pod before the old Pod is evicted. Return False if
-        the webhook (the graceful drain) is not installed.
+        Return False if noderotation's eviction webhook is not installed.
         """
 
 
 class CachingReader:
-    """A :class:`Reader` that caches its results, so that one decision sees each object in only one state."""
+    """A :class:`Reader` that caches its results, so that repeating a read gives the same answer."""
 
     def __init__(self, reader: Reader) -> None:
         self._reader = reader
@@ -112,11 +108,9 @@ class CachingReader:
 
 
 def _cached(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:
-    """Return a wrapper around ``read`` that caches the result for each set of arguments.
-
-    ``functools.cache`` is too slow to set up. Creating its wrappers would take a sixth of the run time of a
-    small NodePool sync.
-    """
+    """Return a wrapper around ``read`` that caches the result for each set of arguments."""
+    # `functools.cache` is too slow to set up. Creating its wrappers would take a sixth of the run time of a
+    # small NodePool sync.
     cache: dict[object, Answer] = {}
 
     def cached_read(*args: Asked.args, **kwargs: Asked.kwargs) -> Answer:

@@ -1,7 +1,8 @@
-"""The API writes that a NodePool sync can request, as values that include their preconditions.
+"""Defines the writes to the API server that a NodePool sync can request.
 
-:mod:`hooks.rotation.checks.guards` checks the preconditions, and :mod:`hooks.cluster.apply` sends the
-writes. If a precondition no longer holds, the sync stops and sends no further writes.
+Each class describes one write and its preconditions. :mod:`hooks.rotation.checks.guards` checks the
+preconditions, and :mod:`hooks.cluster.apply` sends the writes. If a precondition fails, the sync sends no
+further writes.
 """
 
 from __future__ import annotations
@@ -27,16 +28,14 @@ from hooks.rotation.model.objects import (
 class ClaimGuard:
     """The preconditions of a NodeClaim patch, which keep a sync from acting on stale data.
 
-    They are checked against the API server before the patch is sent. The NodeClaim's ``state``,
-    ``started_at`` and ``deleting`` must still have the values given here.
-
-    If ``anchored`` is true, the NodePool's ``active-rotation`` annotation must name the NodeClaim. If
-    ``anchored`` is false, the annotation must not name it. The latter is for cleaning up after a rotation
-    that no longer exists.
+    The patch is sent only if the objects in the API server still match these values.
     """
 
     pool: str
+    # If true, the NodePool's `active-rotation` annotation must name the NodeClaim. If false, the annotation
+    # must not name the NodeClaim. False is for cleaning up after a rotation that no longer exists.
     anchored: bool
+    # The NodeClaim must still have these three values.
     state: ClaimState | Malformed | None
     started_at: ParsedTime
     deleting: bool
@@ -44,39 +43,37 @@ class ClaimGuard:
 
 @dataclass(frozen=True, slots=True)
 class PatchClaim:
-    """A request to set annotations on a NodeClaim. A value of None removes the annotation.
-
-    The patch is abandoned if a concurrent update has invalidated the preconditions in ``guard``.
-    """
+    """A request to set annotations on a NodeClaim. A value of None removes the annotation."""
 
     claim: str
     uid: str
     changes: tuple[tuple[str, str | None], ...]
+    # The patch is abandoned if a concurrent update has invalidated these preconditions.
     guard: ClaimGuard
 
     @classmethod
     def of(
         cls, pool: Pool, claim: Claim, changes: Mapping[str, str | None], *, anchored: bool = True
     ) -> PatchClaim:
-        """Return a request to apply the annotation ``changes`` to ``claim``, unless ``claim`` is stale.
+        """Return a request to change a NodeClaim's annotations.
 
-        The patch applies only while the NodeClaim's rotation state in the cluster is the same as in
-        ``claim``. ``anchored`` is whether ``pool`` must be rotating the NodeClaim (true) or must not be
-        (false).
+        The request applies only if the NodeClaim's rotation state has not changed since ``claim`` was read.
         """
+        # `anchored` is whether the NodePool must be rotating the NodeClaim (true) or must not be (false).
         guard = ClaimGuard(pool.name, anchored, claim.state, claim.started_at, claim.deleting)
         return cls(claim.name, claim.uid, tuple(changes.items()), guard)
 
 
 @dataclass(frozen=True, slots=True)
 class ProtectNode:
-    """A request to protect a Node from Karpenter's disruption during the rotation of NodeClaim ``claim``.
+    """A request to set ``karpenter.sh/do-not-disrupt`` on a Node during a rotation.
 
-    The write sets ``karpenter.sh/do-not-disrupt`` and noderotation's own annotations and labels. It also
-    cordons the Node if ``cordon`` is true. The write is idempotent.
+    The Node is also cordoned if ``cordon`` is true. The write is idempotent.
     """
 
     node: str
+    # The NodeClaim being rotated. The write also sets noderotation's own annotations and labels on the
+    # Node.
     claim: str
     cordon: bool
     avoid: str | None = None
@@ -96,12 +93,9 @@ class UnprotectNode:
 
 @dataclass(frozen=True, slots=True)
 class DeleteRotatedClaim:
-    """A request to delete the old NodeClaim of a rotation, if a final check against the API server passes.
+    """A request to delete the old NodeClaim of a rotation.
 
-    ``successor`` names the replacement NodeClaim. According to Metacontroller's request, its node runs the
-    placeholder Pod that reserves capacity for the old node's Pods. ``still_drains`` names another NodeClaim
-    that noderotation deleted and that is still draining. ``policies`` are needed to compute how long other
-    NodePools pause after their rotations.
+    The NodeClaim is deleted only if current data from the API server shows that deleting is still allowed.
     """
 
     pool: str
@@ -111,8 +105,12 @@ class DeleteRotatedClaim:
     policy: Policy
     suspended: bool
     now: datetime
+    # The name of the new NodeClaim. According to Metacontroller's request, its node runs the placeholder
+    # Pod.
     successor: str | None = None
+    # The name of another NodeClaim that noderotation deleted and that is still draining.
     still_drains: str | None = None
+    # Needed to compute how long other NodePools pause after their rotations.
     policies: tuple[Policy | InvalidPolicy, ...] = ()
 
 
@@ -120,42 +118,33 @@ class DeleteRotatedClaim:
 class DeleteUnusedClaim:
     """A request to delete a new node that a failed rotation provisioned but did not use.
 
-    ``claim`` names the old NodeClaim, which is kept. The new NodeClaim to delete is the first that applies:
-
-    1. ``suspect``, if that is set.
-    2. The NodeClaim named in the old NodeClaim's ``surge-claim`` annotation.
-    3. The only NodeClaim in ``starting_claims`` that was created during the rotation attempt.
-
-    ``starting_claims`` lists the NodeClaims in Metacontroller's request that are not initialized.
-    ``policy`` supplies the attempt's timeout. If ``policy`` is None, the attempt does not need to time out
-    first.
-
-    If the safety checks leave any doubt, nothing is deleted. This write never stops the sync.
+    The node is kept if there is any doubt that deleting the node is safe.
     """
 
+    # This write never stops the sync.
     pool: str
+    # The name of the old NodeClaim, which is kept.
     claim: str
     uid: str
+    # Supplies the attempt's timeout. If None, the attempt does not need to time out first.
     policy: Policy | None
+    # The NodeClaims in Metacontroller's request that are not initialized.
     starting_claims: tuple[str, ...]
     now: datetime
+    # The new NodeClaim to delete. If None, the one named in the old NodeClaim's `surge-claim` annotation is
+    # deleted. Failing that, the only one in `starting_claims` that was created during the attempt is
+    # deleted.
     suspect: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class EmitEvent:
-    """A request to create a Kubernetes Event, and to update the metrics for what the Event reports.
+    """A request to create a Kubernetes Event, and to update the metrics for what the Event reports."""
 
-    Repeated syncs use the same ``name``, and only the sync that creates the Event updates the metrics. That
-    sync increments the counter for ``outcome`` (such as "success"), unless ``outcome`` is empty. It also
-    records ``durations``, the time that each phase of the rotation took.
-
-    An Event in ``Decision.writes`` is created in order with the other API writes. An Event in
-    ``Decision.events`` is created after all writes.
-    """
-
+    # Repeated syncs use the same name, and only the sync that creates the Event updates the metrics.
     name: str
     reason: str
+    # The outcome whose counter is incremented, such as "success". If empty, no counter is incremented.
     outcome: str
     warning: bool
     kind: str
@@ -163,9 +152,12 @@ class EmitEvent:
     regarding_uid: str
     note: str
     at: datetime
+    # The time that each phase of the rotation took, to record in the metrics.
     durations: tuple[tuple[str, timedelta], ...] = ()
 
 
+# An EmitEvent in `Decision.writes` is sent in order with the other writes. An EmitEvent in
+# `Decision.events` is sent after all writes.
 Write: TypeAlias = (
     PatchClaim | ProtectNode | UnprotectNode | DeleteRotatedClaim | DeleteUnusedClaim | EmitEvent
 )

@@ -21,15 +21,13 @@ _DELETE_DECISION_KEYS: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, 
 
 
 def record_rotation_start(pool: Pool, claim: Claim, mode: Mode, now: datetime) -> Changes:
-    """Return the NodePool annotations that record the start of the rotation of ``claim``.
-
-    In every ``mode`` except ``SURGE``, the rotation does not wait for a replacement node. The annotations
-    then also record the decision to delete ``claim``.
-    """
+    """Return the NodePool annotations that record the start of the rotation of ``claim``."""
     changes = clear_rotation(pool) | {
         names.ACTIVE_ROTATION: claim.name,
         names.ACTIVE_ROTATION_UID: claim.uid,
     }
+    # The other modes do not wait for a new node, so the decision to delete the old node is recorded at
+    # once.
     if mode is not Mode.SURGE:
         changes |= {
             names.ROTATION_MODE: mode.value,
@@ -40,11 +38,13 @@ def record_rotation_start(pool: Pool, claim: Claim, mode: Mode, now: datetime) -
 
 
 def reserve_workloads(pool: Pool, workloads: frozenset[str]) -> Changes:
-    """Return the NodePool annotation change that keeps other rotations from disrupting ``workloads``.
+    """Return the NodePool annotation that records which workloads have Pods on the node being rotated.
 
-    ``workloads`` are hashes of the controllers and PodDisruptionBudgets of the old node's Pods. They are
-    added to those that the current rotation has already recorded. The result is empty if none is new.
+    Other rotations read the annotation to avoid disrupting the same workloads.
     """
+    # `workloads` are hashes of the controllers and PodDisruptionBudgets of the old node's Pods. They are
+    # added to the hashes that this rotation has already recorded. If no hash is new, nothing needs to
+    # change.
     recorded = pool.workloads if pool.anchor is not None else frozenset()
     return (
         {} if workloads <= recorded else {names.WORKLOADS: ",".join(sorted(workloads | recorded))}
@@ -52,16 +52,12 @@ def reserve_workloads(pool: Pool, workloads: frozenset[str]) -> Changes:
 
 
 def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) -> Changes:
-    """Return the NodePool annotations to write after a successful rotation.
-
-    They clear the rotation's state and record the time, which starts the cooldown (the pause before the
-    next rotation).
-
-    The ``last-workloads`` annotation remembers which workloads had Pods on the old node, so that later
-    rotations can wait for them. It is filled only if the policy has a cooldown, or may delete a node before
-    its replacement is ready.
-    """
+    """Return the NodePool annotations to write after a successful rotation."""
+    # Recording the time starts the cooldown, which is the pause before the next rotation.
     changes = clear_rotation(pool) | {names.LAST_ROTATION_AT: format_timestamp(now)}
+    # The `last-workloads` annotation remembers which workloads had Pods on the old node, so that later
+    # rotations can wait for them. It is needed only if the policy has a cooldown, or allows deleting a node
+    # before the new node is ready.
     still_needed = policy is not None and (
         policy.may_forgo_successor or bool(policy.cooldown_after)
     )
@@ -72,14 +68,7 @@ def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) ->
 
 
 def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime) -> Changes:
-    """Return the NodePool annotation changes that remove obsolete state of finished rotations.
-
-    Each of a NodePool's concurrent rotations stores its state in a numbered slot, called a lane. Only lanes
-    without a rotation in progress are cleaned up. The returned keys already have each lane's prefix.
-
-    Lane 1 always keeps its ``last-rotation-at`` annotation. If a later time is removed from another lane,
-    lane 1 gets that time, so the NodePool still shows when it was last rotated.
-    """
+    """Return the changes that remove a NodePool's obsolete annotations about finished rotations."""
     changes: Changes = {}
     end_times = []
     for lane in (other for other in lanes if other.anchor is None):
@@ -92,7 +81,10 @@ def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime
             if lane.lane > 1 and isinstance(lane.last_rotation_at, datetime):
                 removals[names.LAST_ROTATION_AT] = None
                 end_times.append(lane.last_rotation_at)
+        # The returned keys already have each lane's prefix.
         changes |= with_lane_keys(lane, removals)
+    # Lane 1 always keeps its `last-rotation-at` annotation. If a later time was removed from another lane,
+    # lane 1 gets that time, so the NodePool still shows when it was last rotated.
     first_lane_end = lanes[0].last_rotation_at
     if end_times and (
         first_lane_end is None
@@ -103,22 +95,20 @@ def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime
 
 
 def with_lane_keys(lane: Pool, changes: Mapping[str, str | None]) -> Changes:
-    """Return ``changes`` with the annotation keys renamed to those of one concurrent rotation, ``lane``.
+    """Return ``changes`` with annotation keys that are specific to one of a NodePool's concurrent rotations.
 
-    A NodePool's concurrent rotations use numbered slots, called lanes, so that they do not overwrite each
-    other's state. Lane 1 uses the plain keys. Any other lane N uses the prefix ``lane-N.noderotation.io/``.
+    Separate keys keep the rotations from overwriting each other's annotations.
     """
+    # Lane 1 uses the plain keys. Any other lane N uses the prefix `lane-N.noderotation.io/`.
     return {names.lane_key(lane.lane, key): value for key, value in changes.items()}
 
 
 def merge_lane_changes(updates: Iterable[Mapping[str, str | None]]) -> Changes:
-    """Combine the annotation changes of a NodePool's concurrent rotations into one mapping.
-
-    The only keys that the rotations share are timestamps. For those, the latest value wins.
-    """
+    """Combine the annotation changes of a NodePool's concurrent rotations into one mapping."""
     changes: Changes = {}
     for update in updates:
         for key, value in update.items():
+            # The only keys that the rotations share are timestamps. The latest timestamp wins.
             changes[key] = max(filter(None, (changes.get(key), value)), default=None)
     return changes
 
@@ -126,15 +116,14 @@ def merge_lane_changes(updates: Iterable[Mapping[str, str | None]]) -> Changes:
 def record_delete_decision(pool: Pool, started: datetime | None, now: datetime) -> Changes:
     """Return the NodePool annotations that record the decision to delete the NodeClaim being rotated.
 
-    Callers also use this to restore those annotations if they were lost. Times that are already recorded
-    are kept.
-
-    ``started`` is when the rotation began to wait for the replacement node. The length of that wait is
-    recorded only in ``SURGE`` mode, because the other modes do not wait.
+    ``started`` is when the rotation began to wait for the new node.
     """
     changes: Changes = {names.ACTIVE_ROTATION_STATE: names.DRAINING}
+    # Callers also use this function to restore lost annotations, so times that are already recorded are
+    # kept.
     if names.DRAINING_AT not in pool.leftovers:
         changes[names.DRAINING_AT] = format_timestamp(now)
+    # Only the SURGE mode waits for the new node, so only that mode records the length of the wait.
     if pool.mode is Mode.SURGE and started is not None and names.SURGE_WAIT not in pool.leftovers:
         changes[names.SURGE_WAIT] = format_go_duration(elapsed(started, now))
     return changes
@@ -143,7 +132,7 @@ def record_delete_decision(pool: Pool, started: datetime | None, now: datetime) 
 def clear_delete_decision(pool: Pool) -> Changes:
     """Return the NodePool annotation changes that cancel the decision to delete the old NodeClaim.
 
-    The ``active-rotation`` annotation is kept, so the rotation continues.
+    The rotation itself continues.
     """
     return {key: None for key in _DELETE_DECISION_KEYS if key in pool.leftovers}
 

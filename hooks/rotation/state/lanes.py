@@ -1,8 +1,8 @@
-"""Supports concurrent rotations in one NodePool by giving each rotation its own slot, called a lane.
+"""Lets one NodePool run several rotations at the same time.
 
-The other modules handle one rotation at a time. This module gives them a :class:`Pool` for each lane,
-with that lane's own ``active-rotation`` annotation and cooldown, and with the other lanes in
-``siblings``. This module also decides in which order a sync processes the lanes.
+Each rotation stores its progress in its own numbered set of NodePool annotations, called a lane. This
+module selects one lane at a time, so that other modules only have to handle a single rotation. This module
+also decides in which order a sync processes the rotations.
 """
 
 from __future__ import annotations
@@ -39,39 +39,36 @@ _EMPTY_LANE: Final = {field_name: getattr(Pool(""), field_name) for field_name i
 
 
 def lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Return one ``Pool`` for each lane (slot for a concurrent rotation) of the NodePool, in lane order.
+    """Return the NodePool's rotations, both running and finished, as recorded in its annotations.
 
-    Each ``Pool`` has the rotation state of its own lane. Lane 1 is always included. Other lanes are
-    included only if they have any stored state.
+    A NodePool that has never been rotated gets one empty entry.
     """
+    # The result is in lane order. Lane 1 is always included, and other lanes only if they have stored
+    # state.
     if not pool.siblings:
         return (pool,)
     return tuple(sorted((replace(pool, siblings=()), *pool.siblings), key=lambda lane: lane.lane))
 
 
 def active_lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Return one ``Pool`` for each rotation in progress in the NodePool, with that rotation's state."""
+    """Return the rotations that are in progress in the NodePool."""
     return tuple(lane for lane in lanes_of(pool) if lane.anchor is not None)
 
 
 def in_lane(pool: Pool, number: int) -> Pool:
-    """Return ``pool`` with the rotation state of lane ``number`` in place of its current rotation state.
-
-    A lane is a numbered slot for one of the NodePool's concurrent rotations. If that lane has no stored
-    state, the rotation state in the result is empty.
-    """
+    """Return the NodePool with the progress of the concurrent rotation that has the given number."""
     if number == pool.lane:
         return pool
     lanes = {lane.lane: lane for lane in lanes_of(pool)}
+    # A lane that has no stored state gets an empty rotation state.
     own = lanes.pop(number, None) or replace(pool, lane=number, **_EMPTY_LANE)
     return replace(own, siblings=tuple(lanes.values()))
 
 
 def lane_of(pool: Pool | None, claim: str) -> Pool | None:
-    """Return ``pool`` with the state of the rotation that is replacing the NodeClaim named ``claim``.
+    """Return the NodePool with the progress of the rotation that is replacing the named NodeClaim.
 
-    A NodePool can run several rotations at once, but a ``Pool`` shows the state of only one. Return
-    ``pool`` unchanged if it is None or if none of its rotations is replacing that NodeClaim.
+    Return ``pool`` unchanged if there is no such rotation.
     """
     if pool is None:
         return None
@@ -84,10 +81,8 @@ def other_rotating_claims(pool: Pool) -> frozenset[str]:
 
 
 def belongs_to_other_lane(pool: Pool, node: Node) -> bool:
-    """Return whether the Node is the old node or the new node of another rotation in the same NodePool.
-
-    A node may take part in only one rotation at a time.
-    """
+    """Return whether the Node is the old node or the new node of another rotation in the same NodePool."""
+    # A node is allowed to take part in only one rotation at a time.
     others = other_rotating_claims(pool)
     return node.owner_claim in others or (node.surge_for in others and not node.avoided)
 
@@ -99,21 +94,21 @@ def other_claims_awaiting_successor(obs: Observation) -> list[Claim]:
 
 
 def lanes_to_sync(obs: Observation) -> list[Observation]:
-    """Return a copy of the sync's inputs for each rotation to process, in the order of processing.
+    """Return the inputs for each rotation that this NodePool sync must process, in processing order.
 
-    Each copy has the state of one lane (a slot for one of the NodePool's concurrent rotations). Rotations
-    in progress come first, beginning with those that are about to delete their old node. If the policy
-    allows another rotation, one free lane is added at the end: the lane that has been idle longest.
+    If the policy allows one more concurrent rotation, the last entry is for starting that rotation.
     """
     pool = obs.pool
     policy = resolve_governance(obs.policies, pool.labels).policy
     max_lanes = 1 if policy is None else policy.parallelism
+    # Rotations in progress come first, beginning with those that are about to delete their old node.
     numbers = [
         lane.lane
         for lane in sorted(
             active_lanes_of(pool), key=lambda view: not _is_ready_to_delete(obs, view)
         )
     ]
+    # Add one free lane for a new rotation: the lane that has been idle longest.
     if len(numbers) < max_lanes:
         last_ended = {lane.lane: lane.last_rotation_at for lane in lanes_of(pool)}
         free = (number for number in range(1, max_lanes + 1) if number not in numbers)
@@ -122,33 +117,28 @@ def lanes_to_sync(obs: Observation) -> list[Observation]:
 
 
 def _is_ready_to_delete(obs: Observation, lane: Pool) -> bool:
-    """Return whether the rotation in ``lane`` is about to delete its old node.
-
-    That is the case if the decision to delete is recorded, and the placeholder Pod that reserves capacity
-    on the new node exists and is not terminating.
-    """
+    """Return whether the rotation has decided to delete its old node and still has its placeholder Pod."""
     name = placeholder_name_for(lane.anchor or "")
     return lane.delete_decided and any(p.name == name and not p.deleting for p in obs.placeholders)
 
 
 def must_end_sync(turn: Observation, decision: Decision) -> bool:
-    """Return whether the sync must end after ``decision``, leaving other rotations to the next sync.
+    """Return whether the sync must respond to Metacontroller now, leaving other rotations to the next sync.
 
-    That is the case if ``decision`` deletes the old node while a placeholder Pod still reserves capacity on
-    the new node. Metacontroller deletes that Pod only after it receives the hook response, so the response
-    must not be delayed. Otherwise the evicted Pods would find no capacity. They would preempt the
-    placeholder Pod of any rotation, and Karpenter would provision an extra node.
+    The result is true if ``decision`` deletes the old node while the placeholder Pod still exists.
     """
+    # Metacontroller deletes the placeholder Pod only after it receives the hook response, so the response
+    # must not be delayed. Otherwise the evicted Pods would find no capacity on the new node. They would
+    # preempt the placeholder Pod of any rotation, and Karpenter would provision an extra node.
     return _is_ready_to_delete(turn, turn.pool) and any(
         isinstance(write, DeleteRotatedClaim) for write in decision.writes
     )
 
 
 def idle_lane_sort_key(since: object) -> float:
-    """Return a sort key that puts the longest-idle lane (slot for a concurrent rotation) first.
+    """Return a key that sorts the end times of rotations, oldest first.
 
-    ``since`` is the time at which the lane's last rotation ended. None sorts first, and an invalid time
-    sorts last.
+    None sorts before all times, and an invalid time sorts last.
     """
     if isinstance(since, datetime):
         return since.timestamp()
@@ -156,8 +146,6 @@ def idle_lane_sort_key(since: object) -> float:
 
 
 def is_rotating_claim(pool: Pool, claim: str, uid: str) -> bool:
-    """Return whether the NodePool's ``active-rotation`` annotation refers to this NodeClaim.
-
-    If a UID is recorded, the UID must match too, which rules out another NodeClaim with the same name.
-    """
+    """Return whether the NodePool's ``active-rotation`` annotation refers to this NodeClaim."""
+    # If a UID is recorded, the UID must match too, which rules out another NodeClaim with the same name.
     return pool.anchor == claim and pool.anchor_uid in {None, uid}

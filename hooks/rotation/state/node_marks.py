@@ -1,8 +1,8 @@
-"""Computes the changes that protect a Node from Karpenter's disruption during a rotation, and undo that.
+"""Computes the changes that protect a Node from Karpenter's disruption, and the changes that undo them.
 
-When noderotation sets ``karpenter.sh/do-not-disrupt`` or cordons a Node, it adds an annotation to record
-that it did so. A ``do-not-disrupt`` annotation or a cordon without that record belongs to an
-administrator, and noderotation neither takes it over nor removes it.
+When noderotation sets ``karpenter.sh/do-not-disrupt`` or cordons a Node, it records the action in an
+annotation. Later, noderotation undoes only the recorded actions. An administrator's own cordon or
+``do-not-disrupt`` annotation therefore stays in place.
 """
 
 from __future__ import annotations
@@ -28,11 +28,8 @@ class NodeChange:
 
 
 def marked_for(node: Node, claim: str) -> bool:
-    """Return whether the Node is annotated or labelled as part of the rotation of NodeClaim ``claim``.
-
-    The Node's ``surge-for`` annotation is compared with ``claim``. If the annotation is missing, the
-    ``surge-for`` label is compared instead.
-    """
+    """Return whether the Node is annotated or labelled as part of the rotation of NodeClaim ``claim``."""
+    # The `surge-for` annotation takes precedence over the label of the same name.
     if node.surge_for is not None:
         return node.surge_for == claim
     return node.surge_for_label == label_value(claim)
@@ -44,10 +41,6 @@ def protect_change(
     """Return the changes that protect a Node from disruption while NodeClaim ``claim`` is rotated.
 
     Return None if the Node needs no change.
-
-    If an administrator has already set ``karpenter.sh/do-not-disrupt`` to "true" or cordoned the Node,
-    noderotation does not record that as its own. Any other value of ``do-not-disrupt`` gives no
-    protection, so it is overwritten and recorded as noderotation's.
     """
     annotations: dict[str, str | None] = {}
     labels: dict[str, str | None] = {}
@@ -57,6 +50,9 @@ def protect_change(
         labels[names.SURGE_FOR] = label_value(claim)
     if avoid is not None and node.avoided != avoid:
         labels[names.AVOID] = avoid
+    # If an administrator has already set `do-not-disrupt` to "true" or cordoned the Node, noderotation does
+    # not record that as its own. Any other value of `do-not-disrupt` gives no protection, so the value is
+    # overwritten and recorded as noderotation's.
     if node.do_not_disrupt != names.TRUE:
         annotations[names.DO_NOT_DISRUPT] = names.TRUE
         if not node.do_not_disrupt_owned:
@@ -72,8 +68,7 @@ def protect_change(
 def unprotect_change(node: Node) -> NodeChange | None:
     """Return the changes that remove noderotation's annotations, labels and cordon from a Node.
 
-    Return None if the Node has none of them. ``karpenter.sh/do-not-disrupt`` is kept if a user has since
-    changed it to a value other than "true".
+    Return None if there is nothing to remove.
     """
     if not node.marked:
         return None
@@ -82,6 +77,7 @@ def unprotect_change(node: Node) -> NodeChange | None:
         annotations[names.SURGE_FOR] = None
     if node.do_not_disrupt_owned:
         annotations[names.DO_NOT_DISRUPT_OWNED] = None
+        # Keep `do-not-disrupt` if a user has since changed it to a value other than "true".
         if node.do_not_disrupt == names.TRUE:
             annotations[names.DO_NOT_DISRUPT] = None
     if node.cordoned_by_us:

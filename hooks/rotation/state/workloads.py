@@ -1,14 +1,10 @@
 """Prevents two rotations from disrupting the same workload at once, even in different NodePools.
 
-A workload is a Pod's controller or a PodDisruptionBudget (PDB). All ReplicaSets of a Deployment count as
-one workload. A rotation reserves the workloads on its old node by listing their hashes in an annotation on
-the NodePool. Other rotations that would disrupt those workloads wait until that rotation and the pause
-after it (the cooldown) have ended.
+A workload is a Pod's controller (such as a Deployment) or a PodDisruptionBudget. Each rotation lists the
+workloads of its old node in an annotation on the NodePool. Another rotation that would disrupt one of those
+workloads waits until the first rotation, and the pause after it, have ended.
 
-If nodes of two NodePools share a workload, the node that expires first has priority. A sync cannot see the
-NodeClaims of other NodePools. A NodePool that has to wait therefore publishes its next node's expiry time
-and workloads in its ``awaited`` annotation. The annotation delays only nodes that expire later, so two
-NodePools never wait for each other. The annotation is ignored once the published expiry time has passed.
+If nodes of two NodePools share a workload, the node that expires first is rotated first.
 """
 
 from __future__ import annotations
@@ -35,27 +31,21 @@ _REVISION_LABELS: Final = ("pod-template-hash", "rollouts-pod-template-hash")
 
 @dataclass(frozen=True, slots=True)
 class WorkloadReservation:
-    """A record of the workloads whose Pods one rotation moves, so that no other rotation disrupts them.
-
-    ``until`` is None while the rotation is in progress. Afterwards, ``until`` is the end of the cooldown
-    (the pause after a rotation), during which other rotations still have to wait.
-    """
+    """The workloads whose Pods one rotation is moving, and that other rotations must not disrupt."""
 
     pool: Pool
     workloads: frozenset[str]
+    # None while the rotation is in progress. Afterwards, the end of the cooldown (the pause after a
+    # rotation), during which other rotations still have to wait.
     until: datetime | None = None
 
     def blocks_deletion_by(self, other: Pool) -> bool:
-        """Return whether the rotation ``other`` must wait for this rotation before deleting its old node.
-
-        The caller checks that the two rotations move Pods of the same workload. ``other`` must wait if this
-        rotation has just finished or has decided to delete its old node. In both cases, Pods have been
-        evicted or may be at any moment.
-
-        If neither rotation has decided to delete its node, they are ordered by NodePool name and then by
-        their number within the NodePool (``lane``). The first one has priority.
-        """
+        """Return whether another rotation must wait for this rotation before deleting its old node."""
+        # The caller has already checked that the two rotations move Pods of the same workload. If neither
+        # rotation has decided to delete its node, the first by NodePool name and lane number has priority.
         has_priority = (self.pool.name, self.pool.lane) < (other.name, other.lane)
+        # If this rotation has just finished or has decided to delete its old node, Pods have been evicted
+        # or can be at any moment, so the other rotation always waits.
         return (
             self.until is not None
             or self.pool.delete_decided
@@ -85,6 +75,7 @@ def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[st
 
 
 def _controller(pod: Pod) -> str:
+    # Remove the revision suffix, so that all ReplicaSets of a Deployment count as one workload.
     name = pod.controller_name
     for label in _REVISION_LABELS:
         name = name.removesuffix(f"-{pod.labels.get(label)}")
@@ -111,12 +102,11 @@ def other_pools(reader: Reader, own: Pool) -> list[Pool]:
 def reservations_of_others(
     reader: Reader, own: Pool, policies: tuple[Policy | InvalidPolicy, ...], now: datetime
 ) -> tuple[WorkloadReservation, ...]:
-    """Return the workloads that other rotations are moving or have just moved, one entry per rotation.
+    """Return the workloads that other rotations, in any NodePool, are moving or have just moved.
 
-    The rotation in ``own`` must not disrupt these workloads. The result covers the other concurrent
-    rotations of the same NodePool, and the rotations of other NodePools. Those NodePools are read from the
-    API server.
+    The result has one entry per rotation.
     """
+    # The other NodePools are read from the API server.
     lanes = (lane for pool in other_pools(reader, own) for lane in lanes_of(pool))
     return reservations_of(reader, (*own.siblings, *lanes), policies, now)
 
@@ -127,20 +117,19 @@ def reservations_of(
     policies: tuple[Policy | InvalidPolicy, ...],
     now: datetime,
 ) -> tuple[WorkloadReservation, ...]:
-    """Return the workloads that the given rotations are moving or have just moved, one entry per rotation.
-
-    Each ``Pool`` in ``lanes`` has the state of one rotation. A finished rotation is included until its
-    cooldown (the policy's pause after a rotation) ends.
-    """
+    """Return the workloads that the given rotations are moving or have just moved, one entry per rotation."""
     reservations = []
     for pool in lanes:
         if pool.anchor is not None:
+            # A rotation that an older version started has no recorded workloads, so read them from its
+            # Node.
             reservations.append(
                 WorkloadReservation(
                     pool, pool.workloads or _read_claim_workloads(reader, pool.anchor)
                 )
             )
         elif pool.last_workloads:
+            # A finished rotation is included until its cooldown (the policy's pause after a rotation) ends.
             until = reserved_until(pool, resolve_governance(policies, pool.labels).policy, now)
             reservations += (
                 [] if until is None else [WorkloadReservation(pool, pool.last_workloads, until)]
@@ -149,23 +138,19 @@ def reservations_of(
 
 
 def _read_claim_workloads(reader: Reader, anchor: str) -> frozenset[str]:
-    """Return the workloads on the Node of the NodeClaim named ``anchor``, read from the API server.
+    """Return hashes of the workloads on the named NodeClaim's Node, read from the API server.
 
-    This is needed for a rotation that was started by an older version, which recorded no workloads. The
-    result is empty if the NodeClaim does not exist.
+    Return an empty set if the NodeClaim does not exist.
     """
     claim = reader.claim(anchor)
     return frozenset() if claim is None else workloads_on(reader, claim.node_name)
 
 
 def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime | None:
-    """Return when the pause after the NodePool's last rotation (the cooldown) ends.
-
-    Until then, other rotations must not disrupt the workloads that the rotation moved. Return None if no
-    cooldown is in effect.
-    """
+    """Return when the pause after the NodePool's last rotation ends, or None if no pause is in effect."""
     if policy is None or not isinstance(pool.last_rotation_at, datetime):
         return None
+    # Until this time, other rotations must not disrupt the workloads that the rotation moved.
     until = add_clamped(pool.last_rotation_at, policy.cooldown_after)
     return until if now < until else None
 
@@ -173,22 +158,21 @@ def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime
 def find_overlapping_reservation(
     reservations: Iterable[WorkloadReservation], workloads: frozenset[str]
 ) -> WorkloadReservation | None:
-    """Return the record of the first rotation that is moving, or has just moved, any of ``workloads``.
-
-    Return None if no entry in ``reservations`` includes any of ``workloads``.
-    """
+    """Return the first entry that includes any of ``workloads``, or None if no entry does."""
     return next(
         (reservation for reservation in reservations if reservation.workloads & workloads), None
     )
 
 
 def awaited_annotation_for(claim: Claim, workloads: frozenset[str]) -> str | None:
-    """Return the value of the NodePool's ``awaited`` annotation, which requests priority for ``claim``.
+    """Return an annotation value that tells other NodePools that ``claim`` is waiting to be rotated.
 
-    Other NodePools read the annotation, and postpone nodes that share a workload with ``claim`` and expire
-    later. The value has the NodeClaim's expiry time and the hashes in ``workloads``. Return None if the
-    NodeClaim never expires, because it can wait indefinitely.
+    The value contains the NodeClaim's expiry time and workloads. Return None if the NodeClaim never
+    expires.
     """
+    # A sync cannot see the NodeClaims of other NodePools, so a waiting NodePool publishes this value in its
+    # `awaited` annotation. Other NodePools then postpone nodes that share a workload and expire later. A
+    # NodeClaim that never expires can wait indefinitely.
     expiry = deadline(claim)
     return None if expiry is None else f"{format_timestamp(expiry)} {','.join(sorted(workloads))}"
 
@@ -196,13 +180,15 @@ def awaited_annotation_for(claim: Claim, workloads: frozenset[str]) -> str | Non
 def find_pool_with_priority(
     others: Iterable[Pool], claim: Claim, workloads: frozenset[str], now: datetime
 ) -> Pool | None:
-    """Return a NodePool in ``others`` that must rotate a node before ``claim`` is rotated, or None.
+    """Return another NodePool whose node must be rotated before ``claim``, or None if there is none.
 
-    Each NodePool publishes the node that it is waiting to rotate in its ``awaited`` annotation. That node
-    has priority if it runs any of ``workloads``, expires before ``claim``, and has not expired yet.
+    A node has priority if it shares a workload with ``claim`` and expires sooner.
     """
     own_expiry = deadline(claim)
     for pool in others:
+        # Each NodePool publishes the node that it is waiting to rotate in its `awaited` annotation. The
+        # annotation delays only nodes that expire later, so two NodePools never wait for each other. The
+        # annotation is ignored once the published expiry time has passed.
         stamp, _, hashes = (pool.awaited or "").partition(" ")
         other_expiry = parse_timestamp(stamp)
         # The annotation's timestamp is in whole seconds, so the comparison ignores microseconds.
