@@ -1,1 +1,1 @@
-"""Applies a RotationPolicy to a NodePool: maintenance windows, due times and checks of the settings."""
+"""Computes when a RotationPolicy rotates a NodePool's nodes, and checks the policy's settings."""

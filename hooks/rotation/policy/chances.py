@@ -1,12 +1,9 @@
 """Counts the maintenance windows in which a rotation can start between two times.
 
-Each such window is called a chance. A window counts only if it is open for at least a minute outside
-the policy's exclusions (periods in which no rotation may start). A window that stays open for weeks
-counts as one chance a day. If the windows never close, the count is the time outside exclusions divided
-by the maximum duration of one rotation.
+Each such window is one "chance" to rotate a node. A window does not count if the policy's ``exclusions``
+(periods in which no rotation is allowed to start) block the window.
 
-This module only counts. :mod:`.due` and :mod:`.findings` decide what to do when a node has fewer
-chances than ``minRotationChances``.
+:mod:`.due` and :mod:`.findings` decide what to do when a node has too few chances.
 """
 
 from __future__ import annotations
@@ -32,42 +29,33 @@ from hooks.rotation.policy.windows import (
 
 Exclusions: TypeAlias = tuple[Exclusion, ...]
 
+# Nobody plans exclusions further ahead, so a node that expires later becomes due at its usual age.
 EXCLUSION_LOOKAHEAD: Final = 10 * HORIZON
-"""How far ahead exclusions are considered: about ten years.
-
-Nobody plans exclusions beyond that, so a node that expires later becomes due at its usual age.
-"""
+"""How far ahead to look for periods in which a policy forbids rotations: about ten years."""
 MIN_OPEN_TIME: Final = timedelta(minutes=1)
-"""How long a maintenance window must be open outside exclusions for a rotation to be able to start in it."""
+"""The minimum time that a maintenance window must allow rotations in order to count as usable."""
 
 
 @dataclass(frozen=True, slots=True)
 class Chances:
-    """A timeline of the maintenance windows in which a rotation can start, used to count those windows.
+    """A timeline of the maintenance windows in which a rotation can start."""
 
-    Each such window is one "chance" to rotate a node. ``usable_from`` and ``ends`` are sorted by time
-    and have one entry for each window. The timeline is meaningless if the policy's windows never close.
-    """
-
+    # Both tuples are sorted by time and have one entry for each window.
     usable_from: tuple[datetime, ...]
-    """For each window, the time at which it has been open for one minute outside the policy's exclusions."""
+    """For each maintenance window, the time at which the window has allowed rotations for one minute."""
     ends: tuple[datetime, ...]
-    """For each window, the time at which it closes, or at which an exclusion blocks the rest of it."""
+    """For each maintenance window, the time after which no more rotations can start in that window."""
 
     def count(self, after: datetime, until: datetime) -> int:
-        """Return the number of windows in which a rotation can start between ``after`` and ``until``.
-
-        A window that is already open at ``after`` counts. A window that has not been open for a minute
-        by ``until`` does not.
-        """
+        """Return how many maintenance windows let a rotation start between ``after`` and ``until``."""
+        # A window that is already open at `after` counts. A window that has not been open for a minute by
+        # `until` does not count.
         return max(0, self.count_usable_by(until) - self.count_ended_by(after))
 
     def count_usable_by(self, until: datetime) -> int:
-        """Return the number of maintenance windows that have been open for at least a minute by ``until``.
-
-        The number also identifies the last of those windows. Callers use it to group the NodeClaims
-        that have the same last window in which to start rotating.
-        """
+        """Return the number of maintenance windows that opened at least a minute before ``until``."""
+        # The number also identifies the last of those windows. Callers use the number to group the
+        # NodeClaims that have the same last window in which to start rotating.
         return bisect_right(self.usable_from, until)
 
     def count_ended_by(self, at: datetime) -> int:
@@ -75,11 +63,11 @@ class Chances:
         return bisect_right(self.ends, at)
 
     def at_most_left_from(self, until: datetime, wanted: int) -> datetime | None:
-        """Return the time at which only ``wanted`` maintenance windows are left before ``until``.
+        """Return the time from which only ``wanted`` maintenance windows are left before ``until``.
 
-        That is the end of the window just before those last ones. Return None if the timeline has no
-        more than ``wanted`` windows before ``until``.
+        Return None if there are never more than ``wanted`` windows left.
         """
+        # Find the window just before the last `wanted` windows. The result is that window's end.
         index = self.count_usable_by(until) - wanted - 1
         return self.ends[index] if index >= 0 else None
 
@@ -87,11 +75,9 @@ class Chances:
 def chances_between(
     policy: Policy, after: datetime, until: datetime, max_duration: timedelta
 ) -> int:
-    """Return the number of maintenance windows in which a rotation can start between two times.
-
-    Windows that the policy's exclusions block do not count. If the windows never close, return how many
-    rotations of ``max_duration`` each fit into the time outside exclusions.
-    """
+    """Return the number of maintenance windows in which a rotation can start between two times."""
+    # If the windows never close, count how many rotations of `max_duration` each fit into the time
+    # outside exclusions.
     if is_continuous(policy.windows, after):
         return time_outside_exclusions(policy.exclusions, after, until) // max_duration
     return usable_windows(policy, after, until).count(after, until)
@@ -100,45 +86,45 @@ def chances_between(
 def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
     """Return a timeline of the maintenance windows in which a rotation can start from ``after`` to ``until``.
 
-    Windows that the policy's exclusions (no-rotation periods) block are left out. The timeline covers
-    more than was asked for: it runs from the midnight before ``after`` to at least ``until``. It is
-    meaningless if the policy's windows never close.
+    Do not use the result if the policy's windows are open all the time.
     """
+    # The timeline covers more than was asked for: from the midnight before `after` to at least `until`.
     day = _midnight(after)
     horizons = max(1, -(-(until - day) // HORIZON))
+    # Windows that the policy's exclusions block are left out.
     return _cached_chances(policy.windows, policy.exclusions, day, horizons)
 
 
 def last_chances_begin_at(
     policy: Policy, after: datetime, until: datetime, max_duration: timedelta
 ) -> datetime | None:
-    """Return the time at which only ``minRotationChances`` maintenance windows are left before ``until``.
+    """Return the time from which only ``minRotationChances`` maintenance windows are left before ``until``.
 
-    Return None if no more than that many are left at ``after``. Windows that the policy's exclusions
-    (no-rotation periods) block do not count.
-
-    If the windows never close, the time outside exclusions is divided into slots, and each slot counts
-    as one window. A slot lasts ``max_duration``, the longest that a rotation can take.
+    Return None unless that time is later than ``after``.
     """
+    # If the windows never close, divide the time outside exclusions into slots, and count each slot as
+    # one window. A slot lasts `max_duration`, the longest that a rotation can take.
     if is_continuous(policy.windows, after):
         return _open_time_runs_short_at(
             policy.exclusions, after, until, multiply_duration(policy.chances + 1, max_duration)
         )
+    # Windows that the policy's exclusions block do not count.
     since = usable_windows(policy, after, until).at_most_left_from(until, policy.chances)
     return since if since is not None and since > after else None
 
 
 def time_outside_exclusions(exclusions: Exclusions, after: datetime, until: datetime) -> timedelta:
-    """Return how much of the period ``[after, until)`` is not covered by any exclusion."""
+    """Return how much time between ``after`` and ``until`` lies outside the given no-rotation periods."""
     parts = _subtract_exclusions(Occurrence(after, until), merge_exclusions(exclusions))
     return sum((part.end - part.start for part in parts), ZERO)
 
 
 @lru_cache(maxsize=256)
 def merge_exclusions(exclusions: Exclusions) -> tuple[Occurrence, ...]:
-    """Return the exclusions as sorted periods, joining any that overlap or touch and dropping empty ones."""
+    """Return the given no-rotation periods in order of time, with overlapping or adjacent periods merged."""
     spans: list[Occurrence] = []
     for exclusion in sorted(exclusions, key=lambda exclusion: (exclusion.start, exclusion.end)):
+        # Drop empty periods.
         if exclusion.start >= exclusion.end:
             continue
         if spans and exclusion.start <= spans[-1].end:
@@ -153,9 +139,9 @@ def _open_time_runs_short_at(
 ) -> datetime | None:
     """Return the moment at which the time left for rotations before ``until`` drops below ``wanted``.
 
-    Time inside ``exclusions`` is not available for rotations, so it does not count. Return None if less
-    than ``wanted`` is already left at ``after``.
+    Return None if less than ``wanted`` is already left at ``after``.
     """
+    # Time inside an exclusion is not available for rotations, so that time does not count.
     for part in reversed(
         tuple(_subtract_exclusions(Occurrence(after, until), merge_exclusions(exclusions)))
     ):
@@ -178,6 +164,7 @@ def _cached_chances(
     excluded = merge_exclusions(exclusions)
     usable: list[datetime] = []
     over: list[datetime] = []
+    # A window that stays open for weeks counts as one window a day.
     for occurrence in split_long_occurrences(
         occurrences(windows, day, add_clamped(day, horizons * HORIZON))
     ):
@@ -190,11 +177,9 @@ def _cached_chances(
 
 
 def _usable_from(parts: tuple[Occurrence, ...]) -> datetime | None:
-    """Return the time at which a maintenance window has been open long enough for a rotation to start.
-
-    ``parts`` are the periods of one window that the policy's exclusions do not block. The window must
-    be open for one minute in total. Return None if the parts add up to less.
-    """
+    """Return the time at which the periods in ``parts`` add up to one minute, or None if they never do."""
+    # `parts` are the periods of one maintenance window that no exclusion blocks. The window is usable
+    # once the parts have lasted for MIN_OPEN_TIME in total.
     missing = MIN_OPEN_TIME
     for part in parts:
         if part.end - part.start >= missing:

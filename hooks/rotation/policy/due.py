@@ -1,9 +1,8 @@
 """Decides when a NodeClaim becomes due for rotation, and in which order due NodeClaims are rotated.
 
-A NodeClaim becomes due when it nears its expiry or reaches the policy's ``ageThreshold``, when a user
-requests its rotation, or when it drifts. It can also become due early, ahead of an exclusion (a period
-in which no rotation may start). This module also finds the times at which maintenance windows and
-exclusions begin and end.
+A NodeClaim becomes due when it is old enough, when it drifts, or when a user requests its rotation. A
+NodeClaim can also become due early, ahead of an exclusion (a period in which the policy forbids new
+rotations).
 
 :mod:`hooks.rotation.policy.schedule` computes the durations used here.
 :mod:`hooks.rotation.selection.candidates` checks all other conditions for rotating a NodeClaim.
@@ -36,23 +35,17 @@ OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
 
 
 def is_due(policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime) -> bool:
-    """Return whether the NodeClaim should be rotated as soon as a rotation is allowed to start.
-
-    That is true in four cases:
-
-    - The NodeClaim is older than (not exactly at) the age at which the policy rotates nodes.
-    - A user has requested its rotation.
-    - It has drifted, and the policy rotates drifted nodes.
-    - An upcoming exclusion (a period in which no rotation may start) leaves at most
-      ``minRotationChances`` maintenance windows before the NodeClaim expires.
-    """
+    """Return whether the NodeClaim needs rotation, for a reason such as age, drift or a user's request."""
     if is_requested(pool, claim) or (claim.drifted and policy.rotate_drifted):
         return True
+    # The NodeClaim must be older than, and not exactly at, the age at which the policy rotates nodes.
     since = _due_by_age_at(policy, claim, schedule)
     if since is not None and now > since:
         return True
     if not policy.exclusions:
         return False
+    # The NodeClaim is also due if an upcoming exclusion leaves at most minRotationChances maintenance
+    # windows before the NodeClaim expires.
     since = _due_by_exclusions_at(policy, claim, schedule, now)
     return since is not None and since <= now
 
@@ -60,13 +53,13 @@ def is_due(policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: da
 def due_at(
     policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime
 ) -> datetime | None:
-    """Return the time at which the NodeClaim becomes due for rotation, given the current state.
+    """Return the time at which the NodeClaim becomes due for rotation, or None if no such time is known.
 
-    A time at or before ``now`` means that the NodeClaim is already due. None means that it never
-    becomes due by age, because it does not expire and the policy sets no explicit ``ageThreshold``.
+    A time at or before ``now`` means that the NodeClaim is already due.
     """
     if is_requested(pool, claim) or (claim.drifted and policy.rotate_drifted):
         return now
+    # `by_age` is None if the NodeClaim never expires and the policy sets no explicit ageThreshold.
     by_age = _due_by_age_at(policy, claim, schedule)
     by_exclusions = (
         _due_by_exclusions_at(policy, claim, schedule, now) if policy.exclusions else None
@@ -77,11 +70,9 @@ def due_at(
 
 
 def is_requested(pool: Pool, claim: Claim) -> bool:
-    """Return whether a user has requested the rotation of this NodeClaim.
-
-    The request is either on the NodeClaim itself, or on the NodePool for all NodeClaims created before
-    a given time.
-    """
+    """Return whether a user has requested the rotation of this NodeClaim."""
+    # The request is either on the NodeClaim itself, or on the NodePool for all NodeClaims created before
+    # a given time.
     cutoff = pool.due_before
     return claim.due_requested or (isinstance(cutoff, datetime) and claim.created < cutoff)
 
@@ -106,18 +97,16 @@ def order_key(claim: Claim) -> OrderKey:
 
 
 def active_exclusion(policy: Policy, now: datetime) -> Exclusion | None:
-    """Return the policy's exclusion that currently blocks rotations from starting, or None.
-
-    If several exclusions apply, return the one that ends last.
-    """
+    """Return the no-rotation period (an entry of the policy's ``exclusions``) in effect now, or None."""
     active = [
         exclusion for exclusion in policy.exclusions if exclusion.start <= now < exclusion.end
     ]
+    # If several exclusions are in effect, choose the one that ends last.
     return max(active, key=lambda exclusion: exclusion.end, default=None)
 
 
 def next_schedule_boundary(policy: Policy, now: datetime) -> datetime | None:
-    """Return the next time at which a maintenance window or an exclusion begins or ends.
+    """Return the next time at which one of the policy's maintenance windows or ``exclusions`` begins or ends.
 
     Return None if there is no such time after ``now``.
     """
@@ -141,13 +130,11 @@ def _next_window_boundary(policy: Policy, now: datetime) -> datetime | None:
 
 
 def _due_by_age_at(policy: Policy, claim: Claim, schedule: Schedule) -> datetime | None:
-    """Return the time at which the NodeClaim is old enough to be rotated, or None if it never will be.
-
-    If the policy sets ``ageThreshold`` to a duration, that age applies even to NodeClaims that never
-    expire. Otherwise the time is counted back from the NodeClaim's expiry.
-    """
+    """Return the time at which the NodeClaim is old enough to be rotated, or None if it never will be."""
+    # An explicit ageThreshold applies even to NodeClaims that never expire.
     if policy.age_threshold is not None:
         return add_clamped(claim.created, policy.age_threshold)
+    # With ageThreshold: auto, count back from the NodeClaim's expiry.
     expiry, lead = deadline(claim), lead_time(policy, schedule, claim)
     return None if expiry is None or lead is None else add_clamped(expiry, -lead)
 
@@ -155,13 +142,11 @@ def _due_by_age_at(policy: Policy, claim: Claim, schedule: Schedule) -> datetime
 def _due_by_exclusions_at(
     policy: Policy, claim: Claim, schedule: Schedule, now: datetime
 ) -> datetime | None:
-    """Return the time from which the NodeClaim needs an early rotation because of a policy exclusion.
+    """Return the time at which the NodeClaim needs an early rotation, ahead of a no-rotation period.
 
-    An exclusion is a period in which no rotation may start, so it can block the last maintenance
-    windows before the NodeClaim expires. The result is the time at which only ``minRotationChances``
-    unblocked windows are left, or ``now`` if that time has passed. Return None if no exclusion is
-    active or still ahead at that time.
+    Return None if no early rotation is needed.
     """
+    # An exclusion can block the last maintenance windows before the NodeClaim expires.
     expiry = deadline(claim)
     exclusion = None if expiry is None else _last_exclusion_before(policy, expiry)
     if expiry is None or exclusion is None or exclusion.end <= now:
@@ -175,9 +160,12 @@ def _due_by_exclusions_at(
         latest_start - exclusion.end > ample_time or latest_start - now > EXCLUSION_LOOKAHEAD
     ):
         return None
+    # The NodeClaim is due when only minRotationChances unblocked windows are left. None means that this
+    # time has already come.
     since = last_chances_begin_at(policy, now, latest_start, max_duration)
     if since is None:
         return now
+    # The rotation is early only if an exclusion is still active or ahead at that time.
     return since if since < exclusion.end else None
 
 
@@ -189,24 +177,24 @@ def _last_exclusion_before(policy: Policy, end: datetime) -> Occurrence | None:
 
 
 def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
-    """Return whether to delete the old NodeClaim without waiting for a replacement node.
+    """Return whether the NodeClaim expires so soon that it should be deleted without waiting for a new node.
 
-    That is the case when the policy enables ``surge.forcefulFallback`` and the NodeClaim expires too
-    soon for a normal rotation to be sure to finish.
+    The result is always False unless the policy enables ``surge.forcefulFallback``.
     """
     expiry = deadline(claim)
     if not policy.fallback or expiry is None:
         return False
+    # Too little time is left to be sure that a normal rotation finishes before the expiry.
     return expiry - now < max_rotation_time(policy, claim.termination_grace_period)
 
 
 def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:
-    """Return the method by which the NodeClaim would be replaced if its rotation started now.
+    """Return the way in which the NodeClaim would be replaced if its rotation started now.
 
-    ``SURGE`` provisions the new node before it deletes the old one. ``RECREATE`` deletes the old node
-    first, because the policy asks for that. ``FALLBACK`` also deletes the old node first, because the
-    node expires too soon to wait and the policy enables ``surge.forcefulFallback``.
+    ``SURGE`` provisions the new node first. ``RECREATE`` and ``FALLBACK`` delete the old node first.
     """
     if policy.recreate:
         return Mode.RECREATE
+    # FALLBACK means that the node expires too soon to wait for a new node, and that the policy enables
+    # surge.forcefulFallback.
     return Mode.FALLBACK if fallback_applies(policy, claim, now) else Mode.SURGE

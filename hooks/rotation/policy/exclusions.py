@@ -1,11 +1,7 @@
 """Warns when a policy's exclusions leave nodes too few maintenance windows in which to be rotated.
 
-An exclusion is a period in which no rotation may start. Each node should get ``minRotationChances``
-windows between its creation and its expiry.
-
-Exclusions get this separate check because the age at which nodes are rotated ignores them. That age is
-derived from the longest time between two windows. If exclusions counted toward that time, a single
-holiday could make the age negative for the whole year.
+An exclusion is a period in which no rotation is allowed to start. Each node should get
+``minRotationChances`` windows between its creation and its expiry.
 """
 
 from __future__ import annotations
@@ -30,27 +26,25 @@ from hooks.rotation.policy.windows import HORIZON, Occurrence
 
 @dataclass(frozen=True, slots=True)
 class _Lifespan:
-    """The time from a node's creation to its expiry.
-
-    ``max_duration`` is the longest that the node's rotation can take. ``name`` is the NodeClaim's name,
-    and is empty for a hypothetical node that does not exist yet.
-    """
+    """The period from a node's creation to its expiry."""
 
     begin: datetime
     end: datetime
+    # The longest that the node's rotation can take.
     max_duration: timedelta
+    # The NodeClaim's name. Empty for a hypothetical node that does not exist yet.
     name: str = ""
 
 
+# Exclusions need a separate check because the age at which nodes are rotated ignores exclusions. That age
+# is derived from the longest time between two windows. If exclusions counted toward that time, a single
+# holiday could make the age negative for the whole year.
 def exclusion_findings(
     policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """Yield a warning if exclusions leave a node fewer than ``minRotationChances`` maintenance windows.
-
-    The check covers the existing NodeClaims, a hypothetical node created now, and a hypothetical node
-    created at the start of each upcoming exclusion.
-    """
+    """Yield a warning if the policy's no-rotation periods leave a node too few maintenance windows."""
     upcoming = tuple(span for span in merge_exclusions(policy.exclusions) if span.end > now)
+    # Check the existing NodeClaims, and hypothetical nodes that are created now or later.
     lifespans = [
         lifespan
         for lifespan in (
@@ -79,17 +73,12 @@ def exclusion_findings(
 def _existing_lifespans(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule
 ) -> Iterator[_Lifespan]:
-    """Yield the creation and expiry times of the existing NodeClaims, to check them against exclusions.
-
-    An exclusion is a period in which no rotation may start. NodeClaims that are being deleted or never
-    expire are skipped. So are those that expire too early even without exclusions, because they get a
-    different warning.
-    """
+    """Yield the period from creation to expiry of each NodeClaim that lives long enough to be rotated."""
     for claim in claims:
         lifetime = duration_or_none(claim.expire_after)
         max_duration = max_rotation_time(policy, claim.termination_grace_period)
-        # A NodeClaim whose own expireAfter is too short gets a ShortLead warning, with or without
-        # exclusions.
+        # Skip NodeClaims that are being deleted or never expire. Also skip a NodeClaim whose own
+        # expireAfter is too short, because it gets a ShortLead warning with or without exclusions.
         if claim.deleting or lifetime is None or lifetime <= schedule.window_lead + max_duration:
             continue
         yield _Lifespan(
@@ -100,16 +89,15 @@ def _existing_lifespans(
 def _future_lifespans(
     policy: Policy, pool: Pool, upcoming: tuple[Occurrence, ...], now: datetime
 ) -> Iterator[_Lifespan]:
-    """Yield the creation and expiry times of hypothetical new nodes, to check them against exclusions.
+    """Yield the period from creation to expiry of sample nodes that the NodePool could create in the future.
 
-    ``upcoming`` holds the exclusions, which are periods in which no rotation may start. One node is
-    assumed to be created now, and one at the start of each exclusion in the next 54 weeks. Yield
-    nothing if the NodePool's nodes never expire.
+    Yield nothing if the NodePool's nodes never expire.
     """
     lifetime = duration_or_none(pool.expire_after)
     if lifetime is None:
         return
     max_duration = max_rotation_time(policy, pool.termination_grace_period)
+    # Assume that one node is created now, and one at the start of each exclusion in the next 54 weeks.
     for begin in (now, *(span.start for span in upcoming)):
         if now <= begin <= now + HORIZON:
             yield _Lifespan(begin, add_clamped(begin, lifetime), max_duration)
@@ -118,7 +106,7 @@ def _future_lifespans(
 def _count_chances(
     policy: Policy, schedule: Schedule, timeline: Chances, lifespan: _Lifespan
 ) -> int:
-    """Return how many maintenance windows let a rotation start early enough to end before expiry."""
+    """Return the number of maintenance windows in which a node can be rotated before the node expires."""
     latest_start = add_clamped(lifespan.end, -lifespan.max_duration)
     if schedule.continuous:
         return (

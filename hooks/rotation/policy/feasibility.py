@@ -62,17 +62,17 @@ def _check_windows_open(policy: Policy) -> Iterator[Finding]:
 def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> Iterator[Finding]:
     """Yield a fatal error if the NodePool's nodes expire too early to be rotated under the policy.
 
-    With ``ageThreshold: auto``, that is the case when the computed rotation age is zero or negative.
-    With a fixed ``ageThreshold``, it is the case when no maintenance window is guaranteed between that
-    age and expiry. Call this only if :func:`fatal_findings_of_policy` found no error.
+    Call this only if :func:`fatal_findings_of_policy` found no error.
     """
     lifetime, age = schedule.expire_after, schedule.age_threshold
     if lifetime is None or age is None:
         return
+    # With ageThreshold: auto, the computed rotation age must be positive.
     if policy.age_threshold is None and age <= ZERO:
         yield fatal(
             Code.A_NON_POSITIVE, _non_positive_age_message(policy, pool, schedule, lifetime, age)
         )
+    # With a fixed ageThreshold, one maintenance window must be guaranteed between that age and expiry.
     if policy.age_threshold is not None and schedule.chances is not None and schedule.chances < 1:
         yield fatal(
             Code.OVERRIDE_G_BELOW_ONE,
@@ -147,18 +147,16 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
 
 
 def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
-    """Yield warnings if the age at which nodes become due for rotation is valid but poorly chosen.
-
-    A low age threshold rotates nodes very often. A high explicit ``ageThreshold`` leaves nodes fewer
-    than ``minRotationChances`` maintenance windows before they expire.
-    """
+    """Yield warnings if the policy rotates nodes too young, or too close to their expiry."""
     lifetime, age, chances = schedule.expire_after, schedule.age_threshold, schedule.chances
+    # A low age threshold rotates nodes very often.
     if age is not None and age < schedule.period:
         yield low_age_threshold_warning(
             policy, age, schedule.period, _recommended_expire_after(policy, schedule)
         )
     if policy.age_threshold is None or lifetime is None or chances is None:
         return
+    # A high explicit ageThreshold leaves nodes too few maintenance windows before the nodes expire.
     if chances < policy.chances:
         yield warning(
             Code.OVERRIDE_G_BELOW_K,
@@ -169,14 +167,15 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
 
 
 def _recommended_expire_after(policy: Policy, schedule: Schedule) -> timedelta | None:
-    """Return the ``expireAfter`` to recommend in the warning that nodes are rotated too young.
+    """Return the ``expireAfter`` to recommend when nodes are rotated too young.
 
-    With that value, a node can live for the whole time between two maintenance windows before it needs
-    rotation. Return None if the policy sets a fixed ``ageThreshold`` and the NodePool's ``expireAfter``
-    is already long enough.
+    Return None if ``expireAfter`` does not need to change.
     """
     lifetime = schedule.expire_after
+    # With this value, a node can live for the whole time between two maintenance windows before the node
+    # needs rotation.
     needed = schedule.window_lead + schedule.max_rotation_time + schedule.period
+    # With a fixed ageThreshold, the NodePool's expireAfter may already be long enough.
     too_short = policy.age_threshold is None or (lifetime is not None and lifetime < needed)
     return needed if too_short else None
 
@@ -186,9 +185,8 @@ def low_age_threshold_warning(
 ) -> Finding:
     """Build the warning that the policy rotates nodes too young, and therefore very often.
 
-    The warning applies when ``age``, at which nodes become due for rotation, is less than ``period``.
-    ``period`` is the longest time from one maintenance window's opening to the next. ``expire_after``
-    is the value to recommend for the NodePool, or None to recommend none.
+    ``age`` is the age at which nodes are rotated, and ``period`` is the longest interval between
+    maintenance windows. If ``expire_after`` is given, the warning recommends that value.
     """
     settings = []
     if expire_after is not None:
@@ -198,6 +196,8 @@ def low_age_threshold_warning(
     advice = f"raise {' and '.join(settings)}, or add windows"
     if policy.age_threshold is None and policy.chances > _RECOMMENDED_CHANCES:
         advice += ", or lower minRotationChances"
+    # The warning applies when `age` is less than `period`, which is measured from one window's opening to
+    # the next opening.
     return warning(
         Code.A_VERY_AGGRESSIVE,
         f"ageThreshold A = {format_human_duration(age)} is shorter than the window period P = "
@@ -207,17 +207,15 @@ def low_age_threshold_warning(
 
 
 def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | None:
-    """Return a warning if the NodeClaim expires too early to get enough maintenance windows, or else None.
-
-    The NodeClaim's own ``expireAfter`` must be long enough for ``minRotationChances`` windows. If the
-    policy sets a fixed ``ageThreshold``, there must also be one window between that age and expiry.
-    """
+    """Return a warning if the NodeClaim expires too early to get enough maintenance windows, or else None."""
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or not has_short_lead(policy, schedule, claim):
         return None
+    # The NodeClaim's own expireAfter must be long enough for minRotationChances windows.
     formula, needed = "K*P + t_rot", _required_lead_time(policy, schedule, claim)
     consequence = "it is rotated at the first opportunity and may be expired by force"
     advice = "add windows"
+    # With a fixed ageThreshold, there must also be one window between that age and expiry.
     for_one_window = _lifetime_for_one_window(policy, schedule, claim)
     if for_one_window is not None and lifetime < for_one_window:
         formula, needed = "A + P + t_rot", for_one_window
@@ -234,10 +232,8 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
 
 
 def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
-    """Return whether the NodeClaim's own ``expireAfter`` leaves it too few maintenance windows.
-
-    This is the same check as :func:`short_lead`, but cheaper because it builds no message.
-    """
+    """Return whether the NodeClaim expires too early to get enough maintenance windows for its rotation."""
+    # This check is cheaper than short_lead(), which also builds a message.
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or claim.deleting or schedule.period <= ZERO:
         return False
@@ -248,20 +244,18 @@ def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
 
 
 def _required_lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta:
-    """Return how long before the NodeClaim expires the attempts to rotate it must begin.
-
-    That is the time in which ``minRotationChances`` maintenance windows are sure to open, plus the
-    longest that one rotation can take.
-    """
+    """Return how long before the NodeClaim expires the attempts to rotate it must begin."""
+    # Allow time for minRotationChances maintenance windows to open, and for the longest possible
+    # rotation.
     return schedule.window_lead + max_rotation_time(policy, claim.termination_grace_period)
 
 
 def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
-    """Return how long the NodeClaim must live to get one maintenance window after its ``ageThreshold``.
+    """Return how long the NodeClaim must live to get one maintenance window after reaching ``ageThreshold``.
 
-    Return None if ``ageThreshold`` is ``auto``, because the derived threshold already allows for that
-    window.
+    Return None if the policy's ``ageThreshold`` is ``auto``.
     """
+    # An automatically derived threshold already allows for that window.
     if policy.age_threshold is None:
         return None
     max_duration = max_rotation_time(policy, claim.termination_grace_period)
@@ -271,11 +265,9 @@ def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -
 def _non_positive_age_message(
     policy: Policy, pool: Pool, schedule: Schedule, lifetime: timedelta, age: timedelta
 ) -> str:
-    """Return the error message for a NodePool whose ``expireAfter`` is too short for the policy.
-
-    The age at which nodes are rotated is computed back from ``lifetime``, the ``expireAfter``. This
-    message is for the case in which the result, ``age``, is zero or negative.
-    """
+    """Return the error message for a NodePool whose ``expireAfter`` is too short for the policy."""
+    # `age`, at which nodes are rotated, was computed back from `lifetime` (the expireAfter), and is zero
+    # or negative.
     period, count = schedule.period, policy.chances
     needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
     advice = [f"raise expireAfter of NodePool {pool.name} above {needed}"]
@@ -294,27 +286,21 @@ def _non_positive_age_message(
 
 
 def _lower_age_advice(schedule: Schedule, lifetime: timedelta, count: int) -> str:
-    """Return advice for the user when ``ageThreshold`` leaves nodes fewer than ``count`` maintenance windows.
-
-    The advice is to lower ``ageThreshold``. If no positive value is low enough, it is to raise
-    ``expireAfter`` (currently ``lifetime``) or to add windows.
-    """
+    """Return advice on which settings to change so that each node gets ``count`` maintenance windows."""
     highest = lifetime - schedule.max_rotation_time - count * schedule.period
     if highest > ZERO:
         return (
             f"lower ageThreshold to {format_manifest_duration(highest)} or less, or set it to auto"
         )
+    # No positive ageThreshold is low enough, so expireAfter (`lifetime`) or the windows must change.
     needed = lifetime - highest
     return f"raise expireAfter above {format_manifest_duration(needed)}, or add windows"
 
 
 def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
-    """Return text for a warning that nodes may live longer than the 21 days that EKS Auto Mode allows.
+    """Return text that names the NodePool template or NodeClaims that exceed EKS Auto Mode's 21-day lifetime.
 
-    The lifetime is ``expireAfter`` plus ``terminationGracePeriod``. The text names the NodePool's
-    template if its lifetime is too long. Otherwise it names the existing NodeClaims with too long a
-    lifetime, since they keep the values that they were created with. Return "" if there are none, or if
-    the NodePool does not use Auto Mode.
+    Return an empty string if there is nothing to report.
     """
     if not pool.auto_mode:
         return ""
@@ -323,6 +309,8 @@ def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
     total = _lifetime_with_drain(pool.expire_after, pool.termination_grace_period)
     if total > AUTO_MODE_MAX_LIFETIME:
         return f"{format_human_duration(total)} in the NodePool's template"
+    # Existing NodeClaims keep the values that they were created with, so check the NodeClaims even though
+    # the template is within the limit.
     too_long = sorted(
         claim.name
         for claim in claims

@@ -30,14 +30,12 @@ __all__ = ["fatal_findings", "findings", "policy_findings", "short_lead"]
 def findings(
     policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> tuple[Finding, ...]:
-    """Return all problems with the settings of a NodePool and its RotationPolicy, sorted by problem code.
-
-    Each :class:`Code` appears at most once. If a problem is fatal (it keeps rotations from starting),
-    the warnings that would follow from it are omitted because they would hide the cause. Warnings about
-    individual NodeClaims that expire too early come from :func:`short_lead` instead.
-    """
+    """Return all problems with the settings of a NodePool and its RotationPolicy, sorted by problem code."""
+    # Each code appears at most once. Warnings about individual NodeClaims that expire too early come from
+    # short_lead() instead.
     fatal = fatal_findings(policy, pool, schedule)
     result = [*fatal, *warnings_of_policy(policy), *warnings_of_pool(policy, pool, claims)]
+    # After a fatal problem, omit the warnings that would follow from the problem and hide the cause.
     if not fatal:
         result += warnings_of_age(policy, schedule)
         result += throughput_findings(policy, pool, claims, schedule, now)
@@ -46,19 +44,14 @@ def findings(
 
 
 def fatal_findings(policy: Policy, pool: Pool, schedule: Schedule) -> tuple[Finding, ...]:
-    """Return the problems with the settings that prevent any rotation from starting in the NodePool.
-
-    The NodeClaims are not examined. ``schedule`` must be the one computed for this NodePool.
-    """
+    """Return the problems with the settings that prevent any rotation from starting in the NodePool."""
+    # The NodeClaims are not examined. `schedule` must have been computed for this NodePool.
     unusable = tuple(fatal_findings_of_policy(policy))
     return unusable or tuple(fatal_findings_of_pool(policy, pool, schedule))
 
 
 def policy_findings(policy: Policy | InvalidPolicy, now: datetime) -> tuple[Finding, ...]:
-    """Return the problems with a RotationPolicy's own settings, without looking at any NodePool.
-
-    These checks therefore also work for a policy that applies to no NodePool.
-    """
+    """Return the problems with a RotationPolicy's own settings, without looking at any NodePool."""
     if isinstance(policy, InvalidPolicy):
         return policy.problems
     fatal = tuple(fatal_findings_of_policy(policy))

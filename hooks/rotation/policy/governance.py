@@ -29,14 +29,12 @@ class GovernanceKind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Governance:
-    """The result of looking up the RotationPolicy that applies to a NodePool.
-
-    ``policy`` is set only if ``kind`` is ``GOVERNED``. ``names`` holds the sorted names of the most
-    specific matching policies, of which there are several in a conflict.
-    """
+    """The result of looking up the RotationPolicy that applies to a NodePool."""
 
     kind: GovernanceKind
+    # Set only if `kind` is GOVERNED.
     policy: Policy | None = None
+    # The sorted names of the most specific matching policies. A conflict has several names.
     names: tuple[str, ...] = ()
     problems: tuple[Finding, ...] = ()
     """The validation errors of the matching RotationPolicy if it is invalid, and otherwise empty."""
@@ -72,8 +70,6 @@ def resolve_governance(
 
 
 def specificity(selector: Selector) -> int:
-    """Return the number of labels and expressions in a selector.
-
-    The empty selector, which matches everything, has zero.
-    """
+    """Return the number of labels and expressions in a selector."""
+    # The empty selector matches everything, and is the least specific.
     return len(selector.match_labels) + len(selector.match_expressions)

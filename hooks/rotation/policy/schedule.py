@@ -1,11 +1,8 @@
-"""Computes the timing of a NodePool's rotations from its policy and maintenance windows.
+"""Computes the timing of a NodePool's rotations from its RotationPolicy and maintenance windows.
 
-The results include the age at which a node is rotated, the number of windows that it gets before it
-expires, and the number of rotations that fit in one window. docs/sizing.md explains the formulas, and
-:mod:`hooks.rotation.policy.findings` checks the results.
-
-The formulas use two durations of a rotation. The maximum duration makes sure that a rotation ends
-before the node expires. The expected duration is used only to estimate throughput.
+The results include the age at which a node is rotated, and the number of rotations that fit in one
+window. docs/sizing.md explains the formulas, and :mod:`hooks.rotation.policy.findings` checks the
+results.
 """
 
 from __future__ import annotations
@@ -54,7 +51,7 @@ class Schedule:
     continuous: bool
     """Whether the maintenance windows together are open all the time."""
     window_lead: timedelta
-    """The time in which ``minRotationChances`` windows are sure to open: that number times ``period``."""
+    """The longest that a node must wait for ``minRotationChances`` maintenance windows to open."""
     max_rotation_time: timedelta
     """The longest that one rotation can take."""
     expected_rotation_time: timedelta
@@ -63,12 +60,9 @@ class Schedule:
     """The expected time from the start of one rotation to the next, including ``cooldownAfter``."""
     expire_after: timedelta | None
     """The ``expireAfter`` of the NodePool's template, or None if it is ``Never``, unset or invalid."""
+    # Negative if expireAfter is too short. None if nodes never expire and ageThreshold is auto.
     age_threshold: timedelta | None
-    """The age at which a node becomes due for rotation.
-
-    The value is negative if ``expireAfter`` is too short. It is None if nodes never expire and the
-    policy sets no explicit ``ageThreshold``.
-    """
+    """The age at which a node becomes due for rotation, or None if nodes are not rotated by age."""
     chances: int | None
     """The number of maintenance windows that each node is guaranteed between becoming due and expiring.
 
@@ -76,16 +70,17 @@ class Schedule:
     """
     capacity: int
     """The number of rotations that can start in the shortest window, or in 24 hours if always open."""
+    # `capacity` is already multiplied by this number.
     lanes: int = 1
-    """The number of rotations that may run concurrently. ``capacity`` is already multiplied by it."""
+    """The maximum number of concurrent rotations in the NodePool."""
 
 
 def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
-    """Compute the timing of rotations for a NodePool under its RotationPolicy.
-
-    The maintenance windows are evaluated from the UTC date of ``now`` onward.
-    """
+    """Compute the timing of rotations for a NodePool under its RotationPolicy."""
+    # The maintenance windows are evaluated from the UTC date of `now` onward.
     figures = window_figures(policy.windows, now)
+    # The maximum duration makes sure that a rotation ends before the node expires. The expected duration
+    # is used only to estimate throughput.
     max_duration = max_rotation_time(policy, pool.termination_grace_period)
     expected_duration = expected_rotation_time(policy, pool.termination_grace_period)
     start_interval = max(expected_duration + policy.cooldown_after, _MIN_START_INTERVAL)
@@ -112,10 +107,11 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
 
 
 def max_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
-    """Return the longest that one rotation can take: ``readyTimeout``, plus ``grace``, plus two minutes.
+    """Return the longest that the rotation of a node can take.
 
-    ``grace`` is the node's ``terminationGracePeriod``. It counts as one hour if it is unset or invalid.
+    ``grace`` is the node's ``terminationGracePeriod``.
     """
+    # An unset or invalid terminationGracePeriod counts as ASSUMED_GRACE_PERIOD.
     known_grace = duration_or_none(grace)
     return (
         policy.ready_timeout
@@ -127,8 +123,7 @@ def max_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
 def expected_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
     """Return how long one rotation is expected to take: the time to provision a node plus the time to drain.
 
-    The policy's two estimates default to 5 and 10 minutes. The provisioning estimate is capped at
-    ``readyTimeout``, and the drain estimate at ``grace``, the node's ``terminationGracePeriod``.
+    ``grace`` is the old node's ``terminationGracePeriod``.
     """
     provisioning, drain = policy.provisioning_estimate, policy.drain_estimate
     if provisioning is None:
@@ -136,6 +131,7 @@ def expected_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
     if drain is None:
         drain = _DEFAULT_DRAIN_ESTIMATE
     limit = duration_or_none(grace)
+    # Provisioning cannot outlast readyTimeout, and the drain cannot outlast terminationGracePeriod.
     return min(provisioning, policy.ready_timeout) + (drain if limit is None else min(drain, limit))
 
 
@@ -149,38 +145,34 @@ def deadline(claim: Claim) -> datetime | None:
 
 
 def lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
-    """Return how long before its expiry the NodeClaim becomes due for rotation, or None if it never expires.
+    """Return how long before its expiry the NodeClaim becomes due for rotation.
 
-    With an explicit ``ageThreshold``, that is ``expireAfter`` minus the threshold. Otherwise it is the
-    time for ``minRotationChances`` maintenance windows plus the maximum duration of one rotation. The
-    NodeClaim's own ``expireAfter`` and ``terminationGracePeriod`` are used, not the NodePool's.
+    Return None if the NodeClaim never expires.
     """
+    # Use the NodeClaim's own expireAfter and terminationGracePeriod, not the NodePool's.
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None:
         return None
     if policy.age_threshold is not None:
         return lifetime - policy.age_threshold
+    # Allow time for minRotationChances maintenance windows to open, and for the longest possible
+    # rotation.
     return schedule.window_lead + max_rotation_time(policy, claim.termination_grace_period)
 
 
 def failure_pause(policy: Policy) -> timedelta:
-    """Return how long a NodePool waits after a failed rotation before it starts another.
-
-    That is the policy's ``failurePause`` or, if unset, the longer of 10 minutes and ``cooldownAfter``.
-    """
+    """Return how long a NodePool waits after a failed rotation before starting another rotation."""
     if policy.failure_pause is not None:
         return policy.failure_pause
     return max(_DEFAULT_FAILURE_PAUSE, policy.cooldown_after)
 
 
 def backoff(policy: Policy, retry_count: int | Malformed) -> timedelta:
-    """Return how long to wait before retrying a NodeClaim whose rotation has failed ``retry_count`` times.
-
-    The wait starts at ``retryBackoff`` and doubles with each further failure, up to 8 times that value.
-    An invalid count gets the longest wait.
-    """
+    """Return how long to wait before retrying a NodeClaim whose rotation has failed ``retry_count`` times."""
+    # An invalid count gets the longest wait.
     if isinstance(retry_count, Malformed):
         return policy.retry_backoff * _MAX_BACKOFF_FACTOR
+    # The wait starts at retryBackoff and doubles with each further failure, up to 8 times retryBackoff.
     return policy.retry_backoff * (1 << min(max(retry_count - 1, 0), _MAX_BACKOFF_DOUBLINGS))
 
 
@@ -203,14 +195,15 @@ def _guaranteed_windows(
 ) -> int | None:
     """Return how many maintenance windows a node is sure to get between the age ``threshold`` and its expiry.
 
-    A window counts only if it leaves ``max_duration`` for the rotation. ``period`` is the longest time
-    from one window's opening to the next. Return None if nodes never expire or no window ever opens.
+    Return None if nodes never expire or no window ever opens.
     """
     if expire_after is None or threshold is None or period <= ZERO:
         return None
     # A node cannot be due before it exists, so a negative derived threshold counts as zero. A negative
     # explicit threshold is rejected elsewhere.
     age = threshold if policy.age_threshold is not None else max(threshold, ZERO)
+    # A window counts only if `max_duration` is left for the rotation. `period` is the longest time from
+    # one window's opening to the next.
     return (expire_after - age - max_duration) // period
 
 

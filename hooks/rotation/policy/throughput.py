@@ -55,8 +55,7 @@ def throughput_findings(
 ) -> Iterator[Finding]:
     """Yield warnings if the maintenance windows cannot fit the rotations of all the NodePool's nodes.
 
-    Call this only if the settings of the NodePool and its policy have no error that blocks all
-    rotations.
+    Call this only if the settings of the NodePool and its policy have no fatal error.
     """
     yield from _check_average_rate(pool, claims, schedule)
     yield from _check_burst(policy, claims, schedule, now)
@@ -66,11 +65,7 @@ def throughput_findings(
 def _check_average_rate(
     pool: Pool, claims: tuple[Claim, ...], schedule: Schedule
 ) -> Iterator[Finding]:
-    """Yield a warning if, on average, nodes need rotation faster than the maintenance windows allow.
-
-    Each window must fit the nodes that reached their rotation age since the previous window. Their
-    number is estimated as: node count * time between windows / rotation age.
-    """
+    """Yield a warning if, on average, nodes need rotation faster than the maintenance windows allow."""
     count = sum(not claim.deleting for claim in claims)
     if not claims:
         count = int(min(pool.used.get("nodes", 0), _MAX_NODES))
@@ -78,6 +73,8 @@ def _check_average_rate(
     if age is None or age <= ZERO:
         return
     period = DAY if schedule.continuous else schedule.period
+    # Each window must fit the nodes that reached their rotation age since the previous window. The
+    # estimate is: node count * time between windows / rotation age, rounded up.
     needed = -(-count * period // age)
     if needed > schedule.capacity:
         yield warning(
@@ -91,16 +88,14 @@ def _check_average_rate(
 def _check_burst(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """Yield a warning if so many NodeClaims expire close together that some cannot be rotated in time.
-
-    NodeClaims are grouped by the last maintenance window in which their rotation can start. Each group
-    is compared with the number of rotations that fit in the windows available to it.
-    """
+    """Yield a warning if so many NodeClaims expire close together that some cannot be rotated in time."""
     claim_times = _upcoming_claim_times(policy, claims, schedule, now)
     if schedule.continuous:
         yield from _check_burst_always_open(claim_times, schedule, now)
         return
     timeline = usable_windows(policy, now, add_clamped(now, HORIZON))
+    # Group the NodeClaims by the last maintenance window in which their rotation can start. Then compare
+    # each group with the number of rotations that fit in the group's windows.
     groups = Counter(timeline.count_usable_by(entry.latest_start) for entry in claim_times)
     window_count = policy.chances if schedule.chances is None else schedule.chances
     # Whether a group is too large depends on all of its windows. How many of its NodeClaims will be
@@ -138,10 +133,11 @@ def _check_burst_always_open(
 ) -> Iterator[Finding]:
     """Yield a warning if NodeClaims would expire while they wait for other rotations to finish.
 
-    This check is for a policy whose maintenance windows never close. It simulates the rotations in
-    order, running as many at once as the policy allows. Comparing with the number of rotations that fit
-    in a day would miss the problem, because under such a policy each rotation can wait only minutes.
+    This check is for a policy whose maintenance windows never close.
     """
+    # Simulate the rotations in order, running as many at once as the policy allows. Comparing with the
+    # number of rotations that fit in a day would miss the problem, because under such a policy each
+    # rotation can wait only minutes.
     lane_free_at, late = [now] * schedule.lanes, 0
     for entry in claim_times:
         start = max(lane_free_at[0], entry.due)
@@ -160,10 +156,8 @@ def _check_burst_always_open(
 
 
 def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
-    """Yield a warning if a rotation started late in one maintenance window would run into the next window.
-
-    The rotation's ``cooldownAfter`` counts as part of its duration.
-    """
+    """Yield a warning if a rotation started late in one maintenance window would run into the next window."""
+    # `start_interval` is the expected duration of a rotation plus cooldownAfter.
     if schedule.continuous or schedule.start_interval <= schedule.gap:
         return
     yield warning(
@@ -178,11 +172,9 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
 def _upcoming_claim_times(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> list[_ClaimTimes]:
-    """Return the rotation timing of each NodeClaim that must start rotating within the next 54 weeks.
+    """Return the due time, latest rotation start and expiry of the NodeClaims, sorted by expiry.
 
-    Each entry says when the NodeClaim expires, when it becomes due for rotation, and when its rotation
-    must start at the latest. The list is sorted by expiry. NodeClaims that are being deleted, or whose
-    latest start has already passed, are omitted.
+    Only NodeClaims whose rotation must start within about a year are included.
     """
     claim_times = []
     for claim in sorted(claims, key=order_key):
@@ -192,6 +184,7 @@ def _upcoming_claim_times(
         latest_start = add_clamped(
             expiry, -max_rotation_time(policy, claim.termination_grace_period)
         )
+        # Omit a NodeClaim whose latest start has already passed or is more than 54 weeks away.
         if now < latest_start <= add_clamped(now, HORIZON):
             claim_times.append(_ClaimTimes(expiry, add_clamped(expiry, -lead), latest_start))
     return claim_times

@@ -1,12 +1,9 @@
 """Computes when a policy's maintenance windows are open, and how long and how far apart the openings are.
 
-Windows that overlap or touch are merged. Each resulting open period is called an occurrence, and is a
-range ``[start, end)`` in timezone-aware UTC. A window that crosses midnight belongs to the local
-weekday on which it starts. This module also handles ``24:00`` and daylight saving time. Results are
-cached for each set of windows and UTC date, so repeated calls take only microseconds.
+An "occurrence" is one uninterrupted period in which a window is open. The results are in UTC.
 
 :mod:`hooks.rotation.policy.chances` subtracts the periods in which the policy forbids rotations.
-:mod:`hooks.rotation.policy.schedule` derives the timing of rotations from the results.
+:mod:`hooks.rotation.policy.schedule` derives the timing of rotations from the windows.
 """
 
 from __future__ import annotations
@@ -51,17 +48,13 @@ ALWAYS_OPEN_PERIOD: Final = timedelta(minutes=1)
 """The value used as the time between two window openings when the maintenance windows never close."""
 DAY: Final = timedelta(days=1)
 
+# A week, plus more than a daylight saving time change can add to a week.
 _MAX_WEEKLY_OCCURRENCE: Final = timedelta(days=8)
-"""A week, plus more than a daylight saving time change can add to a week.
-
-Maintenance windows that stay open for longer than this cover every hour of the week.
-"""
+"""The length beyond which an open maintenance window is known to cover every hour of the week."""
 _HORIZON_DAYS: Final = HORIZON.days
+# More than a week, so that a window that is open at either end of the range is seen in full.
 _MARGIN_DAYS: Final = 9
-"""The number of extra days for which windows are computed before and after a requested range.
-
-This is more than a week, so that a window that is open at either end of the range is seen in full.
-"""
+"""The number of extra days for which maintenance windows are computed before and after a requested range."""
 _MINUTES_PER_DAY: Final = 24 * 60
 _FIRST_DAY: Final = date.min.toordinal() + 2
 _LAST_DAY: Final = date.max.toordinal() - 2
@@ -69,10 +62,7 @@ _LAST_DAY: Final = date.max.toordinal() - 2
 
 @dataclass(frozen=True, slots=True)
 class Occurrence:
-    """An uninterrupted period ``[start, end)`` in which at least one maintenance window is open.
-
-    The same type also represents other periods, such as merged exclusions.
-    """
+    """A period of time ``[start, end)``, usually one in which a maintenance window is open."""
 
     start: datetime
     end: datetime
@@ -86,10 +76,7 @@ class WindowFigures:
     """
 
     period: timedelta
-    """The longest time from one window's opening to the next, or one minute if the windows never close.
-
-    A window that stays open for weeks counts as opening once a day.
-    """
+    """The longest time from one window's opening to the next, or one minute if the windows never close."""
     shortest: timedelta
     """The length of the shortest maintenance window, or 24 hours if the windows never close."""
     gap: timedelta
@@ -99,26 +86,25 @@ class WindowFigures:
 
 
 def occurrences(windows: Windows, after: datetime, until: datetime) -> tuple[Occurrence, ...]:
-    """Return the periods in which a maintenance window is open and that overlap ``[after, until)``.
+    """Return the periods in which a maintenance window is open between two times, sorted by time.
 
-    The periods are sorted, and those that overlap or touch are merged. They are not cut off at
-    ``after`` and ``until``. However, a period that extends more than a week outside that range may be
-    returned shorter than it really is.
+    The first and last period can extend beyond the two times.
     """
     horizons = max(1, -(-(until - after) // HORIZON))
+    # Openings that overlap or touch are merged. An opening that extends more than a week outside the
+    # range may come back shorter than it really is.
     timeline = _timeline(windows, after.toordinal(), horizons)
+    # The openings are not cut off at `after` and `until`.
     return tuple(
         occurrence for occurrence in timeline if occurrence.end > after and occurrence.start < until
     )
 
 
 def split_long_occurrences(timeline: Iterable[Occurrence]) -> Iterator[Occurrence]:
-    """Yield the periods in ``timeline``, splitting each one longer than eight days into one-day periods.
-
-    Each period is one opening of the maintenance windows. Windows in different time zones can join up
-    for months when daylight saving time closes the daily gap between them. Without the split, those
-    months would count as a single opening, as if nodes had to wait half a year for the next.
-    """
+    """Yield the periods in ``timeline``, splitting each one longer than eight days into one-day periods."""
+    # Maintenance windows in different time zones can join up for months when daylight saving time closes
+    # the daily gap between the windows. Without the split, those months would count as a single opening,
+    # as if nodes had to wait half a year for the next opening.
     for occurrence in timeline:
         start = occurrence.start
         while (
@@ -153,10 +139,9 @@ def is_continuous(windows: Windows, now: datetime) -> bool:
 
 
 def window_figures(windows: Windows, now: datetime) -> WindowFigures:
-    """Return the length and spacing of the maintenance windows over the next 54 weeks.
-
-    The weeks are counted from the UTC date of ``now``.
-    """
+    """Return the length and spacing of the maintenance windows over the next 54 weeks."""
+    # The weeks are counted from the UTC date of `now`. The result is cached for each set of windows and
+    # date, so repeated calls take only microseconds.
     return _cached_figures(windows, now.toordinal())
 
 
@@ -175,6 +160,7 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
         return WindowFigures(ALWAYS_OPEN_PERIOD, DAY, NO_TIME, continuous=True)
     upcoming = [occurrence for occurrence in timeline if begin <= occurrence.start <= finish]
     return WindowFigures(
+        # A window that stays open for weeks counts as opening once a day.
         period=max(
             (b.start - a.start for a, b in pairwise(split_long_occurrences(upcoming))),
             default=HORIZON,
@@ -188,9 +174,9 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
 def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ...]:
     """Return the periods in which a maintenance window is open, sorted and with overlaps merged.
 
-    The result starts at ``day``, a date ordinal, and covers ``horizons`` blocks of 54 weeks. It
-    includes nine extra days at each end, so that a window open at either end is seen in full.
+    The result covers ``horizons`` times 54 weeks, starting at the date ordinal ``day``.
     """
+    # Add extra days at each end, so that a window that is open at either end is seen in full.
     first = max(day - _MARGIN_DAYS, _FIRST_DAY)
     last = min(day + horizons * _HORIZON_DAYS + _MARGIN_DAYS, _LAST_DAY)
     unmerged = (
@@ -208,14 +194,13 @@ def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ..
     return tuple(merged)
 
 
+# Cached because tomorrow's calculation covers almost the same days.
 @lru_cache(maxsize=8192)
 def _occurrence_on_day(window: Window, ordinal: int) -> Occurrence:
-    """Return the UTC start and end of the maintenance window that opens on the given local day.
-
-    ``ordinal`` is that day's date ordinal. The result is cached because tomorrow's calculation covers
-    almost the same days.
-    """
+    """Return the UTC start and end of the maintenance window on one local day, given as a date ordinal."""
     local_zone = load_zone(window.timezone)
+    # A window that crosses midnight belongs to the local day on which the window starts. The end can also
+    # be 24:00.
     end_minute = window.end if window.end > window.start else window.end + _MINUTES_PER_DAY
     start, end = timedelta(minutes=window.start), timedelta(minutes=end_minute)
     midnight = datetime.fromordinal(ordinal)

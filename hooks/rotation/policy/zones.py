@@ -30,10 +30,8 @@ _ZONE_SUGGESTIONS: Final = MappingProxyType(
 
 
 def is_known_zone(name: str) -> bool:
-    """Return whether ``name`` exactly matches a time zone in the IANA database.
-
-    The name is looked up in a list, and is never used as a file path.
-    """
+    """Return whether ``name`` exactly matches a time zone in the IANA database."""
+    # The name is looked up in a list, and is never used as a file path here.
     return name in known_zones()
 
 
@@ -47,10 +45,10 @@ def load_zone(name: str) -> ZoneInfo:
 
 
 def fixed_offset_hint(name: str) -> str:
-    """Return a hint for the user if the time zone ``name`` is easily mistaken for a place's local time.
+    """Return advice for the user if the time zone is easily mistaken for a place's local time.
 
-    For example, ``EST`` never switches to daylight saving time, so the hint suggests
-    ``America/New_York``. Return an empty string if the name needs no hint.
+    For example, ``EST`` has no daylight saving time, so the advice suggests ``America/New_York``. Return
+    an empty string if no advice is needed.
     """
     if name in _ZONE_SUGGESTIONS:
         suggestion = _ZONE_SUGGESTIONS[name]
@@ -66,17 +64,18 @@ def fixed_offset_hint(name: str) -> str:
 def to_utc_earliest(local_zone: ZoneInfo, local: datetime) -> datetime:
     """Convert a local time to UTC, choosing the earlier instant if a clock change repeats that time.
 
-    A time that daylight saving time skips moves forward by the length of the gap, because the offset
-    from before the change is applied. The argument and the result are naive datetimes, which halves the
-    cost of computing a year of maintenance windows.
+    The argument and the result are naive datetimes.
     """
+    # A time that daylight saving time skips moves forward by the length of the gap, because the offset
+    # from before the change is applied. Naive datetimes halve the cost of computing a year of maintenance
+    # windows.
     return local - _offset(local_zone, local)
 
 
 def to_utc_latest(local_zone: ZoneInfo, local: datetime) -> datetime:
     """Convert a local time to UTC, choosing the later instant if a clock change repeats that time.
 
-    In all other respects, this is the same as :func:`to_utc_earliest`.
+    The argument and the result are naive datetimes.
     """
     # For a skipped time, fold=1 alone would move the result backward. The smaller offset gives the
     # later instant, which is correct for both skipped and repeated times.

@@ -34,13 +34,11 @@ from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutc
 SUCCESS: Final = "success"
 FAILURE: Final = "failure"
 EXPIRED: Final = "expired"
+# The end of such a rotation is counted separately.
 FALLBACK: Final = "fallback"
-"""The outcome that counts a forceful fallback, in which a node is deleted without a successor node.
-
-The end of that rotation is counted separately.
-"""
+"""The outcome counted in the metrics when an expiring node is deleted without waiting for a new node."""
 NOT_COUNTED: Final = ""
-"""The outcome of an Event that is not counted in the metrics."""
+"""The ``outcome`` value for an Event that should not update any rotation metric."""
 SURGE_WAIT: Final = "surge_wait"
 DRAIN: Final = "drain"
 
@@ -54,12 +52,11 @@ def event_name(*parts: str) -> str:
 def _final_event_name(view: View) -> str:
     """Return the ``metadata.name`` for a rotation's final Event, RotationCompleted or RotationExpired.
 
-    The two Events share the name, so that only one of them can be created. The name is made from the old
-    NodeClaim's UID as recorded on the NodePool.
-
-    The Go controller that preceded noderotation records no UID, and the UID cannot be looked up once the
-    NodeClaim is gone. For rotations that it started, the NodeClaim's name is always used instead.
+    The two Events share the name, so that only one of them can be created.
     """
+    # The name is made from the old NodeClaim's UID as recorded on the NodePool. The Go controller that
+    # preceded noderotation records no UID, and the UID cannot be looked up once the NodeClaim is gone.
+    # For rotations that the Go controller started, the NodeClaim's name is always used instead.
     return event_name(view.pool.uid, view.pool.anchor_uid or view.pool.anchor or "", "terminal")
 
 
@@ -80,12 +77,12 @@ def completed_event(view: View) -> EmitEvent:
 
 
 def phase_durations(pool: Pool, now: datetime) -> tuple[tuple[str, timedelta], ...]:
-    """Return how long a rotation that ends ``now`` waited for its new node, and how long the drain took.
+    """Return how long a finished rotation waited for its new node, and how long the drain took.
 
-    Each entry is the name of one of those two phases and its duration. A phase is left out if the NodePool
-    annotation that records its timing is missing or invalid.
+    The result is a tuple of ``(phase name, duration)`` pairs.
     """
     phases: list[tuple[str, timedelta]] = []
+    # A phase is left out if the NodePool annotation that records its timing is missing or invalid.
     wait = _parse_optional_duration(pool.surge_wait)
     if wait is not None:
         phases.append((SURGE_WAIT, wait))
@@ -102,9 +99,9 @@ def _parse_optional_duration(text: str | None) -> timedelta | None:
 
 
 def expired_event(view: View) -> EmitEvent:
-    """Return the RotationExpired Event, which reports that noderotation did not delete the old NodeClaim.
+    """Return the RotationExpired Event, which reports that something else deleted the old NodeClaim.
 
-    Something else, such as Karpenter's expiry or a user, deleted the NodeClaim during its rotation.
+    For example, Karpenter expired the NodeClaim during the rotation, before noderotation could delete it.
     """
     uid = view.claim.uid if view.claim is not None else view.pool.anchor_uid
     return EmitEvent(
@@ -122,12 +119,10 @@ def expired_event(view: View) -> EmitEvent:
 
 
 def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
-    """Return the RotationFailed Event for attempt number ``retry`` to rotate the NodeClaim.
-
-    The Event's name includes that number. Several syncs can therefore report the same failure, and the
-    failure is still counted only once in the metrics.
-    """
+    """Return the RotationFailed Event for attempt number ``retry`` to rotate the NodeClaim."""
     return EmitEvent(
+        # The name includes the attempt number. Several syncs can therefore report the same failure, and
+        # the metrics still count the failure only once.
         name=event_name(view.pool.uid, claim.uid, "failure", str(retry)),
         reason=Reason.ROTATION_FAILED,
         outcome=FAILURE,
@@ -140,11 +135,9 @@ def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
     )
 
 
+# The API server keeps an Event for an hour. A later retry would create the Event a second time.
 EVENT_REPEAT_PERIOD: Final = timedelta(minutes=30)
-"""How long later syncs keep retrying an Event, and how often the DrainStuck Event is repeated.
-
-The API server keeps an Event for an hour. A retry after that would create the Event a second time.
-"""
+"""How long the creation of an Event is retried, and also how often the DrainStuck Event is repeated."""
 
 _CLAMP_REASONS: Final = {
     ClampOutcome.CLAMPED: names.SURGE_CLAMPED,
@@ -190,30 +183,25 @@ def claim_event(claim: Claim, name: str, reason: str, note: str, now: datetime) 
 
 
 def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
-    """Return the RotationStarted Event for an attempt to rotate the NodeClaim.
-
-    ``at`` is when the attempt started. The Event's name includes that time, so each attempt gets its own
-    Event.
-    """
+    """Return the RotationStarted Event for a rotation attempt that started at the time ``at``."""
+    # The name includes the start time, so each attempt gets its own Event.
     name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_timestamp(at))
     note = f"the rotation of NodeClaim {claim.name} on Node {claim.node_name or '(none)'} begins"
     return pool_event(view.pool, name, names.ROTATION_STARTED, note, view.now)
 
 
 def deleted_without_successor_event(view: View) -> EmitEvent:
-    """Return the Event that reports that the old NodeClaim was deleted without waiting for a new node.
-
-    If the policy's strategy is Recreate, that is normal, and the Event is RotationStarted. Otherwise the
-    node was about to expire, and the Event is a ForcefulFallback warning. The Event's name includes no
-    time, because a NodeClaim is deleted only once.
-    """
+    """Return the Event that reports that the old NodeClaim was deleted without waiting for a new node."""
     pool = view.pool
     reason = Reason.FORCEFUL_FALLBACK
     uid = view.claim.uid if view.claim is not None else pool.anchor_uid
+    # With the Recreate strategy, such a deletion is normal. Neither Event's name includes a time, because
+    # a NodeClaim is deleted only once.
     if pool.mode is Mode.RECREATE:
         name = event_name(pool.uid, uid or "", pool.mode)
         note = f"NodeClaim {pool.anchor} was deleted, to be made anew (strategy Recreate)"
         return pool_event(pool, name, names.ROTATION_STARTED, note, view.now)
+    # With any other strategy, the node was about to expire, so the Event is a warning.
     return EmitEvent(
         name=event_name(pool.uid, uid or "", reason),
         reason=reason,
@@ -229,10 +217,11 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
 
 
 def governance_lost_event(view: View, claim: Claim, why: Reason) -> EmitEvent | None:
-    """Return the Event for a rotation that is rolled back because no RotationPolicy governs the NodePool.
+    """Return the Event for a rotation that is rolled back because no RotationPolicy applies any more.
 
-    Return None if the NodeClaim's annotations show no sign that the rotation had begun.
+    Return None if the rotation had not begun.
     """
+    # The NodeClaim's annotations show whether the rotation had begun.
     since = claim.started_at or (claim.failed_at if claim.state is not None else None)
     if since is None and claim.state is None:
         return None
@@ -251,12 +240,13 @@ def attempt_event(pool: Pool, claim: Claim, reason: str, note: str, now: datetim
 def clamp_events(
     pool: Pool, claim: Claim, clamp: ClampResult, now: datetime
 ) -> tuple[EmitEvent, ...]:
-    """Return an Event if the old node's Pods request more than a new node of the same type offers.
+    """Return an Event if the placeholder Pod would request more resources than the new node offers.
 
-    A rotation reserves capacity for those Pods with a placeholder Pod. ``clamp`` is the result of trying to
-    reduce that Pod's requests to fit the new node, and the Event reports whether they were reduced. The
-    tuple is empty if no reduction was needed.
+    Otherwise return an empty tuple.
     """
+    # The placeholder Pod reserves capacity for the old node's Pods. `clamp` is the result of trying to
+    # reduce the placeholder's requests to fit a new node of the same type. The Event's reason reports
+    # whether the requests were reduced.
     reason = _CLAMP_REASONS.get(clamp.outcome)
     if reason is None:
         return ()

@@ -23,10 +23,9 @@ from hooks.rotation.state.lanes import active_lanes_of
 
 
 def claims_with_short_lead(view: View) -> list[Claim]:
-    """Return the NodeClaims that live too briefly to get the maintenance windows that the policy requires.
+    """Return the NodeClaims that expire too early to get enough maintenance windows for their rotation.
 
-    The lifetime is the NodeClaim's own ``expireAfter``. The list is empty if no valid RotationPolicy
-    governs the NodePool.
+    The list is empty if no valid RotationPolicy applies to the NodePool.
     """
     governed = view.governed
     if governed is None:
@@ -36,11 +35,7 @@ def claims_with_short_lead(view: View) -> list[Claim]:
 
 
 def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim]) -> PoolGauges:
-    """Return the values of the NodePool's Prometheus gauges after this sync.
-
-    If no valid RotationPolicy governs the NodePool, the gauges that are derived from a policy are zero.
-    Gauges that depend on an expiry time are zero if ``expireAfter`` is ``Never`` or invalid.
-    """
+    """Return the values of the NodePool's Prometheus gauges after this sync."""
     pool, claims = view.pool, view.obs.claims
     deadlines = (deadline(claim) for claim in claims if not claim.deleting)
     nearest = min((end for end in deadlines if end is not None), default=None)
@@ -52,8 +47,11 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         retry_count=max(
             (claim.retry_count for claim in claims if isinstance(claim.retry_count, int)), default=0
         ),
+        # Gauges that depend on an expiry time are zero if expireAfter is Never or invalid.
         slack=ZERO if nearest is None else nearest - view.now,
     )
+    # If no valid RotationPolicy governs the NodePool, the gauges that are derived from a policy stay
+    # zero.
     governed = view.governed
     return (
         base_figures
@@ -63,14 +61,11 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
 
 
 def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reason]:
-    """Return the gauge values and the single reason to report for a NodePool with concurrent rotations.
-
-    ``decisions`` has what this sync decided for each rotation. The reason is ``DRAIN_STUCK`` if any
-    rotation's drain is stuck, and otherwise the reason of the first decision. The gauge values come from
-    the last decision, because they are computed only once per sync.
-    """
+    """Combine the results of a NodePool's concurrent rotations into one set of gauges and one reason code."""
+    # `decisions` has one entry for each rotation. A stuck drain in any rotation takes precedence.
     stuck = any(decision.reason is Reason.DRAIN_STUCK for decision in decisions)
     reason = Reason.DRAIN_STUCK if stuck else decisions[0].reason
+    # The gauge values are computed only once per sync, and are in the last decision.
     return replace(decisions[-1].figures, drain_stuck=stuck), reason
 
 

@@ -22,22 +22,22 @@ SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
 
 @dataclass(frozen=True, slots=True)
 class HeldBy:
-    """An obstacle that prevents rotations from starting, such as a suspended RotationPolicy.
+    """An obstacle that prevents rotations from starting, such as a suspended RotationPolicy."""
 
-    ``word`` is a short label, and ``why`` is a clause for use in a message. ``until`` is when the obstacle
-    ends, or None if it has no end time.
-    """
-
+    # A short label.
     word: str
+    # A clause for use in a message.
     why: str
+    # When the obstacle ends, or None if the obstacle has no end time.
     until: datetime | None = None
 
 
 def policy_held_by(policy: Policy, now: datetime, *, suspended: bool) -> Iterator[HeldBy]:
-    """Yield everything that prevents rotations from starting in all NodePools of the RotationPolicy.
+    """Yield each setting, such as a dry run, that blocks new rotations in all NodePools of the policy.
 
-    ``suspended`` is the hook server's ``NODEROTATION_SUSPEND`` setting.
+    ``suspended`` is whether an administrator has paused rotations in the whole cluster.
     """
+    # `suspended` is the hook server's NODEROTATION_SUSPEND setting.
     if suspended:
         yield HeldBy(SUSPEND_SETTING, f"all rotation is suspended ({SUSPEND_SETTING})")
     if policy.suspend:
@@ -51,11 +51,7 @@ def policy_held_by(policy: Policy, now: datetime, *, suspended: bool) -> Iterato
 
 
 def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> Iterator[HeldBy]:
-    """Yield each problem or setting of the NodePool itself that prevents rotations from starting.
-
-    The NodePool may be terminating, be paused by its ``freeze`` annotation, have an invalid timestamp
-    annotation, or be unable to provision nodes.
-    """
+    """Yield each reason why the NodePool itself blocks new rotations, such as being paused or not Ready."""
     if pool.deleting:
         yield HeldBy("deletion", "it is being deleted")
     if isinstance(pool.freeze, datetime) and now < pool.freeze:

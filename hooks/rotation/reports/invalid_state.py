@@ -1,8 +1,7 @@
 """Reports noderotation's annotations on a NodePool or NodeClaim whose values cannot be parsed.
 
-Each invalid value is logged once and gets one MalformedState Event. The code that uses an annotation
-decides what an invalid value means. For example, a ``freeze`` annotation with an invalid end time still
-pauses the NodePool's rotations.
+Each invalid value is logged once and gets one MalformedState Event. This module only reports: the code
+that uses an annotation decides how to handle an invalid value.
 """
 
 from __future__ import annotations
@@ -68,6 +67,7 @@ def _log_line(subject: str, key: str, text: str, *extra_fields: tuple[str, LogVa
 def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:
     lanes = lanes_of(pool)
     stamps = (
+        # A freeze annotation with an invalid end time still pauses the NodePool's rotations.
         (names.FREEZE, pool.freeze),
         *(
             (names.lane_key(lane.lane, names.LAST_ROTATION_AT), lane.last_rotation_at)

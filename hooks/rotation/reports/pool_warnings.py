@@ -1,8 +1,6 @@
 """Builds the Warning Events about a NodePool's configuration, such as a conflict between RotationPolicies.
 
-Every sync builds these Events again, but :mod:`hooks.cluster.events` creates only one Event with a given
-name. The names depend on the RotationPolicy's generation, so a warning is repeated after the policy's spec
-changes.
+Each warning is emitted once, and again after the RotationPolicy's spec changes.
 """
 
 from __future__ import annotations
@@ -21,18 +19,15 @@ from hooks.rotation.policy.findings import short_lead
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.reports.events import claim_event, event_name, pool_event
 
+# The limit applies only to the ShortLead Events. The gauge counts all such NodeClaims.
 MAX_SHORT_LEAD_EVENTS: Final = 100
-"""The maximum number of NodeClaims that get a ShortLead Event at a time. The gauge counts all of them."""
+"""The maximum number of NodeClaims per sync that get a Warning Event for expiring too early."""
 
 
 def pool_warning_events(
     view: View, decision: Decision, short_lead_claims: list[Claim]
 ) -> tuple[EmitEvent, ...]:
-    """Return the Warning Events about the NodePool's configuration, followed by those about its NodeClaims.
-
-    ``short_lead_claims`` are the NodeClaims whose ``expireAfter`` leaves them too few maintenance
-    windows.
-    """
+    """Return the Warning Events about the NodePool's settings and about NodeClaims that expire too early."""
     if view.governance.kind is GovernanceKind.CONFLICT:
         return (_policy_conflict_event(view),)
     governed = view.governed
@@ -91,4 +86,6 @@ def _short_lead_events(
 
 
 def _event_name_for(view: View, policy: Policy, reason: str, claim_uid: str = "") -> str:
+    # Every sync builds the Events again, but hooks.cluster.events creates only one Event with a given
+    # name. The name includes the policy's generation, so a warning is repeated after the spec changes.
     return event_name(view.pool.uid, claim_uid, reason, policy.uid, str(policy.generation))

@@ -1,11 +1,8 @@
 """Computes the Ready condition of a RotationPolicy.
 
-The condition is True if the policy is valid and does not conflict with another policy. Otherwise its reason
-is Invalid or Conflict, in that order of precedence, and its message says what to change.
-
-The message must not change merely because time passes. The exception is the start or end of a period in
-which rotations are paused (the policy's ``exclusions`` or a NodePool's ``freeze`` annotation).
-:mod:`hooks.rotation.reports.status` computes the rest of the status.
+The condition is True if the policy is valid and does not conflict with another policy. Otherwise the
+reason is Invalid or Conflict, and the message says what to change. :mod:`hooks.rotation.reports.status`
+computes the rest of the status.
 """
 
 from __future__ import annotations
@@ -68,17 +65,17 @@ class ReadyCondition:
 
 @dataclass(frozen=True, slots=True)
 class SelectedPools:
-    """The NodePools that a RotationPolicy selects, grouped by whether the policy governs them.
+    """The NodePools that a RotationPolicy selects, grouped by whether the policy applies to them.
 
-    If several policies select a NodePool, the one with the most specific selector governs it. The
-    NodePools are sorted by name.
+    If several policies select a NodePool, only the policy with the most specific selector applies.
     """
 
     policy: Policy | InvalidPolicy
     governed: tuple[Pool, ...] = ()
-    """The NodePools that this policy governs."""
+    """The NodePools to which this RotationPolicy applies, sorted by name."""
+    # Sorted by NodePool name. No policy governs these NodePools.
     contested: tuple[tuple[Pool, tuple[str, ...]], ...] = ()
-    """The NodePools that no policy governs because of a tie, each with the other tied policies' names."""
+    """Each NodePool that other policies select with equally specific selectors, and those policies' names."""
     outranked: int = 0
     """The number of selected NodePools that a policy with a more specific selector also selects."""
 
@@ -88,11 +85,9 @@ def group_selected_pools(
     policies: tuple[Policy | InvalidPolicy, ...],
     pools: tuple[Pool, ...],
 ) -> SelectedPools:
-    """Group the NodePools that ``policy`` selects by whether ``policy`` is the one that applies to them.
+    """Group the NodePools that ``policy`` selects by whether ``policy`` or another policy applies to them.
 
-    If several policies select a NodePool, the most specific selector wins. For each NodePool, ``policy``
-    therefore wins, ties with another policy, or loses. ``policies`` are all RotationPolicies, including
-    ``policy``.
+    ``policies`` must contain all RotationPolicies, including ``policy``.
     """
     if policy.selector is None:
         return SelectedPools(policy)
@@ -102,6 +97,7 @@ def group_selected_pools(
     for pool in sorted(pools, key=lambda pool: pool.name):
         if not matches(policy.selector, pool.labels):
             continue
+        # The most specific selector wins. `policy` therefore wins, ties with another policy, or loses.
         winners = resolve_governance(policies, pool.labels).names
         if winners == (policy.name,):
             governed.append(pool)
@@ -121,12 +117,15 @@ def compute_ready_condition(
 ) -> ReadyCondition:
     """Return the Ready condition to write to a RotationPolicy's status.
 
-    ``standing`` has the policy and the NodePools that it selects. ``shown`` is the previous condition, if
-    any. Its ``lastTransitionTime`` is kept unless the condition's status changes.
+    ``shown`` is the previous Ready condition, if any.
     """
+    # The message must not change merely because time passes. The exception is the start or end of a pause
+    # in rotations (the policy's exclusions or a NodePool's freeze annotation).
     reason, message = _reason_and_message(standing, now)
+    # Obstacles outside the policy are appended whether or not the policy is valid.
     message = "; ".join([message, *_external_blockers(standing, now, suspended=suspended)])
     condition = ReadyCondition(reason, message[:MAX_MESSAGE_LENGTH], now)
+    # Keep the previous lastTransitionTime unless the condition's status changes.
     if shown is not None and shown.status == condition.status:
         return replace(condition, since=shown.since)
     return condition
@@ -141,6 +140,7 @@ def _reason_and_message(standing: SelectedPools, now: datetime) -> tuple[ReadyRe
     problems = tuple(_fatal_problems(policy, standing, now))
     if problems:
         return ReadyReason.INVALID, _join_problems(problems)
+    # Invalid takes precedence over Conflict.
     if standing.contested:
         return ReadyReason.CONFLICT, _conflict_message(standing)
     notes = _policy_notes(policy, standing, now)
@@ -148,18 +148,16 @@ def _reason_and_message(standing: SelectedPools, now: datetime) -> tuple[ReadyRe
 
 
 def _fatal_problems(policy: Policy, standing: SelectedPools, now: datetime) -> Iterator[str]:
-    """Yield a message for each configuration problem that prevents all rotations of a policy or NodePool.
-
-    If the policy itself has such problems, only those are reported. Otherwise each of its NodePools is
-    checked. That includes NodePools that another policy selects with an equally specific selector, because
-    the conflict may be resolved in favour of this policy.
-    """
+    """Yield a message for each configuration problem that prevents all rotations of a policy or NodePool."""
     fatal_in_policy = [
         finding for finding in policy_findings(policy, now) if finding.severity == "fatal"
     ]
+    # If the policy itself has fatal problems, report only those problems.
     if fatal_in_policy:
         yield from (finding.message for finding in fatal_in_policy)
         return
+    # Also check NodePools that another policy selects with an equally specific selector, because the
+    # conflict may be resolved in favour of this policy.
     contested = (pool for pool, _ in standing.contested)
     for pool in sorted((*standing.governed, *contested), key=lambda pool: pool.name):
         for finding in fatal_findings(policy, pool, compute_schedule(policy, pool, now)):
@@ -205,10 +203,7 @@ def _policy_notes(policy: Policy, standing: SelectedPools, now: datetime) -> Ite
 
 
 def _external_blockers(standing: SelectedPools, now: datetime, *, suspended: bool) -> Iterator[str]:
-    """Yield a message about each obstacle to rotation outside the policy, such as a paused NodePool.
-
-    The messages are appended to the Ready condition whether or not the policy is valid.
-    """
+    """Yield a message about each obstacle to rotation outside the policy, such as a paused NodePool."""
     if suspended:
         yield f"the hook server is suspended ({SUSPEND_SETTING}), so nothing starts"
     messages = tuple(

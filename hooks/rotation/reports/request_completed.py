@@ -1,11 +1,7 @@
-"""Reports that a user's request to rotate all nodes created before a given time has been completed.
+"""Emits an Event when a user's request to rotate all nodes created before a given time is complete.
 
-The user makes the request with the NodePool's ``due-before`` annotation, which is not removed afterwards.
-An Event reports the completion. Events expire after an hour, so the ``renewed-before`` annotation records
-that the request has been reported.
-
-The Event is created before ``renewed-before`` is written. The Event's name is derived from the requested
-time, so a repeated sync does not create a second Event.
+The user makes the request by setting the NodePool's ``due-before`` annotation to that time. The
+``renewed-before`` annotation records that the completion has been reported.
 """
 
 from __future__ import annotations
@@ -22,12 +18,7 @@ from hooks.rotation.state.lanes import lanes_of
 
 
 def with_request_completed_event(obs: Observation, decision: Decision) -> Decision:
-    """Return ``decision``, with an Event added if all nodes that a user asked to rotate are now replaced.
-
-    The user sets the NodePool's ``due-before`` annotation to a time. The request is complete when no
-    NodeClaim created before that time is left. The returned decision then also sets the ``renewed-before``
-    annotation, so that the completion is reported only once.
-    """
+    """Return ``decision``, with an Event added if all nodes that a user asked to rotate are now replaced."""
     pool, due_before = obs.pool, obs.pool.due_before
     if not isinstance(due_before, datetime):
         return decision
@@ -41,10 +32,14 @@ def with_request_completed_event(obs: Observation, decision: Decision) -> Decisi
     # A hook request without any NodeClaim may only mean that Metacontroller's cache is still empty.
     if not obs.claims or any(claim.created < due_before for claim in obs.claims):
         return decision
+    # The Event is created before renewed-before is written. The Event's name is derived from the
+    # requested time, so a repeated sync does not create a second Event.
     name = event_name(pool.uid, names.RENEWAL_COMPLETED, stamp)
     note = f"all that was asked for is renewed: no node created before {stamp} is left"
     return replace(
         decision,
         writes=(*decision.writes, pool_event(pool, name, names.RENEWAL_COMPLETED, note, obs.now)),
+        # The due-before annotation is never removed, and Events expire after an hour. Setting
+        # renewed-before makes sure that the completion is reported only once.
         annotations={**decision.annotations, names.RENEWED_BEFORE: stamp},
     )

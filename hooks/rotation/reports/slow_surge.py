@@ -34,16 +34,16 @@ _NOT_CREATED_HINT: Final = "see the SyncError Events of the NodePool (quota, Lim
 
 
 def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) -> datetime:
-    """Return when to start warning that a rotation is still waiting for its replacement node.
+    """Return when to start warning that a rotation is still waiting for its new node.
 
-    ``why`` is the cause of the wait. For most causes the result is ``began``, the start of the attempt.
-    Some causes are normal at first, such as a node that is still starting. For those, the warning is
-    delayed by the expected provisioning time. The delay is at most half of ``readyTimeout``, so that an
-    administrator can act before the attempt fails.
+    ``why`` is the cause of the wait, and ``began`` is the start of the rotation attempt.
     """
     awaits_handover = why is Reason.DRAIN_CANNOT_END and rotation.awaits_handover
     if why not in _NORMAL_AT_FIRST and not awaits_handover:
         return began
+    # Some causes are normal at first, such as a node that is still starting. Delay the warning by the
+    # expected provisioning time. The delay is at most half of readyTimeout, so that an administrator can
+    # act before the attempt fails.
     usual = rotation.policy.provisioning_estimate or DEFAULT_PROVISIONING_ESTIMATE
     return add_clamped(began, min(usual, rotation.policy.ready_timeout / 2))
 
@@ -53,11 +53,11 @@ def report_surge_wait(
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return the log lines and Events that explain why a rotation is still waiting for its new node.
 
-    A line is logged whenever the cause (``why``) changes. A Warning Event is emitted once for each cause in
-    each rotation attempt. For a cause that is normal at first, the Event is delayed. ``began`` is the start
-    of the attempt.
+    ``why`` is the cause of the wait, and ``began`` is the start of the rotation attempt.
     """
     claim, now, pod = replace(rotation.claim, started_at=began), rotation.now, rotation.view.pod
+    # A Warning Event is emitted once for each cause in each attempt. For a cause that is normal at first,
+    # the Event is delayed.
     warning = why in names.EVENTS and now >= warning_starts_at(rotation, why, began)
     if why is Reason.SURGE_NOT_CREATED:
         line = LogLine("placeholder not created", (("hint", _NOT_CREATED_HINT),), warning=True)
@@ -82,16 +82,15 @@ def report_surge_wait(
         return (), ()
     # Log the line again for each attempt, just as each attempt gets its own Event.
     attempt = f"{claim.uid} {format_timestamp(began)}"
+    # The line is logged again whenever the cause changes.
     line = replace(line, on_change=True, about=attempt)
     return (line,), (attempt_event(rotation.pool, claim, why, detail, now),) if warning else ()
 
 
 def _is_still_unscheduled(rotation: GovernedRotation, pod: Pod) -> bool:
-    """Return whether the placeholder Pod (which reserves capacity on the new node) is still unscheduled.
-
-    ``pod`` comes from Metacontroller's request, which may be stale. The Pod is read again from the API
-    server, to avoid a warning about a rotation that has gone well. If the read fails, ``pod`` is used.
-    """
+    """Read the placeholder Pod from the API server again, and return whether the Pod is still unscheduled."""
+    # `pod` comes from Metacontroller's request, which may be stale. A fresh read avoids a warning about a
+    # rotation that has gone well. If the read fails, `pod` is used.
     current_pod: Pod | None = pod
     with suppress(ReadError):
         current_pod = rotation.reader.briefly().placeholder(pod.name)

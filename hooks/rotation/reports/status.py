@@ -2,9 +2,6 @@
 
 The status depends only on RotationPolicies and NodePools, so Metacontroller does not have to send every
 NodeClaim on each change. No rotation decision depends on the status.
-
-The passing of time changes the status only when a maintenance window or one of the policy's ``exclusions``
-begins or ends, or when a NodePool's ``freeze`` (a user's pause) ends.
 """
 
 from __future__ import annotations
@@ -32,17 +29,14 @@ from hooks.rotation.state.lanes import active_lanes_of, lanes_of
 
 MAX_POOLS_IN_STATUS: Final = 50
 """The maximum number of NodePools listed in the status. The counts in the status include all NodePools."""
+# Metacontroller stores the delay as 64-bit nanoseconds. A delay of centuries would overflow and cause an
+# immediate sync.
 MAX_RESYNC_DELAY: Final = timedelta(hours=1)
-"""The maximum delay before the status is computed again.
-
-Metacontroller stores the delay as 64-bit nanoseconds. A delay of centuries would overflow and cause an
-immediate sync.
-"""
+"""The maximum delay before a RotationPolicy's status is computed again."""
+# The name comes from the active-rotation annotation, which can contain any text. The CRD rejects a longer
+# name.
 _MAX_NAME_LENGTH: Final = 253
-"""The maximum length of a NodeClaim name in the status.
-
-The ``active-rotation`` annotation can contain any text, but the CRD rejects a longer name.
-"""
+"""The maximum length of a NodeClaim name in a RotationPolicy's status."""
 
 
 class Phase(StrEnum):
@@ -55,15 +49,12 @@ class Phase(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class PoolStatus:
-    """The entry for one governed NodePool in a RotationPolicy's status.
-
-    A value that is unknown is None. For example, an invalid policy has no ``age_threshold`` or
-    ``capacity``.
-    """
+    """The entry for one NodePool in a RotationPolicy's status. Unknown values are None."""
 
     name: str
     phase: Phase
     node_claim: str | None = None
+    # An invalid policy has no `age_threshold` or `capacity`.
     age_threshold: timedelta | None = None
     """The age at which a node becomes due for rotation. The computed value can be negative."""
     capacity: int | None = None
@@ -72,7 +63,7 @@ class PoolStatus:
     findings: tuple[str, ...] = ()
     """The codes of the configuration problems that were found for this NodePool."""
     rotations: tuple[tuple[str, Phase], ...] = ()
-    """The NodeClaim name and the phase of each rotation in progress. Empty unless there are several."""
+    """The NodeClaim name and phase of each rotation, filled in only when several rotations run at once."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +80,7 @@ class PolicyStatus:
     ready: ReadyCondition
     resync_after: timedelta
     held_by: tuple[str, ...] = ()
-    """A label, such as "freeze", for each thing that blocks rotations in any of the policy's NodePools."""
+    """A short name, such as "dryRun", for each obstacle that blocks rotations in the policy's NodePools."""
 
 
 def status_of(
@@ -103,10 +94,9 @@ def status_of(
 ) -> PolicyStatus:
     """Return the status of the RotationPolicy ``policy``.
 
-    ``policies`` are all RotationPolicies, including this one. ``shown`` is the policy's previous Ready
-    condition, if any. ``pools`` can be in any order, and may omit NodePools that the policy does not
-    select.
+    ``policies`` must contain all RotationPolicies. ``shown`` is the previous Ready condition, if any.
     """
+    # `pools` can be in any order, and does not need to include NodePools that the policy does not select.
     policy_standing = group_selected_pools(policy, policies, pools)
     window_open, next_window, next_change = None, None, None
     holds = [hold for pool in policy_standing.governed for hold in pool_held_by(pool, policy, now)]
@@ -115,6 +105,8 @@ def status_of(
         next_window = next_opening(policy.windows, now)
         next_change = next_schedule_boundary(policy, now)
         holds += policy_held_by(policy, now, suspended=suspended)
+    # The passing of time changes the status only when a maintenance window or an exclusion begins or
+    # ends, or when a NodePool's freeze (a user's pause) ends.
     next_change = min(filter(None, (next_change, *(hold.until for hold in holds))), default=None)
     return PolicyStatus(
         generation=policy.generation,
@@ -132,12 +124,10 @@ def status_of(
 
 
 def phase_of(pool: Pool) -> Phase:
-    """Return the phase of the NodePool's rotation.
-
-    The phase is Draining as soon as the decision to delete the NodeClaim is recorded on the NodePool.
-    """
+    """Return the phase of the NodePool's rotation."""
     if pool.anchor is None:
         return Phase.IDLE
+    # The phase is Draining as soon as the decision to delete the NodeClaim is recorded on the NodePool.
     return Phase.DRAINING if pool.delete_decided else Phase.SURGING
 
 

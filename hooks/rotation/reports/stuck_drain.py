@@ -1,8 +1,8 @@
 """Reports a drain that takes too long or can never finish, with the blocking Pods and Karpenter's progress.
 
-This module reads the Pods, the PodDisruptionBudgets and the NodeClaim from the API server. The reads serve
-only the report, so a read that gets no response never fails the sync. Instead, the report of a stuck drain
-names the reads that failed. :mod:`hooks.rotation.checks.drain_blockers` decides which Pods are blocking.
+This module reads the Pods, the PodDisruptionBudgets and the NodeClaim from the API server. A read that
+gets no response does not fail the sync. :mod:`hooks.rotation.checks.drain_blockers` decides which Pods
+are blocking.
 """
 
 from __future__ import annotations
@@ -36,11 +36,11 @@ def report_drain_problems(
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return the log lines and Events for a drain that is stuck or can never finish.
 
-    Both tuples are empty for a normal drain. ``since`` is when the NodeClaim was deleted, and ``stuck``
-    is whether the drain has exceeded its expected time. The line is logged again when the blocking Pods
-    change. The Event for a stuck drain is repeated every half hour.
+    ``since`` is when the NodeClaim was deleted, and ``stuck`` is whether the drain has taken too long.
+    Both tuples are empty for a normal drain.
     """
     claim = rotation.claim
+    # The line is logged again when the blocking Pods change. The Event is repeated every half hour.
     if stuck:
         return _report_stuck_drain(rotation, since)
     if claim.termination_grace_period is None:
@@ -52,6 +52,7 @@ def _report_stuck_drain(
     rotation: Rotation, since: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     reader, claim = rotation.reader.briefly(), rotation.claim
+    # The reads serve only the report, so the report names a failed read instead of failing the sync.
     blockers = _describe_blockers(reader, claim.node_name, rotation.now)
     try:
         current_claim = reader.claim(claim.name)
@@ -74,10 +75,11 @@ def _report_endless_drain(
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return a log line and an Event if the draining Node has Pods that can never be evicted.
 
-    noderotation looks for such Pods before it deletes a NodeClaim. This report covers a cause that appeared
-    after the drain began. Both tuples are empty if there are no such Pods.
+    Otherwise return two empty tuples.
     """
     reader, claim = rotation.reader.briefly(), rotation.claim
+    # noderotation also looks for such Pods before deleting a NodeClaim. This report covers a cause that
+    # appeared after the drain began.
     pods = _read_or_none(lambda: reader.pods_on(claim.node_name)) or ()
     budgets = (_read_or_none(reader.budgets) or ()) if pods else ()
     blocked_pods = join_first_ten(
