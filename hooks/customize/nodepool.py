@@ -17,10 +17,10 @@ from hooks.protocol.nodepool_request import parse_customize
 
 
 def customize(body: bytes) -> bytes:
-    """Return the customize response that selects the objects related to the NodePool in the request.
+    """Return the JSON response that tells Metacontroller which objects to send with a NodePool.
 
-    The same NodePool always gives identical bytes. Raise ShapeError if the request has no parent
-    object.
+    The same NodePool always gives identical bytes. Raise ShapeError if the request contains no
+    NodePool.
     """
     pool_labels = {names.NODEPOOL_LABEL: parse_customize(body)}
     response = {

@@ -24,14 +24,15 @@ _MAX_SUBDOMAIN_LENGTH: Final = 253
 
 
 def customize(body: bytes) -> bytes:
-    """Return the customize response that selects the objects related to the RotationPolicy in the request.
+    """Return the JSON response that tells Metacontroller which objects to send with a RotationPolicy.
 
-    The same NodePool selector always gives identical bytes. If the selector is invalid, or
-    Metacontroller would reject it, the response selects all NodePools so that the policy still gets a
-    status. Raise ShapeError if the request has no parent object.
+    The same NodePool selector always gives identical bytes. Raise ShapeError if the request contains no
+    RotationPolicy.
     """
     pools: dict[str, object] = {"apiVersion": "karpenter.sh/v1", "resource": "nodepools"}
     label_selector = _label_selector(parse_policy_customize(body))
+    # If the selector is invalid, or Metacontroller would reject it, select all NodePools so that the
+    # policy still gets a status.
     if label_selector:
         pools["labelSelector"] = label_selector
     policies = {
@@ -67,11 +68,9 @@ def _keys(selector: Selector) -> Iterator[str]:
 
 
 def _has_valid_prefix(key: str) -> bool:
-    """Return whether the label key has no prefix, or a prefix that Kubernetes accepts as a DNS subdomain.
-
-    The RotationPolicy's own validation is less strict: it accepts misplaced dots in the prefix.
-    """
+    """Return whether the label key has no prefix, or a prefix that Kubernetes accepts as a DNS subdomain."""
     prefix, slash, _ = key.rpartition("/")
     if not slash:
         return True
+    # The RotationPolicy's own validation is less strict: it accepts misplaced dots in the prefix.
     return len(prefix) <= _MAX_SUBDOMAIN_LENGTH and _SUBDOMAIN.fullmatch(prefix) is not None

@@ -1,12 +1,10 @@
-"""The sync hook that carries out the rollout that the eviction webhook has requested for a Deployment.
+"""The sync hook that restarts a Deployment when the eviction webhook asks for a restart.
 
-The hook asks :mod:`hooks.drain` what to do, patches the Deployment if needed, emits Events, and
-responds. It ends a rollout request by setting the ``restarted-at`` annotation to null in the response.
+The restart moves the Deployment's Pod off a draining node. The webhook asks by setting the Deployment's
+``restarted-at`` annotation. This hook starts the rollout, emits Events, and removes the annotation when
+the rollout ends. :mod:`hooks.drain` makes the decisions.
 
-Metacontroller's cache may be stale, so the hook reads the Deployment from the API server before it
-patches the Deployment or reports a result. The patch also sets the ``rolled-for`` annotation, which
-prevents a second patch for the same request. Any failure raises an exception, so the hook never returns
-a partial response.
+Any failure raises an exception, so the hook never returns a partial response.
 """
 
 from __future__ import annotations
@@ -37,29 +35,23 @@ from hooks.telemetry.drainlog import DrainLog
 
 @dataclass(slots=True)
 class DeploymentSync:
-    """The Deployment sync hook's request handler, with its API client, settings, clock and in-memory caches.
-
-    ``within`` takes a deadline on the monotonic clock and returns an API client whose calls all end by
-    that deadline. ``clock`` is read once for each request.
-    """
+    """The handler for Metacontroller's Deployment sync requests."""
 
     settings: Settings
+    # Takes a deadline on the monotonic clock, and returns an API client whose calls all end by then.
     within: Callable[[float], DrainApi]
+    # The clock is read once for each request.
     clock: Callable[[], datetime] = field(default=lambda: datetime.now(UTC))
     counts: RolloutMetrics = field(default_factory=RolloutMetrics)
     log: DrainLog = field(default_factory=DrainLog)
     events: EventCache = field(default_factory=lambda: EventCache(EVENT_RETRY_SYNCS))
+    # This cache prevents a second rollout if the Deployment's `rolled-for` annotation is removed.
     begun: LRUCache[str, str] = field(default_factory=lambda: LRUCache(EVENT_CACHE_SIZE))
-    """The rollout requests for which this process has started a rollout.
-
-    This prevents a second rollout if the Deployment's ``rolled-for`` annotation is removed.
-    """
+    """The eviction webhook's restart requests for which this process has already started a rollout."""
+    # This cache prevents a second report when `kubectl rollout undo` restores an old `restarted-at`
+    # annotation.
     ended: LRUCache[str, str] = field(default_factory=lambda: LRUCache(EVENT_CACHE_SIZE))
-    """The rollout requests that this process has seen complete or time out, each with its Event's name.
-
-    This prevents a second report when ``kubectl rollout undo`` restores an old ``restarted-at``
-    annotation.
-    """
+    """The name of the final Event of each Deployment restart that has completed or timed out."""
 
     def __call__(self, body: bytes, *, deadline: float, request_id: str = "") -> bytes:
         """Handle one sync request for a Deployment and return the response body for Metacontroller.
@@ -80,12 +72,12 @@ class DeploymentSync:
     def _confirm_and_apply(
         self, deployment: Deployment, terms: DrainContext, api: DrainApi, request_id: str
     ) -> Step:
-        """Start or end the rollout that the eviction webhook requested, if that is still the right action.
+        """Read the Deployment from the API server, then start its rollout or report the result, as needed.
 
-        Metacontroller's copy of the Deployment may be stale, so read the Deployment from the API server
-        and decide again first. Return the actions from which to build the hook response.
+        Return the decision from which to build the hook response.
         """
         namespace, name = deployment.namespace, deployment.name
+        # Metacontroller's copy of the Deployment may be stale, so decide again from a fresh copy.
         raw = api.get_deployment(namespace, name)
         live = (
             None if raw is None else parse_api_object(parse_deployment, f"Deployment {name}", raw)
@@ -100,6 +92,8 @@ class DeploymentSync:
         if step.patch is None:
             return step
         try:
+            # The patch also sets the `rolled-for` annotation, which prevents a second patch for the
+            # same request.
             send_deployment_patch(api, step.patch, raw)
         except (Conflict, NotFound):
             # The Deployment was changed or deleted after it was read. Try again soon.
@@ -123,13 +117,12 @@ class DeploymentSync:
                 recorder.create(event_body(event))
 
     def _is_first_ending(self, request_key: str, ending: Ending) -> bool:
-        """Return whether ``ending``, the result of a requested rollout, should be reported.
+        """Return whether this result of a rollout is the first one seen, or a repeat of the first one.
 
-        Return False if this process has already seen the same request end with a different result. That
-        happens when ``kubectl rollout undo`` restores the ``restarted-at`` annotation of an old
-        request. To detect this, the call remembers the first completion or timeout under
-        ``request_key``.
+        Only completions and timeouts are remembered for later calls.
         """
+        # A request can end twice, because `kubectl rollout undo` restores the `restarted-at` annotation
+        # of an old request.
         first_key = self.ended.get(request_key) or ending.key
         if ending.took is not None:
             self.ended.put(request_key, first_key)
@@ -138,35 +131,31 @@ class DeploymentSync:
     def _report_ending(
         self, name: str, step: Step, ending: Ending, api: DrainApi, request_id: str
     ) -> None:
-        """Report how a requested rollout has ended, with an Event, a metric and a log line.
-
-        This runs before the hook response removes the ``restarted-at`` annotation. To avoid counting a
-        completion or timeout twice, only the process that creates its Event updates the metric and
-        logs. A cancelled request is counted once in each process.
-        """
+        """Report the result of a Deployment's rollout with an Event, a metric and a log line."""
+        # This runs before the hook response removes the `restarted-at` annotation.
         recorder = EventRecorder(api, self.events)
         for event in step.announcements:
             recorder.create(event_body(event))
         has_own_event = any(event.name == ending.key for event in step.announcements)
+        # To avoid counting a completion or timeout twice, only the process that creates the Event
+        # updates the metric and logs. A cancelled request is counted once in each process.
         if ending.key in recorder.counted or (not has_own_event and self.events.count(ending.key)):
             self.counts.count_outcome(ending.outcome, ending.took)
             self.log.log_rollout_ended(name, step.stage, ending.outcome, ending.took, request_id)
 
 
 def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod | None:
-    """Return the Deployment's ready Pod after a complete rollout, together with the Pod's Node.
+    """Return the Pod that the Deployment has after a rollout, with the Pod's Node.
 
-    The caller uses the Pod to check that the rollout moved the workload off the draining Node. Pods of
-    other workloads with the same labels are ignored.
-
-    If no Pod is ready, return None, with one exception. If all the Deployment's Pods are terminating
-    and the Pod whose eviction caused the rollout is among them, return that Pod without a Node.
+    The result shows whether the workload has left the draining Node. None means that no ready Pod was
+    found.
     """
     own_pods = []
     for raw in api.list_labelled_pods(deployment.namespace, deployment.pod_labels):
         pod = parse_api_object(parse_pod, f"a Pod of Deployment {deployment.name}", raw)
         # A ReplicaSet's name is its Deployment's name followed by the hash of the Pod template.
         owners = {owner.name.rpartition("-")[0] for owner in pod.owners}
+        # Ignore Pods of other workloads that have the same labels.
         if pod.uid == deployment.last_pod_uid or deployment.name in owners:
             own_pods.append(pod)
     for pod in own_pods:
@@ -175,7 +164,8 @@ def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod |
             return RemainingPod(
                 pod, None if node is None else parse_api_object(parse_node, "its Node", node)
             )
-    # The Deployment's status may still count the old Pod after its eviction has been allowed.
+    # The Deployment's status may still count the old Pod after its eviction has been allowed. So if
+    # all Pods are terminating, return the Pod whose eviction caused the rollout, without a Node.
     old_pods = [pod for pod in own_pods if pod.uid == deployment.last_pod_uid]
     return (
         RemainingPod(old_pods[0], None)
@@ -185,10 +175,9 @@ def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod |
 
 
 def render(step: Step) -> bytes:
-    """Return the JSON response that tells Metacontroller the result of a Deployment sync.
+    """Return the JSON response to a Deployment sync: which annotations to change, and when to sync again.
 
-    ``step`` specifies which annotations to change and when to sync again. Equal steps give identical
-    bytes.
+    The same input always gives identical bytes.
     """
     response: dict[str, object] = {}
     if step.clear:
@@ -209,8 +198,5 @@ def _name(deployment: Deployment) -> str:
 
 
 def _request_key(deployment: Deployment) -> str:
-    """Return a cache key that identifies the eviction webhook's current request to restart the Deployment.
-
-    The key consists of the Deployment's UID and its ``restarted-at`` annotation.
-    """
+    """Return a cache key that identifies the eviction webhook's current request to restart the Deployment."""
     return f"{deployment.uid} {deployment.restarted_at}"

@@ -1,7 +1,8 @@
 """The sync hook that advances the node rotations of a NodePool.
 
-For each lane (one of the NodePool's concurrent rotations), the hook decides what to do, applies the
-writes, and records Events, log lines and metrics. It then builds one response for all lanes.
+A NodePool can have several concurrent rotations, which the code calls "lanes". For each rotation, the
+hook decides what to do, makes the API calls, and records Events, log lines and metrics. The hook then
+builds one response for all rotations.
 
 A failure raises an exception, which results in an HTTP error. The hook never returns a partial
 response, because Metacontroller would apply it.
@@ -67,28 +68,24 @@ class ExaminedCache:
 
 @dataclass(slots=True)
 class NodePoolSync:
-    """The NodePool sync hook's request handler, with its API client, settings, clock and in-memory caches.
-
-    ``within`` takes a deadline on the monotonic clock and returns an API client whose calls all end by
-    that deadline. ``clock`` is read once for each request.
-    """
+    """The handler for Metacontroller's NodePool sync requests."""
 
     settings: Settings
+    # Takes a deadline on the monotonic clock, and returns an API client whose calls all end by then.
     within: Callable[[float], Api]
+    # The clock is read once for each request.
     clock: Callable[[], datetime] = field(default=lambda: datetime.now(UTC))
     journal: SyncLog = field(default_factory=SyncLog)
     metrics: Metrics = field(default_factory=Metrics)
     events: EventCache = field(default_factory=lambda: EventCache(EVENT_RETRY_SYNCS))
     examined: ExaminedCache = field(default_factory=ExaminedCache)
     volumes: VolumeCache = field(default_factory=lambda: LRUCache(LOG_CACHE_SIZE))
+    # The key is the NodePool's UID and the lane number. The value is the last time that the placeholder
+    # Pod either existed or was not requested.
     placeholder_not_missing_at: LRUCache[tuple[str, int], datetime] = field(
         default_factory=lambda: LRUCache(LOG_CACHE_SIZE)
     )
-    """The last time that each lane's placeholder Pod either existed or was not requested.
-
-    The key is the NodePool's UID and the lane number. The time shows how long a requested placeholder
-    Pod has been missing.
-    """
+    """A timestamp for each rotation, used to measure how long its placeholder Pod has been missing."""
 
     def __call__(self, body: bytes, *, deadline: float, request_id: str = "") -> bytes:
         """Handle one sync request for a NodePool and return the response body for Metacontroller.
@@ -127,27 +124,22 @@ class NodePoolSync:
         return render(*decisions)
 
     def _sync_lane(self, lane_obs: Observation, api: Api, request_id: str) -> Decision:
-        """Advance one of the NodePool's concurrent rotations, and return the decision for the hook response.
-
-        Also remember, for later syncs, which NodeClaims were skipped and whether the placeholder Pod is
-        missing. That Pod reserves capacity on the new node.
-        """
+        """Advance one of the NodePool's rotations, and return the decision for the hook response."""
         lane_key = (lane_obs.pool.uid, lane_obs.pool.lane)
         obs = replace(lane_obs, none_missing_at=self.placeholder_not_missing_at.get(lane_key))
         decision = self.decide_and_apply(obs, api, request_id)
+        # Remember for later syncs which NodeClaims were skipped, and whether the placeholder Pod is
+        # missing.
         self.examined.remember(decision.examined, obs.now)
         if placeholder_of(obs) is not None or decision.placeholder is None:
             self.placeholder_not_missing_at.put(lane_key, obs.now)
         return decision
 
     def decide_and_apply(self, obs: Observation, api: Api, request_id: str) -> Decision:
-        """Decide the next step of one rotation, apply its writes, and emit its Events, log lines and metrics.
+        """Decide what one rotation does next, make those changes in the cluster, and report them.
 
-        Return the decision from which to build the hook response. If a safety check refused one of the
-        writes, return a decision to change nothing instead.
-
-        Raise ClusterError if an API call fails. Writes that succeeded before the failure are not
-        undone, and are still reported.
+        Return the decision from which to build the hook response. Raise ClusterError if an API call
+        fails.
         """
         pool = obs.pool.name
         self.metrics.mark_pool_seen(pool)
@@ -163,8 +155,10 @@ class NodePoolSync:
                 applied = True
                 recorder.record_best_effort(decision.events)
         finally:
+            # Writes that succeeded before a failure are not undone, so report them too.
             self.journal.record(pool, decision, recorder.counted, request_id, landed=applied)
             self.metrics.count(pool, decision, recorder.counted)
+        # If a safety check refused one of the writes, the response must change nothing.
         return (
             decision if refusal is None else replace(stop(obs, refusal), figures=decision.figures)
         )

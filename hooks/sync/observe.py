@@ -23,19 +23,20 @@ def observe(
     image: str,
     examined: Mapping[str, NodeCheckResult],
 ) -> Observation:
-    """Return the input for a NodePool's rotation decisions: the request's objects, the time and the settings.
+    """Collect the objects of a NodePool sync request, the time and the settings into one ``Observation``.
 
-    ``now`` is timezone-aware and is read once for each request. ``examined`` says why NodeClaims were
-    recently skipped for rotation, by UID. ``namespace`` is noderotation's own namespace. Only Pods in
-    that namespace count as placeholder Pods, which reserve capacity on a new node.
+    ``namespace`` and ``image`` are those of the placeholder Pods. ``examined`` says why NodeClaims were
+    recently skipped for rotation, by UID.
     """
     by_name = attrgetter("name")
     return Observation(
+        # The time is timezone-aware, and is read once for each request.
         now=now,
         pool=request.pool,
         policies=tuple(sorted(request.policies, key=by_name)),
         claims=tuple(sorted(request.claims, key=by_name)),
         nodes=tuple(sorted(request.nodes, key=by_name)),
+        # Only Pods in noderotation's own namespace count as placeholder Pods.
         placeholders=tuple(
             sorted((pod for pod in request.placeholders if pod.namespace == namespace), key=by_name)
         ),

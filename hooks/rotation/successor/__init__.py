@@ -1,5 +1,5 @@
-"""Works out what a replacement node (the "successor") must provide for the Pods of the node being rotated.
+"""Works out what a new node (the "successor") must provide for the Pods of the node being rotated.
 
-This package also builds the placeholder Pod. That Pod requests the capacity that those Pods need, which
-makes Karpenter provision the replacement before the old node is drained.
+This package also builds the placeholder Pod. The placeholder Pod requests as much capacity as the old
+node's Pods need, which makes Karpenter provision the new node before the old node is drained.
 """

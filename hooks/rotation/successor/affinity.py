@@ -1,8 +1,8 @@
 """Builds the affinity rules of the placeholder Pod, which makes Karpenter provision a replacement node.
 
 The node affinity has two sources. The policy's ``matchNodeRequirements`` lists labels that the new node
-should share with the old node. The old node's Pods add their own scheduling constraints. The policy's
-labels are relaxed when no matching node is available. The Pods' constraints never are.
+should share with the old node. The old node's Pods add their own scheduling constraints. If no matching
+node is available, the policy's labels become preferences. The Pods' constraints always stay required.
 """
 
 from __future__ import annotations
@@ -29,15 +29,13 @@ _MAX_AVOIDED_HOSTS: Final = 100
 _MAX_ANTI_AFFINITY_TERMS: Final = 100
 _LABEL_VALUE: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")
 
+# Karpenter considers only the preference with the highest weight, and moves on to the next when that one
+# cannot be met. So the policy's preferred labels, all together, come first. Avoiding nodes comes last,
+# because a new node never has the hostname of an existing one.
 _WEIGHT_ALL_PREFERRED: Final = 100
 _WEIGHT_ONE_PREFERRED: Final = 50
 _WEIGHT_AVOIDED_HOSTS: Final = 25
-"""The weight of the preference to avoid certain nodes, which is the lowest of the three weights.
-
-Karpenter considers only the preference with the highest weight, and moves on to the next when that one
-cannot be met. So the policy's preferred labels, all together, come first. Avoiding nodes comes last,
-because a new node never has the hostname of an existing one.
-"""
+"""The weight of the node affinity preference that steers the placeholder Pod away from certain nodes."""
 
 
 def node_affinity(
@@ -48,10 +46,8 @@ def node_affinity(
 ) -> Manifest:
     """Return the ``nodeAffinity`` of a Pod manifest, or an empty dict if there are no rules.
 
-    A node must meet all of ``required`` and, if ``one_of`` is given, at least one of those
-    requirements. ``avoided`` lists hostnames to stay away from, the most important first, and only the
-    first 100 are used. Avoiding them is only a preference, because Karpenter provisions no node for a
-    Pod with a hostname requirement.
+    A node must meet all of ``required``, and at least one of ``one_of`` if given. ``avoided`` lists the
+    hostnames that the Pod prefers to avoid, the most important first.
     """
     affinity: Manifest = {}
     if required or one_of:
@@ -62,6 +58,8 @@ def node_affinity(
             or [_match_expressions(required)]
         }
         affinity["requiredDuringSchedulingIgnoredDuringExecution"] = terms
+    # Avoiding hosts is only a preference, because Karpenter provisions no node for a Pod with a
+    # hostname requirement. Only the first 100 hostnames are used.
     preferences = [*_preferred_terms(preferred), *_avoid_hosts_terms(avoided)]
     if preferences:
         affinity["preferredDuringSchedulingIgnoredDuringExecution"] = preferences
@@ -69,13 +67,11 @@ def node_affinity(
 
 
 def _preferred_terms(preferred: tuple[Requirement, ...]) -> list[Manifest]:
-    """Return the preferred node affinity terms for the label requirements in ``preferred``.
-
-    The term with the highest weight asks for all the labels at once. If there are several labels, each
-    also gets its own term with a lower weight, so that a partial match is still preferred.
-    """
+    """Return weighted node affinity terms that favor nodes with the ``preferred`` labels."""
     keys = dict.fromkeys(requirement.key for requirement in preferred)
     groups = [tuple(item for item in preferred if item.key == key) for key in keys]
+    # The term with the highest weight asks for all the labels at once. If there are several labels,
+    # each also gets its own term with a lower weight, so that a partial match is still preferred.
     return [
         *([_weighted_term(_WEIGHT_ALL_PREFERRED, preferred)] if preferred else []),
         *(_weighted_term(_WEIGHT_ONE_PREFERRED, group) for group in groups if len(groups) > 1),
@@ -109,11 +105,9 @@ def _match_expressions(requirements: tuple[Requirement, ...]) -> Manifest:
 
 
 def anti_affinity(terms: Iterable[PodTerm]) -> Manifest:
-    """Return the ``podAntiAffinity`` of a Pod manifest, or an empty dict if there are no terms.
-
-    Only the first 100 distinct terms are included. Omitting the rest is safe, because the new node is
-    checked against all anti-affinity terms before the old node is deleted.
-    """
+    """Return the ``podAntiAffinity`` of a Pod manifest, or an empty dict if there are no terms."""
+    # Only the first 100 distinct terms are included. Omitting the rest is safe, because the new node is
+    # checked against all anti-affinity terms before the old node is deleted.
     rendered = [
         _pod_affinity_term(term) for term in islice(dict.fromkeys(terms), _MAX_ANTI_AFFINITY_TERMS)
     ]
@@ -147,31 +141,28 @@ _PLATFORM_LABELS: Final = frozenset({names.ARCH_LABEL, names.OS_LABEL})
 
 @dataclass(frozen=True, slots=True)
 class NodeAffinityRules:
-    """The required and preferred node labels for the placeholder Pod, which reserves the replacement node.
-
-    ``dropped_keys`` and ``relaxed_keys`` name the labels in the policy's ``matchNodeRequirements`` that
-    these rules do not enforce.
-    """
+    """The node labels that the placeholder Pod requires or prefers for the new node."""
 
     required: tuple[Requirement, ...]
     preferred: tuple[Requirement, ...]
     dropped_keys: tuple[str, ...]
-    """The label keys dropped because no new node of the NodePool can have the old node's value."""
+    """The RotationPolicy's label keys that are ignored, because no new node can have the old node's value."""
     relaxed_keys: tuple[str, ...]
-    """The label keys that the policy requires but that are waived because such a node may be unavailable."""
+    """The RotationPolicy's required label keys that are not enforced, so that a new node is easier to get."""
 
 
 def choose_node_affinity(
     pool: Pool, policy: Policy, claim: Claim, node: Node, pod_requirements: LabelRequirements
 ) -> NodeAffinityRules:
-    """Choose the node labels that the placeholder Pod requires and prefers for the replacement node.
+    """Choose the node labels that the placeholder Pod requires or prefers for the new node.
 
-    ``pod_requirements`` holds the label requirements of the old node's Pods, which are always enforced.
-    The policy's ``matchNodeRequirements`` adds labels that the new node should share with the old
-    ``node``. Those are relaxed if earlier attempts failed because no new node was available.
+    The result combines what the old node's Pods require with the labels that the RotationPolicy wants
+    the old and new node to share.
     """
     sources = (claim, node.labels, pool.requirements)
     reserved = _reservation_keys(policy, node)
+    # The labels in the policy's `matchNodeRequirements` are relaxed if earlier attempts failed because
+    # no new node was available. The requirements of the Pods are always enforced.
     relaxed = _keys_to_relax(pool, [key for key in policy.required if key not in reserved], claim)
     kept = [key for key in policy.required if key not in (*reserved, *relaxed)]
     required: list[Requirement] = []
@@ -196,14 +187,14 @@ def choose_node_affinity(
 
 
 def _reservation_keys(policy: Policy, node: Node) -> list[str]:
-    """Return the policy's required labels to ignore if the old node uses reserved cloud capacity.
+    """Return the label keys not to require of the new node if the old node uses reserved cloud capacity.
 
-    These are the capacity type and the capacity reservation labels. Requiring them could block the new
-    node, because the old node may occupy the reservation's only slot. If a slot is free, Karpenter uses
-    it without being asked.
+    These are the RotationPolicy's required labels for the capacity type and for capacity reservations.
     """
     if node.labels.get(names.CAPACITY_TYPE_LABEL) != "reserved":
         return []
+    # Requiring these labels could block the new node, because the old node may occupy the capacity
+    # reservation's only slot. If a slot is free, Karpenter uses it without being asked.
     return [
         k for k in policy.required if k == names.CAPACITY_TYPE_LABEL or "capacity-reservation" in k
     ]
@@ -215,12 +206,7 @@ def count_capacity_failures(claim: Claim) -> int:
 
 
 def _keys_to_relax(pool: Pool, keys: list[str], claim: Claim) -> list[str]:
-    """Return the label ``keys`` to prefer instead of require, because no matching new node was available.
-
-    The result is empty until a rotation attempt has failed for that reason. After one such failure,
-    only the capacity type is returned. After two, or if relaxing the capacity type would change
-    nothing, all keys except the architecture and OS are returned.
-    """
+    """Return the label ``keys`` to stop requiring, because earlier rotation attempts got no new node."""
     failures = count_capacity_failures(claim)
     if failures < 1:
         return []
@@ -228,6 +214,8 @@ def _keys_to_relax(pool: Pool, keys: list[str], claim: Claim) -> list[str]:
     single_type = any(
         (r.key, r.operator, len(r.values)) == (capacity_key, "In", 1) for r in pool.requirements
     )
+    # After one failure, relax only the capacity type, provided that doing so allows more nodes.
     if failures == 1 and capacity_key in keys and not single_type:
         return [capacity_key]
+    # Otherwise relax everything except the architecture and OS.
     return [key for key in keys if key not in _PLATFORM_LABELS]

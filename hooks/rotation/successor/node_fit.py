@@ -34,8 +34,8 @@ from hooks.rotation.successor.taints import first_untolerated_taint
 class AvoidReason(StrEnum):
     """The reason why a Node cannot take over the Pods of the node being rotated.
 
-    The value is written to the rejected Node's ``noderotation.io/avoid`` label. That label keeps away
-    the placeholder Pod, which reserves capacity for those Pods.
+    The reason is stored in the rejected Node's ``noderotation.io/avoid`` label, which keeps the
+    placeholder Pod off that Node.
     """
 
     CANDIDATE = "candidate"
@@ -47,10 +47,12 @@ class AvoidReason(StrEnum):
 
     On a new node, this may resolve itself as the node finishes starting.
     """
+    # This includes conflicts by anti-affinity or topology spread.
     OCCUPIED = "occupied"
-    """Other Pods on the Node use the capacity or a host port, or conflict by anti-affinity or spread."""
+    """Other Pods on the Node are in the way, for example by using the capacity or a host port."""
+    # A Pod's requests cannot ask for a higher limit of either kind.
     SMALL = "small"
-    """The Node allows too few Pods or attached volumes. A Pod's requests cannot ask for more of either."""
+    """The Node's limit on the number of Pods or attached volumes is too low."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,31 +69,27 @@ class FitFailure:
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """A Node that might take over the old node's Pods, together with the Pods that already run on it.
-
-    ``volume_limits`` maps each CSI driver in the Node's CSINode to the maximum number of attached
-    volumes, or to None for no limit. It is None itself if the drivers are unknown.
-    """
+    """A Node that might take over the old node's Pods, together with the Pods that already run on it."""
 
     node: Node
     pods: Sequence[Pod] = ()
+    # Maps each CSI driver in the Node's CSINode to the maximum number of attached volumes, or to None
+    # for no limit. The whole field is None if the drivers are unknown.
     volume_limits: Mapping[str, int | None] | None = None
 
 
 def first_fit_failure(
     moving_pods: Sequence[Pod], old: Node, host: Host, shortfall: Resources | None = None
 ) -> FitFailure | None:
-    """Check that ``moving_pods`` from the node ``old`` all fit on ``host``, the proposed replacement node.
+    """Return the first Pod that would not fit on the new node ``host``, with the reason, or None if all fit.
 
-    Return the first Pod that does not fit, with the reason, or None if all fit together.
-
-    ``shortfall`` is the amount of each resource that ``host`` is allowed to lack. It is what the Pods
-    request beyond the size of a new node of the old instance type. The user was already told about that
-    amount, so it is not a failure.
+    ``shortfall`` is the amount of each resource that the new node is allowed to lack.
     """
     host_pods = [
         pod for pod in host.pods if pod.phase not in FINISHED_PHASES and pod.surge_for is None
     ]
+    # The shortfall is what the Pods request beyond the size of a new node of the old instance type. The
+    # user was already told about that amount, so it is not a failure.
     checks = (
         _check_taints_and_labels(moving_pods, old, host.node, host_pods),
         _check_pod_slots(
@@ -109,10 +107,8 @@ def first_fit_failure(
 def _check_taints_and_labels(
     moving_pods: Sequence[Pod], old: Node, host: Node, host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each moving Pod that the taints or labels of the new node, ``host``, rule out.
-
-    Also yield a failure for each Pod that cannot be parsed, including those already on the new node.
-    """
+    """Yield a failure for each moving Pod that the taints or labels of the new node, ``host``, rule out."""
+    # A Pod that cannot be parsed is a failure too, even if it already runs on the new node.
     for pod in (*moving_pods, *host_pods):
         if pod.unreadable:
             yield FitFailure(pod, AvoidReason.UNPREPARED, f"can't be read: {pod.unreadable}")
@@ -135,7 +131,7 @@ def _check_pod_slots(
 ) -> Iterator[FitFailure]:
     """Yield a failure for each moving Pod that would exceed the maximum Pod count of the new node, ``host``.
 
-    ``shortfall`` is the number of moving Pods that may find no free slot without causing a failure.
+    The maximum is allowed to be exceeded by ``shortfall`` Pods.
     """
     slots = (host.allocatable or {}).get(PODS_RESOURCE)
     free = len(moving_pods) if slots is None else max(int(slots) - len(host_pods), 0)
@@ -148,8 +144,8 @@ def _check_volumes(
 ) -> Iterator[FitFailure]:
     """Yield a failure for each volume of the moving Pods that the new node could not attach.
 
-    Either the node lacks the volume's CSI driver, or the driver is at its attachment limit. ``limits``
-    maps each of the node's drivers to that limit. If ``limits`` is None, nothing is checked.
+    ``limits`` maps each CSI driver on the new node to its maximum number of volumes. If ``limits`` is
+    None, nothing is checked.
     """
     if limits is None:
         return
@@ -189,14 +185,13 @@ def _ports_conflict(one: HostPort, other: HostPort) -> bool:
 def _check_anti_affinity(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each anti-affinity conflict that a moving Pod would have on the new node, ``host``.
-
-    Terms with a topology key other than the hostname count too, because Pods on the same node are also
-    in the same zone. Each distinct term is evaluated once, however many Pods have it.
-    """
+    """Yield a failure for each anti-affinity conflict that a moving Pod would have on the new node."""
+    # Group the Pods by term, so that each distinct term is evaluated once.
     owners: dict[PodTerm, list[Pod]] = {}
     for pod in (*moving_pods, *host_pods):
         for term in pod.anti_affinity:
+            # Topology keys other than the hostname count too, because Pods on the same node are also in
+            # the same zone.
             if term.topology_key == names.HOSTNAME_LABEL or term.topology_key in host.labels:
                 owners.setdefault(term, []).append(pod)
     moving_keys = {pod.key for pod in moving_pods}
@@ -260,15 +255,14 @@ def hostname_terms(terms: Sequence[PodTerm]) -> list[PodTerm]:
 def term_matches_pod(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
     """Return whether a Pod affinity or topology spread term matches the Pod's labels and namespace.
 
-    The labels of the Pod's namespace are not available here, except for the label that holds its name.
-    If the term's ``namespaceSelector`` needs any other label, the answer is unknown and the value of
-    ``doubt`` is returned.
+    If the answer depends on namespace labels that are not known, return the value of ``doubt``.
     """
     namespace_selector = term.namespace_selector
     if not matches(term.selector, pod.labels):
         return False
     if namespace_selector is None or pod.namespace in term.namespaces:
         return pod.namespace in term.namespaces
+    # The only namespace label available here is the one that contains the namespace's name.
     namespace_labels = {"kubernetes.io/metadata.name": pod.namespace}
     keys = {
         *dict(namespace_selector.match_labels),
@@ -284,8 +278,7 @@ def _check_resources(
 ) -> Iterator[FitFailure]:
     """Yield a failure for each resource request of a moving Pod that does not fit on the new node, ``host``.
 
-    ``shortfall`` is a tolerance: the sum of the Pods' requests may exceed the node's free resources by
-    that much. Each single Pod must still fit without the tolerance.
+    The Pods' total requests are allowed to exceed the free resources by ``shortfall``.
     """
     zero, used = Fraction(0), total_requests(host_pods)
     free = {
@@ -297,6 +290,7 @@ def _check_resources(
         for name, amount in sorted(effective_requests(pod).items()):
             available = remaining.get(name, zero)
             remaining[name] = available - amount
+            # The shortfall applies only to the total. Each single Pod must fit without it.
             if amount > max(min(available + shortfall.get(name, zero), free.get(name, zero)), zero):
                 requested_text, available_text = (
                     format_quantity(amount),

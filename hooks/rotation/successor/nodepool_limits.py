@@ -23,15 +23,13 @@ _MAX_INSTANCE_TYPES: Final = 10
 
 
 def exceeded_limits(pool: Pool, requests: Resources) -> tuple[str, ...]:
-    """Return the sorted names of the NodePool's limits that one more node of size ``requests`` would exceed.
-
-    An empty result means that the node fits. A resource missing from the NodePool's status counts as
-    unused. The new node also counts as one toward a limit on ``nodes``.
-    """
+    """Return the sorted names of the NodePool limits that one more node of the given size would exceed."""
+    # The new node also counts as one toward a limit on `nodes`.
     added = {**requests, _NODES: Fraction(1)}
     return tuple(
         name
         for name in sorted(pool.limits)
+        # A resource missing from the NodePool's status counts as unused.
         if pool.used.get(name, Fraction(0)) + added.get(name, Fraction(0)) > pool.limits[name]
     )
 
@@ -54,17 +52,13 @@ def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
 def limits_blocking_successor(
     obs: Observation, reader: Reader, claim: Claim, *, in_its_place: bool = False
 ) -> tuple[str, ...]:
-    """Return the names of the NodePool's ``spec.limits`` that a replacement node for ``claim`` would exceed.
+    """Return the names of the NodePool's ``spec.limits`` that leave no room to replace the given NodeClaim.
 
-    An empty result means that a replacement fits. The cloud provider's instance types cannot be listed,
-    so only known sizes are tried: the old node's, those of the NodePool's other nodes, and the CPU
-    counts in the NodePool's template. One size that holds the Pods and stays within the limits is
-    enough.
-
-    Set ``in_its_place`` if the old node is deleted first, which frees its share of the limits. This
-    function reads from the API server, but only if the NodePool has limits.
+    An empty result means that a new node fits. Set ``in_its_place`` if the old node is deleted before
+    the new node is created.
     """
     pool = obs.pool
+    # Read from the API server only if the NodePool has limits.
     current = reader.claim(claim.name) if pool.limits else None
     node = None if current is None else reader.node(claim.node_name)
     if current is None or node is None:
@@ -73,6 +67,7 @@ def limits_blocking_successor(
     old_size = max_resources(
         instance_capacity(current), compute_placeholder_size(pool, current, node, pods).requests
     )
+    # Deleting the old node first frees its share of the limits.
     if in_its_place:
         freed = {name: -amount for name, amount in {**old_size, _NODES: Fraction(1)}.items()}
         pool = replace(pool, used=sum_resources((pool.used, freed)))
@@ -88,6 +83,8 @@ def limits_blocking_successor(
         else (requirement for term in label_requirements.values() for requirement in term)
     )
     pool = replace(pool, requirements=(*pool.requirements, *pod_requirements))
+    # The old node's size does not fit. The cloud provider's instance types cannot be listed, so try the
+    # other known sizes. One size that fits the Pods and stays within the limits is enough.
     for capacity, allocatable in _other_instance_sizes(obs, reader, current):
         fits_pods = all(amount <= allocatable.get(name, 0) for name, amount in needed.items())
         if fits_pods and not exceeded_limits(pool, with_minimum_cpus(pool, capacity)):
@@ -98,12 +95,7 @@ def limits_blocking_successor(
 def _other_instance_sizes(
     obs: Observation, reader: Reader, old: Claim
 ) -> Iterator[tuple[Resources, Resources]]:
-    """Yield (capacity, allocatable) for other instance sizes that could replace the NodeClaim ``old``.
-
-    The first sizes are estimates: the old node's resources, scaled to each CPU count that the
-    NodePool's template names. Then come up to ten instance types that the NodePool's other NodeClaims
-    use.
-    """
+    """Yield (capacity, allocatable) for other instance sizes that could replace the NodeClaim ``old``."""
     capacity, allocatable = instance_capacity(old), old.allocatable or {}
     cpu_requirements = (
         r for r in obs.pool.requirements if r.key.endswith("-cpu") and r.operator == "In"
@@ -115,12 +107,15 @@ def _other_instance_sizes(
         if _CPU_COUNT.fullmatch(value)
     )
     _, max_cpus = cpu_count_range(obs.pool)
+    # First estimate sizes, by scaling the old node's resources to each CPU count that the NodePool's
+    # template names.
     for count in filter(None, (*cpu_counts, max_cpus)) if capacity.get("cpu") else ():
         scale = Fraction(count, ceil(capacity["cpu"]))
         yield (
             {k: v * scale for k, v in capacity.items()},
             {k: v * scale for k, v in allocatable.items()},
         )
+    # Then add up to ten instance types that the NodePool's other NodeClaims use.
     others = {c.instance_type: c.name for c in obs.claims if c.instance_type != old.instance_type}
     other_claims = (reader.claim(name) for name in islice(others.values(), _MAX_INSTANCE_TYPES))
     yield from (

@@ -70,27 +70,23 @@ _PAUSE_USER_ID: Final = 65535
 
 @dataclass(frozen=True, slots=True)
 class Placeholder:
-    """The manifest of a placeholder Pod, which reserves a replacement node, with details for logs and Events.
-
-    The policy's ``matchNodeRequirements`` lists labels that the new node should share with the old
-    node. ``dropped_keys`` are the labels left out because no new node can have the old value.
-    ``relaxed_keys`` are the labels no longer required because a matching node may be unavailable.
-    """
+    """The manifest of a placeholder Pod, with details for logs and Events."""
 
     manifest: Manifest
     requests: Resources
     clamped: ClampResult = field(default_factory=ClampResult)
     census: PodCounts = field(default_factory=PodCounts)
+    # Labels in the policy's `matchNodeRequirements` that are left out, because no new node can have the
+    # old node's value.
     dropped_keys: tuple[str, ...] = ()
+    # Labels in the policy's `matchNodeRequirements` that are no longer required, because a matching
+    # node may be unavailable.
     relaxed_keys: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class PlaceholderContext:
-    """The cluster state needed to build a placeholder Pod, the Pod that reserves a replacement node.
-
-    It covers the nodes to avoid and the DaemonSets. The old node and its Pods are passed separately.
-    """
+    """The cluster state needed to build a placeholder Pod: the nodes to avoid, and the DaemonSets."""
 
     due_hosts: tuple[str, ...] = ()
     """The hostnames of nodes that the placeholder Pod should avoid, the most important first."""
@@ -140,9 +136,9 @@ def build_placeholder(
 ) -> Placeholder | str:
     """Build the placeholder Pod that reserves capacity for the Pods of the node being rotated.
 
-    If no new node of the NodePool could run those Pods, return a message that says why. ``claim`` and
-    ``node`` must have been read from the API server, and ``pods`` are all Pods on that Node.
+    If no new node of the NodePool could run those Pods, return a message that says why.
     """
+    # `claim` and `node` must have been read from the API server, and `pods` are all Pods on that Node.
     moving_pods = reschedulable_pods(pods)
     label_requirements = combine_pod_constraints(
         pool, node, moving_pods, turn=count_capacity_failures(claim)
@@ -163,6 +159,7 @@ def build_placeholder(
         label_requirements = {**label_requirements, names.INSTANCE_TYPE_LABEL: old_type}
     if AvoidReason.SMALL in context.avoided and sizing.clamped.outcome is not ClampOutcome.REFUSED:
         policy = replace(policy, required=(*policy.required, names.INSTANCE_TYPE_LABEL))
+    # A node chosen by CPU and memory alone might allow too few Pods, so prefer the old instance type.
     elif _is_limited_by_pod_count(claim, sizing):
         policy = replace(policy, preferred=(*policy.preferred, names.INSTANCE_TYPE_LABEL))
     node_rules = choose_node_affinity(pool, policy, claim, node, label_requirements)
@@ -214,23 +211,23 @@ def build_placeholder(
 
 
 def _not_used_by_other_rotation(claim: Claim) -> tuple[Requirement, ...]:
-    """Return node requirements that keep the placeholder Pod off nodes reserved for other rotations.
+    """Return node requirements that keep the placeholder Pod off the new nodes of other rotations.
 
-    A reserved Node has a ``surge-for`` label that names the old NodeClaim that it replaces. A Node must
-    meet one of the two requirements: the label is absent, or it names ``claim``. "Absent" comes first,
-    because Karpenter provisions a node for the first alternative.
+    The requirements are alternatives: a node has to meet only one.
     """
+    # The `surge-for` label of a reserved Node names the old NodeClaim that the Node replaces.
     own = Requirement(names.SURGE_FOR, "In", (label_value(claim.name),))
+    # "The label is absent" comes first, because Karpenter provisions a node for the first alternative.
     return (Requirement(names.SURGE_FOR, "DoesNotExist"), own)
 
 
 def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozenset[str]) -> bool:
-    """Return whether to make Karpenter provision a new node instead of using spare capacity on existing ones.
+    """Return whether the placeholder Pod should get a new node instead of spare capacity on an existing node.
 
-    The caller does so by enlarging the requests of the placeholder Pod, which reserves the capacity.
-    Two things must be true. This rotation attempt has already rejected a node other than the old one
-    (``avoided`` holds the reasons). And a node as large as the old one is likely to be available.
+    ``avoided`` contains the reasons why this rotation attempt has rejected nodes so far.
     """
+    # Force a new node only if this attempt has already rejected a node other than the old one, and a
+    # node as large as the old one is likely to be available.
     if not avoided - {AvoidReason.CANDIDATE} or exceeded_limits(pool, instance_capacity(claim)):
         return False
     allowed = all(
@@ -242,47 +239,43 @@ def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozen
 def _requests_forcing_new_node(claim: Claim, sizing: PlaceholderSize) -> Resources:
     """Return a CPU request so large that Karpenter has to provision a new node for the placeholder Pod.
 
-    A Pod cannot ask for a new node explicitly. It can only request more than the existing nodes have
-    free. The request is 90% of the CPU that the old node has left after its DaemonSets. Return {} if no
-    CPU is left.
+    Return an empty dict if DaemonSets use all of the old node's CPU.
     """
+    # A Pod cannot ask for a new node explicitly. It can only request more than the existing nodes have
+    # free. So request 90% of the CPU that the old node has left after its DaemonSets.
     free = (claim.allocatable or {}).get("cpu", 0) - sizing.daemons.get("cpu", 0)
     return {"cpu": Fraction(floor(free * _NEW_NODE_CPU_SHARE * 1000), 1000)} if free > 0 else {}
 
 
 def _is_limited_by_pod_count(claim: Claim, sizing: PlaceholderSize) -> bool:
-    """Return whether the old node is closer to its maximum Pod count than to its CPU or memory capacity.
-
-    If so, a node chosen by CPU and memory alone might allow too few Pods, so the caller prefers the old
-    instance type. The result is False for eight Pods or fewer, which nearly every instance type allows.
-    """
+    """Return whether the old node is closer to its maximum Pod count than to its CPU or memory capacity."""
     allocatable, count = claim.allocatable or {}, sizing.census.counted
     shares = (
         sizing.requests.get(name, 0) / allocatable[name]
         for name in ("cpu", "memory")
         if allocatable.get(name)
     )
+    # Eight Pods or fewer never count as limited, because nearly every instance type allows that many.
     return count > _SAFE_POD_COUNT and count > max(shares, default=0) * allocatable.get("pods", 0)
 
 
 def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Iterator[PodTerm]:
     """Yield anti-affinity terms that keep the placeholder Pod off nodes that ``moving_pods`` could not use.
 
-    The placeholder Pod reserves capacity for those Pods, so it must follow their anti-affinity and
-    topology spread rules on the hostname key. A spread constraint counts only Pods in its own Pod's
-    namespace, so it cannot be copied to the placeholder Pod. It becomes an anti-affinity term instead,
-    since a node without any matching Pod satisfies the spread.
-
-    Terms that match a DaemonSet Pod among the old node's ``pods`` are omitted, because DaemonSets run
-    on every node.
+    ``pods`` are all Pods on the old node.
     """
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
+    # The placeholder Pod must follow the moving Pods' anti-affinity and topology spread rules on the
+    # hostname key. A spread constraint counts only Pods in its own Pod's namespace, so it cannot be
+    # copied to the placeholder Pod. It becomes an anti-affinity term instead, since a node without any
+    # matching Pod satisfies the spread.
     terms = (
         term for pod in moving_pods for term in hostname_terms((*pod.anti_affinity, *pod.spread))
     )
     return (
         replace(t, max_skew=1)
         for t in terms
+        # Omit terms that match a DaemonSet Pod, because DaemonSets run on every node.
         if not any(term_matches_pod(t, pod) for pod in daemons)
     )
 

@@ -32,15 +32,14 @@ from hooks.rotation.successor.taints import first_untolerated_taint
 
 @dataclass(frozen=True, slots=True)
 class PlaceholderSize:
-    """The requests of the placeholder Pod, which reserves a replacement node, and how they were computed.
-
-    ``daemons`` is the total that DaemonSet Pods will request on the new node. ``clamped`` records any
-    reduction made to fit on that node, and ``census`` how many Pods were counted and skipped.
-    """
+    """The resource requests of the placeholder Pod, with details of how they were computed."""
 
     requests: Resources
+    # The total that DaemonSet Pods will request on the new node.
     daemons: Resources
+    # Any reduction of the requests that was made to fit on the new node.
     clamped: ClampResult
+    # How many of the old node's Pods were counted and skipped.
     census: PodCounts
 
     @property
@@ -82,12 +81,10 @@ def compute_placeholder_size(
 
 
 def unlisted_extended_resources(claim: Claim, requests: Resources) -> list[str]:
-    """Return the extended resources and huge pages in ``requests`` that the NodeClaim's allocatable lacks.
-
-    Karpenter does not know that the instance type has these resources. The result is empty if the
-    NodeClaim reports no allocatable at all.
-    """
+    """Return the extended resources and huge pages in ``requests`` that the NodeClaim's allocatable lacks."""
     allocatable = claim.allocatable
+    # Karpenter does not know that the instance type has these resources. A NodeClaim that reports no
+    # allocatable at all gives an empty result.
     return [
         name for name in requests if allocatable and is_extended(name) and name not in allocatable
     ]
@@ -127,11 +124,10 @@ class ClampOutcome(StrEnum):
 
     NONE = "none"
     CLAMPED = "clamped"
+    # The expected amount is at most the Node's allocatable minus its NodeClaim's. Karpenter's low
+    # estimate of the node size does not explain a larger reduction, so something else is wrong too.
     BAND_EXCEEDED = "bandExceeded"
-    """The requests were reduced by more than the Node's allocatable exceeds its NodeClaim's.
-
-    Karpenter's low estimate of the node size does not explain that, so something else is wrong too.
-    """
+    """The requests had to be reduced by an unexpectedly large amount to fit on a new node."""
     REFUSED = "refused"
     """The requests were not reduced, because the largest Pod would not fit on a node of the same type.
 
@@ -141,16 +137,15 @@ class ClampOutcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class ClampedResource:
-    """A record of one resource, such as CPU, that a new node would have too little of for the old Pods.
-
-    ``wanted`` is the sum of the requests of the old node's Pods. ``limit`` is what a new node of the
-    same instance type has left after its DaemonSets. ``band`` is how far Karpenter underestimated the
-    old node: the Node's allocatable minus the NodeClaim's. It is None unless both report the resource.
-    """
+    """A record of one resource, such as CPU, that a new node would have too little of for the old Pods."""
 
     resource: str
+    # The sum of the requests of the old node's Pods.
     wanted: Quantity
+    # What a new node of the same instance type has left after its DaemonSets.
     limit: Quantity
+    # How far Karpenter underestimated the old node: the Node's allocatable minus the NodeClaim's. It is
+    # None unless both report the resource.
     band: Quantity | None = None
 
     @property
@@ -160,11 +155,11 @@ class ClampedResource:
 
     @property
     def exceeds_band(self) -> bool:
-        """Whether the missing amount is too large to be explained by Karpenter underestimating the node.
+        """Whether the placeholder Pod's request for this resource had to be cut by more than expected.
 
-        The underestimate, ``band``, is the old Node's allocatable minus its NodeClaim's. The result is
-        also true if ``band`` is unknown.
+        A small cut is expected, because Karpenter can underestimate the size of a node.
         """
+        # An unknown underestimate explains nothing.
         return self.band is None or self.shortfall > self.band
 
 
@@ -188,14 +183,10 @@ def clamp_requests(
 ) -> tuple[Resources, ClampResult]:
     """Cap the ``wanted`` requests at what a new node of the old instance type has left after its DaemonSets.
 
-    Return the resulting requests and a record of what was reduced. ``daemons`` is what the DaemonSets
-    request. ``planned`` is the old NodeClaim's allocatable, and ``actual`` is the old Node's. A
-    resource missing from ``planned`` is not capped.
-
-    If the DaemonSets use up a wanted resource, all requests are returned unchanged with the outcome
-    ``REFUSED``. Capping that request at zero would let the placeholder Pod, which carries the requests,
-    fit anywhere and reserve nothing.
+    Return the capped requests and a record of what was reduced. ``planned`` is the old NodeClaim's
+    allocatable, and ``actual`` is the old Node's.
     """
+    # `daemons` is what the DaemonSets request. A resource missing from `planned` is not capped.
     cuts = tuple(
         cut
         for name in sorted(wanted)
@@ -203,6 +194,8 @@ def clamp_requests(
     )
     if not cuts:
         return wanted, ClampResult()
+    # If the DaemonSets use up a wanted resource, leave all requests unchanged. Capping that request at
+    # zero would let the placeholder Pod fit anywhere and reserve nothing.
     if any(cut.limit == _ZERO for cut in cuts):
         return wanted, ClampResult(ClampOutcome.REFUSED, cuts)
     exceeded = any(cut.exceeds_band for cut in cuts)

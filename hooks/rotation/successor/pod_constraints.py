@@ -56,17 +56,18 @@ _MAX_ITEMS_IN_MESSAGE: Final = 5
 
 @dataclass(frozen=True, slots=True)
 class NodeConstraint:
-    """One constraint that a Pod places on its node's labels. The node must match at least one of ``terms``.
+    """One constraint that a Pod places on its node's labels.
 
-    ``source`` names the origin of the constraint for messages, such as "nodeSelector". ``implied`` is
-    true if the constraint is not a node selector or node affinity, but follows from a volume, a device
-    or other Pods. Such a constraint may use labels that Karpenter does not know, because a driver adds
-    them to each node.
+    The node must match at least one of ``terms``.
     """
 
     pod: Pod
+    # The origin of the constraint, for messages, such as "nodeSelector".
     source: str
     terms: tuple[Term, ...]
+    # True if the constraint is not a node selector or node affinity, but follows from a volume, a
+    # device or other Pods. Such a constraint can use labels that Karpenter does not know, because a
+    # driver adds them to each node.
     implied: bool = False
 
     def is_met(self, node: Node) -> bool:
@@ -113,11 +114,8 @@ def combine_pod_constraints(
 ) -> LabelRequirements | str:
     """Return the label requirements that one new node of the NodePool must meet to run all of ``pods``.
 
-    If the NodePool cannot provide such a node, return a message that says why.
-
-    ``surging`` is true if the new node is provisioned in advance for a placeholder Pod, and false if
-    the evicted Pods trigger the provisioning. ``turn`` is the number of the retry. If a Pod accepts
-    several alternative node affinity terms, each retry tries a different term first.
+    If no such node is possible, return a message that says why. ``surging`` means that the new node is
+    provisioned before the drain. ``turn`` is the number of earlier attempts that got no node.
     """
     for pod in pods:
         if pod.unreadable:
@@ -141,6 +139,7 @@ def combine_pod_constraints(
         terms = sorted(
             (term for term in need.terms if term), key=lambda t: not _matches_term(old, t)
         )
+        # If a Pod accepts several alternative terms, each retry tries a different term first.
         first = turn % max(len(terms), 1)
         terms = terms[first:] + terms[:first]
         if surging or pool.static:
@@ -161,18 +160,18 @@ def combine_pod_constraints(
 
 
 def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Term:
-    """Rewrite a node selector term to require the old instance type instead of labels that an agent adds.
+    """Rewrite a node selector term to require the old instance type instead of labels added after startup.
 
-    An agent such as Node Feature Discovery labels a node only after it starts, so Karpenter cannot
-    provision a node for such a label. The same instance type should get the same labels. If the
-    NodePool no longer allows the old instance type, the label requirements are removed without a
-    replacement.
+    An agent such as Node Feature Discovery adds those labels to a running node.
     """
     rest = tuple(
         requirement
         for requirement in term
         if not _needs_agent_label(requirement, pool_requirements, old)
     )
+    # Karpenter cannot provision a node for such a label, but the same instance type should get the same
+    # labels. If the NodePool no longer allows the old instance type, the label requirements are removed
+    # without a replacement.
     return (
         rest
         if rest == term
@@ -181,10 +180,10 @@ def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Ter
 
 
 def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: Node) -> bool:
-    """Return whether the requirement depends on a label that an agent added to the old node after it started.
+    """Return whether the requirement needs a label that was added to the old node after startup.
 
-    Node Feature Discovery is one such agent. Karpenter does not know these labels when it provisions a
-    node.
+    An agent such as Node Feature Discovery adds those labels, so Karpenter does not know them in
+    advance.
     """
     key = requirement.key
     met_by_old_node = requires_label(requirement) and labels_satisfy(requirement, old.labels)
@@ -197,13 +196,13 @@ def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: N
 def _add_term(
     combined: LabelRequirements, term: Term, pool_requirements: Term, old: Node, *, implied: bool
 ) -> LabelRequirements | None:
-    """Return ``combined``, the new node's label requirements so far, narrowed by one node selector ``term``.
+    """Return the label requirements in ``combined`` with one more node selector ``term`` added.
 
-    Return None if no new node can meet the result. Labels that Karpenter cannot provision a node for,
-    such as most ``karpenter.sh`` labels, are left out of the result.
-    :mod:`hooks.rotation.successor.node_fit` checks those once the node exists.
+    Return None if no new node can meet the resulting requirements.
     """
     result = dict(combined)
+    # Labels that Karpenter cannot provision a node for, such as most `karpenter.sh` labels, are left
+    # out of the result. The node_fit module checks those labels once the node exists.
     for normalized in (_normalize_key(requirement, old) for requirement in term):
         if _is_node_name_requirement(normalized, old):
             if normalized.operator not in {"NotIn", "Exists"}:
@@ -224,10 +223,8 @@ def _add_term(
 
 
 def _explain_unmet(constraint: NodeConstraint, pool_requirements: Term, old: Node) -> str:
-    """Return text that says why no new node can meet a Pod's ``constraint``, and what the user can change.
-
-    The caller appends the text to the Pod's name and the description of the constraint.
-    """
+    """Return text that says why no new node can meet a Pod's constraint, and what the user can change."""
+    # The caller appends the text to the Pod's name and the description of the constraint.
     term = [_normalize_key(requirement, old) for requirement in constraint.terms[0]]
     if any(
         _is_node_name_requirement(requirement, old) and requirement.operator == "In"
@@ -248,12 +245,10 @@ def _explain_unmet(constraint: NodeConstraint, pool_requirements: Term, old: Nod
 
 
 def _is_node_name_requirement(requirement: Requirement, old: Node) -> bool:
-    """Return whether the requirement selects nodes by name.
-
-    Besides the hostname label and ``metadata.name``, any label counts if its value on ``old`` is that
-    node's name. CSI drivers for local volumes store the node name in such a label of their own.
-    """
+    """Return whether the requirement selects nodes by name."""
     key = requirement.key
+    # Any label counts if its value on the old node is that node's name. CSI drivers for local volumes
+    # store the node name in such a label of their own.
     return key in {names.HOSTNAME_LABEL, _NODE_NAME} or old.labels.get(key) == old.name
 
 

@@ -46,12 +46,8 @@ class PodCounts:
 
 
 def effective_requests(pod: Pod) -> Resources:
-    """Return the resources that the scheduler reserves for a Pod.
-
-    That is the sum of the containers and sidecars, or the peak of the init containers if that is
-    higher. Pod-level requests take precedence for the resources that support them. The RuntimeClass
-    overhead is added once.
-    """
+    """Return the resources that the scheduler reserves for a Pod, including init containers and overhead."""
+    # Pod-level requests take precedence for the resources that support them.
     pod_level = {
         name: amount
         for name, amount in _requests_during_resize(pod, pod.pod_requests, pod.pod_granted).items()
@@ -60,6 +56,7 @@ def effective_requests(pod: Pod) -> Resources:
     # Apply the API server's default: if no container requests a resource, the Pod-level limit is the
     # request.
     requests = {**pod.pod_limits, **_container_requests(pod), **pod_level}
+    # The RuntimeClass overhead is added once.
     return _add(requests, pod.overhead)
 
 
@@ -76,6 +73,7 @@ def _container_requests(pod: Pod) -> dict[str, Quantity]:
         if container.restartable:
             sidecars = phase
             running = _add(running, _requests_of_container(pod, container))
+    # Use the sum of the containers and sidecars, or the peak of the init containers if that is higher.
     return max_resources(running, peak)
 
 
@@ -89,12 +87,11 @@ def _requests_of_container(pod: Pod, container: Container) -> Resources:
 def _requests_during_resize(pod: Pod, spec: Resources, granted: Resources | None) -> Resources:
     """Return the requests that the scheduler counts for a Pod or container that may be resizing in place.
 
-    ``spec`` holds the desired requests, and ``granted`` the requests that the status reports. The
-    larger amount counts. If the resize is infeasible on the node, only ``granted`` counts. If
-    ``granted`` is None, only ``spec`` counts.
+    ``spec`` contains the desired requests, and ``granted`` the requests in the Pod's status, if any.
     """
     if granted is None:
         return spec
+    # The larger amount counts, unless the resize is infeasible on the node.
     return granted if pod.resize_infeasible else max_resources(spec, granted)
 
 
@@ -125,10 +122,9 @@ def _merge(
 
 
 def reschedulable_requests(pods: Iterable[Pod]) -> tuple[Resources, PodCounts]:
-    """Return the total requests of a node's Pods that need capacity elsewhere when the node is drained.
+    """Return the total requests of the Pods that need capacity elsewhere when their node is drained.
 
-    Also return how many Pods were counted and skipped. Resources that sum to zero are omitted. The
-    order of ``pods`` does not matter.
+    Also return how many Pods were counted and skipped.
     """
     counted = []
     skipped: Counter[PodSkipReason] = Counter()
@@ -138,6 +134,7 @@ def reschedulable_requests(pods: Iterable[Pod]) -> tuple[Resources, PodCounts]:
             counted.append(pod)
         else:
             skipped[reason] += 1
+    # Resources that sum to zero are omitted. The order of `pods` does not matter.
     return total_requests(counted), PodCounts(len(counted), tuple(sorted(skipped.items())))
 
 
@@ -158,15 +155,16 @@ def daemon_overhead(pods: Iterable[Pod], expected: Iterable[Pod] = ()) -> Resour
 def daemon_requests(pods: Iterable[Pod], expected: Iterable[Pod]) -> list[Resources]:
     """Return the requests of each DaemonSet Pod that a new node will run.
 
-    ``pods`` are the old node's Pods. ``expected`` are built from the templates of the DaemonSets that
-    would run on the new node. If a DaemonSet appears in both, the larger requests count, because
-    admission webhooks may add requests that the template lacks. A terminating Pod counts, because its
-    DaemonSet recreates it. A finished Pod does not.
+    ``pods`` are the old node's Pods. ``expected`` are the Pods that the current DaemonSets would create
+    on the new node.
     """
     by_daemon_set: dict[tuple[str, str], Resources] = {}
     for index, pod in enumerate((*pods, *expected)):
+        # A terminating Pod counts, because its DaemonSet recreates it. A finished Pod does not.
         if pod.controller_kind == "DaemonSet" and pod.phase not in FINISHED_PHASES:
             key = (pod.namespace, pod.controller_name or str(index))
+            # If a DaemonSet has both a running and an expected Pod, the larger requests count, because
+            # admission webhooks may add requests that the template lacks.
             by_daemon_set[key] = max_resources(by_daemon_set.get(key, {}), effective_requests(pod))
     return list(by_daemon_set.values())
 
@@ -185,11 +183,9 @@ def sum_resources(amounts: Iterable[Resources]) -> Resources:
 
 
 def pod_skip_reason(pod: Pod) -> PodSkipReason | None:
-    """Return why a Pod needs no capacity elsewhere when its node is drained, or None if it needs some.
-
-    A terminating Pod of a StatefulSet needs capacity, because its replacement is created only after the
-    Pod is gone.
-    """
+    """Return why a Pod needs no capacity elsewhere when its node is drained, or None if it needs some."""
+    # A terminating Pod of a StatefulSet needs capacity, because its replacement is created only after
+    # the Pod is gone.
     terminating = pod.deleting and pod.controller_kind != "StatefulSet"
     reasons = (
         (pod.surge_for is not None, PodSkipReason.PLACEHOLDER),
@@ -203,30 +199,28 @@ def pod_skip_reason(pod: Pod) -> PodSkipReason | None:
 
 
 def _is_node_pinned(pod: Pod) -> bool:
-    """Return whether the Pod's node selector or node affinity names its current node as the only choice.
-
-    Return False if the Pod allows a second node, or has an affinity term that names no node. Capacity
-    is then reserved for the Pod on the new node, because reserving too little is worse than reserving
-    too much.
-    """
+    """Return whether the Pod's node selector or node affinity restricts the Pod to a single named node."""
     if names.HOSTNAME_LABEL in pod.node_selector:
         return True
     # A term without expressions matches no node, so ignore it.
     terms = [_named_nodes(term) for term in pod.required_node_terms if term]
     hosts = {host for term in terms for host in term or ()}
+    # A Pod that allows a second node, or has an affinity term that names no node, is not pinned.
+    # Capacity is then reserved for the Pod on the new node, because reserving too little is worse than
+    # reserving too much.
     return None not in terms and len(hosts) == 1
 
 
 def _named_nodes(term: tuple[Requirement, ...]) -> frozenset[tuple[str, str]] | None:
     """Return the nodes that a node affinity term selects by name, or None if the term names no node.
 
-    Each node is a (key, value) pair, where the key is ``metadata.name`` or the hostname label. A node's
-    name can differ from its hostname, so the two lists cannot be intersected. If the term has both, the
-    shorter list is returned.
+    Each node is a (key, value) pair, such as ``("metadata.name", "node-1")``.
     """
     named = [
         frozenset((requirement.key, value) for value in requirement.values)
         for requirement in term
         if requirement.key in _NODE_NAME_KEYS and requirement.operator == "In"
     ]
+    # A node's name can differ from its hostname label, so a list of names cannot be intersected with a
+    # list of hostnames. If the term has both, use the shorter list.
     return min(named, key=len, default=None)

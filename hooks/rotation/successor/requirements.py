@@ -34,15 +34,13 @@ _PROVIDER_DOMAIN_PARTS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class _AllowedValues:
-    """The set of values that a node label may have.
+    """The set of values that a node label is allowed to have."""
 
-    ``listed`` holds the allowed values, or is None to allow any. Values in ``barred`` are excluded.
-    ``low`` and ``high`` are inclusive bounds, and setting either also requires the value to be an
-    integer.
-    """
-
+    # The allowed values, or None to allow any.
     listed: tuple[str, ...] | None = None
+    # The excluded values.
     barred: frozenset[str] = frozenset()
+    # Inclusive bounds. Setting either one also requires the value to be an integer.
     low: int | None = None
     high: int | None = None
 
@@ -72,11 +70,8 @@ class _AllowedValues:
         return replace(self, high=bound if self.high is None else min(self.high, bound))
 
     def admits(self, value: str) -> bool:
-        """Return whether a label value is between ``low`` and ``high`` and is not in ``barred``.
-
-        The caller must check separately that the value is in ``listed``, the explicit list of allowed
-        values.
-        """
+        """Return whether a label value is within the numeric bounds and is not an excluded value."""
+        # `listed` is not checked here. The caller must check that list separately.
         if value in self.barred:
             return False
         if self.low is None and self.high is None:
@@ -101,6 +96,7 @@ class _AllowedValues:
         high = _MAX_INT64 if self.high is None else self.high
         if low > high:
             return ()
+        # Pods support only the comparisons Gt and Lt. The conversion never loosens a bound.
         bounds = [Requirement(key, "Gt", (str(low - 1),))] if low > 0 else []
         if high < _MAX_INT64 or not bounds:
             bounds.append(Requirement(key, "Lt", (str(min(high + 1, _MAX_INT64)),)))
@@ -156,13 +152,13 @@ def is_determined_by(key: str, given: str) -> bool:
 def conflicting_requirement(
     key: str, labels: Mapping[str, str], pool_requirements: Iterable[Requirement]
 ) -> Requirement | None:
-    """Return the NodePool requirement that keeps a new node from having the old node's value for ``key``.
+    """Return the NodePool requirement that forbids the old node's value for the label ``key``, or None.
 
-    ``labels`` are the old node's labels. The requirement may be on a different label than ``key``. For
-    example, a requirement on the architecture can rule out an instance type. Return None if there is no
-    conflict.
+    ``labels`` are the old node's labels.
     """
     relevant = (rule for rule in pool_requirements if key in labels and rule.key in labels)
+    # The requirement may be on a different label than `key`. For example, a requirement on the
+    # architecture can rule out an instance type.
     return next(
         (e for e in relevant if is_determined_by(e.key, key) and not labels_satisfy(e, labels)),
         None,
@@ -172,10 +168,9 @@ def conflicting_requirement(
 def require_same_instance_type(
     labels: Mapping[str, str], pool_requirements: Iterable[Requirement]
 ) -> tuple[Requirement, ...]:
-    """Return a requirement that a new node has the same instance type as the node with these ``labels``.
+    """Return a one-item tuple that requires the instance type found in the old node's ``labels``.
 
-    The result is a tuple with that one requirement. It is empty if the instance type label is missing,
-    or if the NodePool no longer allows that type.
+    The tuple is empty if the instance type is unknown, or if the NodePool no longer allows that type.
     """
     key = names.INSTANCE_TYPE_LABEL
     allowed = key in labels and all(
@@ -215,17 +210,11 @@ def requirements_matching_node(
 ) -> tuple[Requirement, ...]:
     """Return requirements that give the new node the same values as the old node for the label ``keys``.
 
-    The result follows the order of ``keys``. Each value comes from the old Node's label. If the Node
-    lacks the label, the ``In`` values and numeric bounds of the old NodeClaim are used. If that has
-    none either, the key is skipped.
-
-    Values that the NodePool no longer allows are removed. A key with no value left is omitted, because
-    no new node could match. :func:`unmatchable_keys` lists those keys.
-
-    Numeric bounds are written with ``Gt`` and ``Lt``, the only comparisons that Pods support, and are
-    never loosened.
+    A key is skipped if the old value is unknown, or if no new node can have that value.
     """
     pool = tuple(pool_requirements)
+    # The result follows the order of `keys`. Values that the NodePool no longer allows are removed, and
+    # unmatchable_keys() lists the keys that have no value left.
     per_key = (_requirements_for_key(key, claim, node_labels, pool) for key in dict.fromkeys(keys))
     return tuple(requirement for requirements in per_key for requirement in requirements or ())
 
@@ -238,13 +227,14 @@ def unmatchable_keys(
 ) -> tuple[str, ...]:
     """Return the label ``keys`` whose value on the old node cannot be required of a new node.
 
-    Either the NodePool's template no longer allows the old value, or Karpenter does not let a Pod
-    require that label. Keys for which the old node has no value are not returned.
+    Either the NodePool no longer allows the old value, or Karpenter does not let a Pod require that
+    label.
     """
     pool = tuple(pool_requirements)
     return tuple(
         key
         for key in dict.fromkeys(keys)
+        # A key for which the old node has no value gives None, and is not returned.
         if _requirements_for_key(key, claim, node_labels, pool) == ()
     )
 
@@ -270,13 +260,10 @@ def _requirements_for_key(
 def _old_node_values(
     key: str, claim: Claim, node_labels: Mapping[str, str]
 ) -> _AllowedValues | None:
-    """Return the values that the old node may have for the label ``key``, or None if they are unknown.
-
-    If the Node has the label, that is its one value. Otherwise the values come from the requirements of
-    the old NodeClaim.
-    """
+    """Return the old node's possible values for the label ``key``, or None if nothing is known about them."""
     if key in node_labels:
         return _AllowedValues(listed=(node_labels[key],))
+    # The Node lacks the label, so use the `In` values and numeric bounds of the old NodeClaim.
     allowed = _AllowedValues()
     for requirement in claim.requirements:
         if requirement.key == key and requirement.operator not in _OPERATORS_WITHOUT_VALUES:

@@ -44,11 +44,12 @@ class TopologyReader(Protocol):
 def pending_pod_warning(old: Node, pods: Sequence[Pod], cluster: TopologyReader) -> str | None:
     """Return a warning about the first Pod of the old node that may stay Pending after the drain, or None.
 
-    The warning gives the reason and says what to change. ``cluster`` is queried only for Pods whose
-    affinity or topology spread depends on other nodes. If a query fails, there is no warning.
+    The warning gives the reason and says what to change.
     """
     if pinned_warning := pinned_pod_warning(pods):
         return pinned_warning
+    # The cluster is queried only for Pods whose affinity or topology spread depends on other nodes. If
+    # a query fails, there is no warning.
     with suppress(ReadError):
         for pod, reason in chain(
             _hostname_risks(pods),
@@ -67,10 +68,7 @@ def pinned_pod_warning(pods: Sequence[Pod]) -> str | None:
 
 
 def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
-    """Yield (Pod, reason) for Pods that may stay Pending after the drain because of a hostname rule.
-
-    The rules checked are Pod affinity and topology spread with the hostname as their topology key.
-    """
+    """Yield (Pod, reason) for Pods that may stay Pending because of affinity or spread by hostname."""
     moving_pods = reschedulable_pods(pods)
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
@@ -86,13 +84,11 @@ def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
 def _daemon_set_spread_risks(
     old: Node, pods: Sequence[Pod], cluster: TopologyReader
 ) -> Iterator[tuple[Pod, str]]:
-    """Yield (Pod, reason) for Pods that may stay Pending because DaemonSet Pods skew their topology spread.
-
-    This happens when a spread across hostnames has a selector that also matches a DaemonSet. If that
-    DaemonSet runs on the new node but not on every node, the new node can exceed ``maxSkew``.
-    """
+    """Yield (Pod, reason) for Pods that may stay Pending because DaemonSets skew their topology spread."""
     moving_pods = reschedulable_pods(pods)
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
+        # The selector of a spread across hostnames can also match a DaemonSet. If that DaemonSet runs
+        # on the new node but not on every node, the new node can exceed `maxSkew`.
         daemon_count = sum(
             term_matches_pod(term, other) for other in pods if other.controller_kind == "DaemonSet"
         )
@@ -113,11 +109,10 @@ def _daemon_set_spread_risks(
 def _topology_domain_risks(
     old: Node, moving_pods: Sequence[Pod], cluster: TopologyReader
 ) -> Iterator[tuple[Pod, str]]:
-    """Yield (Pod, reason) for Pods whose topology spread or affinity may rule out the new node's zone.
-
-    The new node is in the old node's zone. That zone suited the Pod when it was scheduled, but other
-    Pods may have moved since. Every other topology key except the hostname is checked in the same way.
-    """
+    """Yield (Pod, reason) for Pods whose topology spread or affinity may rule out the new node's zone."""
+    # The new node is in the old node's zone. That zone suited the Pod when it was scheduled, but other
+    # Pods may have moved since. Every other topology key except the hostname is checked in the same
+    # way.
     keys = old.labels.keys() - {names.HOSTNAME_LABEL}
     for term, pod in {
         t: p for p in moving_pods for t in p.spread if t.topology_key in keys
@@ -138,14 +133,12 @@ def _topology_domain_risks(
 
 
 def _nodes_in_spread(term: PodTerm, pod: Pod, old: Node, nodes: Iterable[Node]) -> Iterator[Node]:
-    """Yield the Nodes that the scheduler counts for a Pod's topology spread constraint.
-
-    The replacement node may not exist yet, so the node ``old`` is counted in its place. The taints of
-    ``old`` are ignored, because the replacement will not be cordoned.
-    """
+    """Yield the Nodes that the scheduler counts for a Pod's topology spread constraint."""
     bare_pod = replace(pod, affinity=(), anti_affinity=(), spread=(), volumes=())
     constraints = list(node_constraints_of(bare_pod, old)) if term.honors_node_affinity else []
     for node in nodes:
+        # The new node may not exist yet, so the old node is counted in its place. The old node's taints
+        # are ignored, because the new node will not be cordoned.
         untolerated = (
             term.honors_taints
             and node.name != old.name

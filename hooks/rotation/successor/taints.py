@@ -31,11 +31,10 @@ def first_untolerated_taint(pod: Pod, taints: Iterable[Taint]) -> str | None:
 
 
 def placeholder_tolerations(pool: Pool, node: Node, pods: Sequence[Pod]) -> tuple[Toleration, ...]:
-    """Return the tolerations for the placeholder Pod, which reserves capacity for the old node's ``pods``.
+    """Return the tolerations for the placeholder Pod.
 
-    The placeholder Pod tolerates the taints in the NodePool's template. It also tolerates any other
-    taint that all of ``pods`` tolerate, unless that taint marks a node as starting, unhealthy or being
-    removed.
+    The tolerations cover the NodePool's taints, and the taints that all of the old node's ``pods``
+    tolerate.
     """
     template_keys = {taint.key for taint in pool.taints}
     candidates = [
@@ -47,6 +46,7 @@ def placeholder_tolerations(pool: Pool, node: Node, pods: Sequence[Pod]) -> tupl
         for toleration in dict.fromkeys(candidates if pods else ())
         if toleration.key
         and toleration.key not in template_keys
+        # Do not add taints that mark a node as starting, unhealthy or being removed.
         and not toleration.key.startswith(_NODE_STATE_TAINT_PREFIXES)
         and all(_tolerates(pod, toleration) for pod in pods)
     )

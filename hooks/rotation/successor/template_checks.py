@@ -54,10 +54,9 @@ def cpu_count_range(pool: Pool) -> tuple[int | None, int | None]:
 def find_template_problem(
     pool: Pool, old: Node, pods: Sequence[Pod], mode: Mode, daemon_sets: Callable[[], Iterable[Pod]]
 ) -> str | None:
-    """Return a message if a new node from the NodePool's template could not run the Pods of ``old``.
+    """Return why a new node from the NodePool's template could not run the old node's Pods, or None.
 
-    The message gives the reason and says what to change. None means that no problem was found.
-    ``daemon_sets`` is called only if the new node's CPU count has to be checked.
+    The message also says what to change.
     """
     moving_pods = reschedulable_pods(pods)
     label_requirements = combine_pod_constraints(pool, old, moving_pods, surging=mode is Mode.SURGE)
@@ -79,6 +78,7 @@ def find_template_problem(
     (_, max_cpus), old_cpus = cpu_count_range(pool), ceil((old.allocatable or {}).get("cpu", 0))
     if problem or max_cpus is None or max_cpus > old_cpus:
         return problem
+    # `daemon_sets` is called only here, when the new node's CPU count has to be checked.
     free_cpu = max_cpus - daemon_overhead(pods, expected_daemon_pods(pool, old, daemon_sets())).get(
         "cpu", Fraction(0)
     )
@@ -88,17 +88,15 @@ def find_template_problem(
 
 
 def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | None:
-    """Return a message if a Pod cannot move to a new node, or None if there is no such Pod.
-
-    A Pod can be tied to the old node by a local volume, or have a per-node affinity to a Pod that runs
-    on another node.
-    """
+    """Return a message if a Pod cannot move to a new node, or None if there is no such Pod."""
+    # A local volume can tie a Pod to the old node.
     for pod in (item for item in pods if pod_skip_reason(item) is PodSkipReason.NODE_PINNED):
         volumes_only = Pod(
             pod.name, pod.namespace, tolerations=(Toleration(),), volumes=pod.volumes
         )
         if isinstance(problem := combine_pod_constraints(pool, old, [volumes_only]), str):
             return problem
+    # A Pod can have a per-node affinity to a Pod that runs on another node.
     for term, pod in {
         t: p for p in reschedulable_pods(pods) for t in hostname_terms(p.affinity)
     }.items():
@@ -115,12 +113,13 @@ def _check_old_values_allowed(
 ) -> str | None:
     """Return a message if the Pods need the old node's instance type or zone, but the NodePool forbids it.
 
-    The NodePool may forbid it indirectly. For example, allowing only arm64 rules out the instance type
-    of an old amd64 node. Such conflicts are found by comparing the NodePool's requirements with the old
-    node's labels. Return None if there is no conflict.
+    Return None if there is no conflict.
     """
     for key in label_requirements:
         same_as_old = Requirement(key, "In", (old.labels.get(key, ""),))
+        # The NodePool can forbid a value indirectly. For example, allowing only arm64 rules out the
+        # instance type of an old amd64 node. Comparing the NodePool's requirements with the old node's
+        # labels finds such conflicts.
         rule = (
             conflicting_requirement(key, old.labels, pool.requirements)
             if same_as_old in label_requirements[key]
@@ -137,13 +136,14 @@ def _check_old_values_allowed(
 def _check_other_instance_types(
     pool: Pool, old: Node, label_requirements: LabelRequirements
 ) -> str | None:
-    """Return a message if the new node's different instance type might lack a label that the Pods need.
+    """Return a message if a change of instance type could leave the new node without a label that Pods need.
 
-    This applies when the NodePool no longer allows the old instance type, and the old node is deleted
-    before the new one exists. In that order, the new node's labels cannot be checked in time. Return
-    None if there is no such risk.
+    The instance type changes when the NodePool no longer allows the old type. Return None if there is
+    no such risk.
     """
     type_key, template_keys = names.INSTANCE_TYPE_LABEL, {rule.key for rule in pool.requirements}
+    # This check is for rotations that delete the old node before the new node exists. In that order,
+    # the new node's labels cannot be checked in time.
     for key in (
         label_requirements
         if conflicting_requirement(type_key, old.labels, pool.requirements)
@@ -162,25 +162,24 @@ def _check_other_instance_types(
 
 
 def _is_restrictive(term: Sequence[Requirement]) -> bool:
-    """Return whether the requirements need particular label values that a new node might not have.
-
-    They do not if they only exclude values, or if they accept both the amd64 and arm64 architectures.
-    """
+    """Return whether the requirements need particular label values that a new node might not have."""
     any_arch = all(
         labels_satisfy(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64")
     )
+    # Requirements are not restrictive if they only exclude values, or if they accept both amd64 and
+    # arm64.
     return any(map(requires_label, term)) and not any_arch
 
 
 def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:
     """Return a message if a Pod requests a device, such as a GPU, that Karpenter does not know about.
 
-    Karpenter would provision no node for that Pod. A device is unknown if the old NodeClaim's
-    allocatable does not list it. Huge pages count as a device. ``claim`` fetches the old NodeClaim, and
-    is called only if some Pod requests a device. Return None if all devices are known.
+    Return None if all devices are known. ``claim`` fetches the old NodeClaim.
     """
     for pod in reschedulable_pods(pods):
         requests = total_requests((pod,))
+        # A device is unknown if the old NodeClaim's allocatable does not list it. Huge pages count as a
+        # device. Fetch the NodeClaim only if the Pod requests a device.
         for name in (
             unlisted_extended_resources(claim(), requests)
             if any(map(is_extended, requests))
@@ -196,9 +195,8 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
 def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction, *, together: bool) -> str | None:
     """Return a message if a Pod requests too much CPU to fit on a new node, or None if all Pods fit.
 
-    ``free_cpu`` is what the new node has left after its DaemonSets. A request must be strictly less,
-    because the kubelet also reserves some CPU. If ``together`` is true, the sum of all the Pods'
-    requests must fit as well.
+    ``free_cpu`` is what the new node has left after its DaemonSets. If ``together`` is true, the Pods
+    must also fit all at once.
     """
     wanted = {f"Pod {p.key} needs": effective_requests(p).get("cpu", Fraction(0)) for p in pods}
     if together:
@@ -241,11 +239,12 @@ def _check_static_pool(
 def _possible_values(pool: Pool, key: str) -> list[str]:
     """Return the values of the label ``key`` that a static NodePool might choose for a new node.
 
-    If the NodePool's template lists no values, the new node is assumed to keep the old node's value,
-    and the result is empty. The zone is the exception, because a new node may be in any zone. For the
-    zone, the made-up value "another" represents a zone other than the old node's.
+    An empty result means that the new node is assumed to keep the old node's value.
     """
     rules = [rule for rule in pool.requirements if rule.key == key]
+    # If the NodePool's template lists no values, assume that the label does not change. The zone is the
+    # exception, because a new node may be in any zone. The made-up value "another" represents a zone
+    # other than the old node's.
     unlisted = ("another",) if key == names.ZONE_LABEL else ()
     listed = next((rule.values for rule in rules if rule.operator == "In"), unlisted)
     return [value for value in listed if all(labels_satisfy(rule, {key: value}) for rule in rules)]
