@@ -1,5 +1,5 @@
 """The admission webhook for Pod evictions.
 
-The webhook records a rollout request on the Pod's Deployment and responds immediately. It never starts
-the rollout itself; the Deployment's sync hook does that.
+To replace a Pod before its eviction, the webhook requests a rollout by annotating the Pod's Deployment.
+The webhook then responds immediately. A Metacontroller sync hook starts the rollout later.
 """

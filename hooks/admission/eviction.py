@@ -42,20 +42,18 @@ EMPTY_REVIEW: Final = Review(namespace="", pod="", is_eviction=False)
 
 
 def run_immediately(job: Callable[[], None]) -> None:
-    """Run ``job`` now. This is the default if the caller cannot defer work until after the response."""
+    """Run ``job`` immediately, in the calling thread."""
     job()
 
 
 @dataclass(slots=True)
 class EvictionReview:
-    """The eviction webhook's request handler, with its API client, settings, clock and in-memory caches.
-
-    ``within`` takes a deadline on the monotonic clock and returns an API client whose calls all end by
-    that deadline. ``clock`` is read once for each request.
-    """
+    """The request handler of the eviction webhook, which allows or denies each Pod eviction."""
 
     settings: Settings
+    # Takes a deadline on the monotonic clock, and returns an API client whose calls all end by then.
     within: Callable[[float], DrainApi]
+    # Read once for each request.
     clock: Callable[[], datetime] = field(default=lambda: datetime.now(UTC))
     counts: EvictionMetrics = field(default_factory=EvictionMetrics)
     log: DrainLog = field(default_factory=DrainLog)
@@ -63,7 +61,8 @@ class EvictionReview:
     memory: DenialMemory = field(init=False)
 
     def __post_init__(self) -> None:
-        """Create the cache of Pods whose eviction was denied. Its entries outlive the rollout timeout."""
+        """Create the cache of Pods whose eviction was denied."""
+        # The cache keeps its entries for longer than the rollout timeout.
         self.memory = DenialMemory(self.settings.rollout_timeout)
 
     def __call__(
@@ -76,16 +75,16 @@ class EvictionReview:
     ) -> bytes:
         """Return the AdmissionReview response that allows or denies the eviction in the request body.
 
-        Raise ShapeError if the request has no ``uid``, because no valid response is possible without
-        one.
-
-        Events are not part of the response. A job that creates them is passed to ``afterwards``, once
-        any Deployment patch has succeeded. The job is not bound by ``deadline`` and may run long after
-        the response is sent.
+        ``afterwards`` schedules the creation of Events, so that Events need not delay the response.
+        Raise ShapeError if the request has no ``uid``.
         """
+        # No valid response is possible without a `uid`, so the ShapeError for a missing one is not
+        # caught.
         parsed = parse_review(body)
         verdict = self._decide_or_allow(parsed.review, deadline, request_id)
         if verdict.announcements:
+            # Any Deployment patch has succeeded by now. The job is not bound by `deadline`, and may run
+            # long after the response is sent.
             afterwards(lambda: self._emit_events(verdict))
         review = EMPTY_REVIEW if isinstance(parsed.review, ShapeError) else parsed.review
         self.counts.count_response(verdict.answer, verdict.reason)
@@ -95,7 +94,7 @@ class EvictionReview:
     def _decide_or_allow(
         self, review: Review | ShapeError, deadline: float, request_id: str
     ) -> Verdict:
-        """Return the verdict on an eviction request. Any failure results in allowing the eviction."""
+        """Return the decision to allow or deny an eviction. If deciding fails, allow the eviction."""
         if isinstance(review, ShapeError):
             return allow_after_failure(
                 Reason.MALFORMED_REVIEW, f"the review can't be understood ({review})"
@@ -114,7 +113,7 @@ class EvictionReview:
             )
 
     def _decide_and_patch(self, review: Review, api: DrainApi) -> Verdict:
-        """Decide on the eviction, apply the Deployment patch if one is needed, and return the verdict."""
+        """Decide whether to allow the eviction, patch the Deployment if needed, and return the decision."""
         settings = self.settings
         terms = DrainContext(self.clock(), settings.rollout_timeout, settings.enabled_annotation)
         case, reads = EvictionCase(review, terms), EvictionReader(api)
@@ -147,10 +146,7 @@ class EvictionReview:
     def _read_and_decide(
         self, case: EvictionCase, reads: EvictionReader
     ) -> tuple[EvictionCase, Verdict]:
-        """Read objects from the API server until there is enough information to allow or deny the eviction.
-
-        Return ``case`` with those objects added, and the decision.
-        """
+        """Read the objects needed to decide on an eviction, and return them with the decision."""
         while isinstance(result := decide_eviction(case), Read):
             case = reads.read_into(case, result)
             if result.kind is Kind.POD:

@@ -1,11 +1,10 @@
-"""Remembers the evictions that this webhook process has denied, in case Deployment annotations are lost.
+"""Remembers the evictions that this webhook process has denied.
 
-The state of a graceful drain is stored in annotations on the Deployment. The annotations can be lost,
-for example when a GitOps tool prunes them or the Deployment is replaced or recreated. A missing
-permission can also keep the webhook from reading them. This memory ensures that a drain is then not
-blocked forever, and that the workload is not restarted repeatedly.
+The webhook denies an eviction while a rollout replaces the Pod, and records the wait in annotations on
+the Deployment. This in-memory cache is a backup for those annotations. Without the cache, losing the
+annotations could block a drain forever or restart the workload repeatedly.
 
-The memory is empty when the process starts. :mod:`hooks.drain.verdict` uses it in its decisions.
+The cache is empty when the process starts.
 """
 
 from __future__ import annotations
@@ -32,49 +31,49 @@ Key: TypeAlias = tuple[str, ...]
 
 @dataclass(frozen=True, slots=True)
 class MemoryEntry:
-    """A cache entry: what is remembered about a Pod, and when its eviction was last requested."""
+    """A cache entry with the earlier denials of a Pod's eviction and the time of the latest attempt."""
 
     what: DenialHistory
     asked: datetime
 
 
+# The annotations are lost if a GitOps tool prunes them, or if the Deployment is replaced or recreated. A
+# missing permission can also keep the webhook from reading them. `hooks.drain.verdict` uses this cache in
+# its decisions.
 class DenialMemory:
-    """A thread-safe cache of the Pods whose eviction this process has denied.
-
-    An entry expires when the Pod's eviction has not been requested for twice the ``timeout``, or for
-    one hour if that is longer.
-    """
+    """A thread-safe cache of the Pods whose eviction this process has denied."""
 
     def __init__(self, timeout: timedelta) -> None:
+        # An entry expires when the Pod's eviction has not been requested for this long.
         self._retention = max(2 * timeout, MIN_RETENTION)
         self._entries: LRUCache[Key, MemoryEntry] = LRUCache(MAX_REMEMBERED_PODS)
         # Makes each read-modify-write of the cache atomic.
         self._lock = Lock()
 
     def recall(self, case: EvictionCase) -> EvictionCase:
-        """Return a copy of ``case`` that includes this process's earlier denials of the Pod's eviction.
+        """Return a copy of the eviction request with the earlier denials for the same Pod added.
 
-        Call this after trying to read the Pod from the API server. The call postpones the expiry of the
-        Pod's cache entry. If the read succeeded, denials that were due to failed reads are forgotten.
+        Call this after trying to read the Pod from the API server.
         """
         key, now = _key(case), case.terms.now
         with self._lock:
             if not isinstance(case.pod, ReadFailure):
+                # The read succeeded, so forget the denials that were due to failed reads.
                 self._entries.discard((case.review.namespace, case.review.pod))
             remembered = self._lookup(key, now)
             if remembered != DenialHistory():
+                # Postpone the expiry of the entry.
                 self._entries.put(key, MemoryEntry(remembered, now))
         return replace(case, remembered=remembered)
 
     def forget_withdrawn(self, case: EvictionCase) -> EvictionCase:
-        """Forget the Pod's earlier denials if its requested rollout was cancelled before it started.
+        """Forget a Pod's denied evictions if the rollout to replace the Pod was cancelled before starting.
 
-        The next eviction can then request a rollout again. The Deployment's ``withdrawn-at`` annotation
-        records a cancellation, and only counts if its time is between the first denial and now.
-
-        Call this after reading the Deployment. Return ``case``, without the denials if they were
-        forgotten.
+        Return the eviction request without the forgotten denials. Call this after reading the
+        Deployment.
         """
+        # The Deployment's `withdrawn-at` annotation records a cancellation. The annotation only counts if
+        # its time is between the first denial and now.
         withdrawn_at = (
             case.deployment.withdrawn_at if isinstance(case.deployment, Deployment) else None
         )
@@ -89,14 +88,15 @@ class DenialMemory:
             # A concurrent request may have requested a new rollout for this Pod in the meantime.
             if self._lookup(_key(case), case.terms.now) == case.remembered:
                 self._entries.discard(_key(case))
+        # Without the denials, the next eviction can request a rollout again.
         return replace(case, remembered=DenialHistory())
 
     def note(self, case: EvictionCase, verdict: Verdict) -> None:
-        """Remember that the Pod's eviction was denied, so that the webhook can time out the wait.
+        """Remember that the Pod's eviction was denied, so that the webhook can stop denying after a timeout.
 
-        Do nothing if the eviction was allowed, or was denied because of a rollout for another Pod. Call
-        this just before responding, after any Deployment patch in ``verdict`` has succeeded.
+        Call this just before responding, after any patch to the Deployment has succeeded.
         """
+        # Skip an eviction that was allowed, or that was denied because of a rollout for another Pod.
         if not verdict.counts:
             return
         key, now = _key(case), case.terms.now

@@ -30,26 +30,25 @@ The limit is short because the Pod can be protected without them, and time must 
 
 @dataclass(slots=True)
 class EvictionReader:
-    """A reader that fetches the Pod, ReplicaSet, Deployment and Node for one eviction from the API server.
-
-    ``deployment`` keeps the raw JSON of the most recently read Deployment, which is needed to patch it.
-    """
+    """A reader that fetches the Pod, ReplicaSet, Deployment and Node for one eviction from the API server."""
 
     api: DrainApi
+    # The raw JSON of the most recently read Deployment, which is needed to patch the Deployment.
     deployment: Json = field(default_factory=dict)
 
     def read_into(self, case: EvictionCase, wanted: Read) -> EvictionCase:
-        """Read the ``wanted`` object from the API server, and return ``case`` with the result added.
+        """Read one object from the API server, and return the eviction request with the result added.
 
-        Raise OutOfTime if the request's deadline passed before the read was sent. Raise
-        MalformedObject if the API server returns a Pod that cannot be parsed. That is a fault of the
-        webhook, and treating it as a failed read would block the drain.
+        Raise OutOfTime if the request's deadline has passed, and MalformedObject if a Pod cannot be
+        parsed.
         """
         namespaced_name = (wanted.namespace, wanted.name)
         match wanted.kind:
             case Kind.POD:
                 raw = _try_read(lambda: self.api.get_pod(*namespaced_name))
                 if isinstance(raw, dict):
+                    # Parse outside `_try_read`. A Pod that cannot be parsed is a fault of the webhook,
+                    # and reporting a failed read of the Pod would block the drain.
                     return replace(case, pod=parse_api_object(parse_pod, f"Pod {wanted.name}", raw))
                 return replace(case, pod=raw)
             case Kind.REPLICA_SET:
@@ -66,10 +65,10 @@ class EvictionReader:
     def _read_node(self, name: str) -> Node | None:
         """Return the Node, marked as interrupted if Karpenter has emitted a SpotInterrupted Event for it.
 
-        Return None if the Node does not exist or the read fails. If only listing the Events fails or
-        takes too long, return the Node as not interrupted.
+        Return None if the Node does not exist or the read fails.
         """
         api, node = self.api.briefly(NODE_READ_TIMEOUT), None
+        # If only listing the Events fails or takes too long, the Node is returned as not interrupted.
         with suppress(ClusterError):
             raw = api.get_node(name)
             node = None if raw is None else parse_api_object(parse_node, f"Node {name}", raw)

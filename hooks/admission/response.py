@@ -17,15 +17,13 @@ TOO_MANY_REQUESTS: Final = 429
 
 
 def render(question: AdmissionRequest, verdict: Verdict) -> bytes:
-    """Return the AdmissionReview response for a verdict as JSON. Equal inputs give identical bytes.
-
-    Warnings are included whether the eviction is allowed or denied. They tell the client what to fix in
-    the Deployment, or that the Pod is evicted without waiting for a replacement.
-    """
+    """Return the JSON of the AdmissionReview response that allows or denies an eviction."""
     response: dict[str, object] = {
         "uid": question.uid,
         "allowed": verdict.answer is Answer.ALLOW,
     }
+    # Warnings are included whether the eviction is allowed or denied. They tell the client what to fix in
+    # the Deployment, or that the Pod is evicted without waiting for a replacement.
     warnings = [
         *verdict.warnings,
         *(f"{MESSAGE_PREFIX}: {finding.message}" for finding in verdict.findings),
@@ -41,4 +39,5 @@ def render(question: AdmissionRequest, verdict: Verdict) -> bytes:
             "message": verdict.message,
         }
     review = {"apiVersion": question.version, "kind": "AdmissionReview", "response": response}
+    # Equal inputs give identical bytes.
     return json.dumps(review, separators=(",", ":")).encode()

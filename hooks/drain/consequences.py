@@ -51,17 +51,15 @@ class Consequences:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The decision to allow or deny an eviction, with its reason, messages, Deployment patch and Events.
-
-    The caller must apply ``patch`` successfully before it sends the response. The Events in
-    ``announcements`` are created afterwards.
-    """
+    """The decision to allow or deny an eviction, with its reason, messages, Deployment patch and Events."""
 
     answer: Answer
     reason: Reason
     message: str = ""
     warnings: tuple[str, ...] = ()
+    # The caller must apply the patch successfully before sending the response.
     patch: PatchDeployment | None = None
+    # The Events to create after the response.
     announcements: tuple[DeploymentEvent, ...] = ()
     findings: tuple[Finding, ...] = ()
     deployment: str = ""
@@ -73,11 +71,7 @@ class Verdict:
 def build_verdict(
     facts: Facts, answer: Answer, reason: Reason, consequences: Consequences
 ) -> Verdict:
-    """Return the complete decision on an eviction: allow or deny, the reason, and the accompanying actions.
-
-    ``consequences`` supplies the messages, Deployment patch and Events. If the Pod's Deployment has
-    been read, the result also lists the Deployment's invalid annotations.
-    """
+    """Return the decision on an eviction, combining the given answer, reason, messages, patch and Events."""
     read_result = facts.case.deployment
     deployment = read_result if isinstance(read_result, Deployment) else None
     return Verdict(
@@ -87,6 +81,7 @@ def build_verdict(
         warnings=consequences.warnings,
         patch=consequences.patch,
         announcements=consequences.announcements,
+        # If the Pod's Deployment has been read, also report the Deployment's invalid annotations.
         findings=validate_annotations(deployment, facts.terms) if deployment else (),
         deployment=_name(deployment) if deployment else "",
         counts=consequences.counts,
@@ -94,25 +89,20 @@ def build_verdict(
 
 
 def no_consequences(_: Facts) -> Consequences:
-    """Return no message, patch or Event, for an eviction decision that needs no explanation."""
+    """Return an empty result, for an eviction decision that needs no message, patch or Event."""
     return Consequences()
 
 
 def not_an_eviction(_: Facts) -> Consequences:
-    """Return a warning that the admission request is not about the eviction of a Pod.
-
-    This happens if the AdmissionReview is incomplete, or if the webhook's rules match more requests
-    than they should.
-    """
+    """Return a warning that the admission request is not about the eviction of a Pod."""
+    # The AdmissionReview is incomplete, or the webhook's rules match more requests than they should.
     return _warn("asked about something else than the eviction of a Pod; not protected")
 
 
 def pod_not_read(facts: Facts) -> Consequences:
-    """Return the message that denies an eviction because reading the Pod from the API server failed.
-
-    This is the only failure for which the webhook denies an eviction. The Pod might be the only replica
-    of its Deployment.
-    """
+    """Return the message that denies an eviction because reading the Pod from the API server failed."""
+    # This is the only failure for which the webhook denies an eviction. The Pod might be the only replica
+    # of its Deployment.
     review = facts.review
     return Consequences(
         f"{MESSAGE_PREFIX}: Pod {review.namespace}/{review.pod} can't be read"
@@ -130,16 +120,14 @@ def pod_not_read_for_long(facts: Facts) -> Consequences:
 
 
 def owner_not_read(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because reading the ReplicaSet or Deployment failed.
-
-    A failure to find the Pod's owner never blocks a drain.
-    """
+    """Return a warning that the eviction is allowed because reading the ReplicaSet or Deployment failed."""
+    # A failure to find the Pod's owner never blocks a drain.
     error = _read_error(facts.case.deployment) or _read_error(facts.case.replica_set)
     return _warn(f"the owner of the Pod can't be read ({error}); not protected")
 
 
 def timed_out(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because the requested rollout has timed out."""
+    """Return a warning that the eviction is allowed because the rollout to replace the Pod timed out."""
     since = _since(facts)
     return _warn(
         f"the rollout of Deployment {_name(facts.deployment)} that was requested at {since}"
@@ -149,12 +137,9 @@ def timed_out(facts: Facts) -> Consequences:
 
 
 def denied_too_long(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because it has been denied for the whole timeout.
-
-    The time is measured from the first denial that this process remembers. The timeout therefore
-    applies even if the Deployment's ``restarted-at`` annotation was removed or written again in the
-    meantime.
-    """
+    """Return a warning that the eviction is allowed because the Pod has waited too long for a replacement."""
+    # The wait is measured from the first denial that this process remembers. The timeout therefore
+    # applies even if the Deployment's `restarted-at` annotation was removed or written again.
     pod, since = facts.pod, facts.case.remembered.denied_since or facts.terms.now
     return _warn(
         f"Pod {pod.namespace}/{pod.name} has waited for a rollout of Deployment"
@@ -164,17 +149,15 @@ def denied_too_long(facts: Facts) -> Consequences:
 
 
 def interrupted(facts: Facts) -> Consequences:
-    """Return a warning and an Event for an eviction that is allowed because the Node is about to stop.
-
-    The cloud provider is terminating the Node, so there is no time to start a replacement Pod. A Pod
-    that is evicted immediately at least gets its termination grace period. The Event is emitted once
-    for each Pod.
-    """
+    """Return a warning and an Event for an eviction that is allowed because the Node is about to stop."""
+    # The cloud provider is terminating the Node, so there is no time to start a replacement Pod. A Pod
+    # that is evicted immediately at least gets its termination grace period.
     pod = facts.pod
     note = (
         f"the cloud is about to end Node {pod.node_name}, so Pod {pod.name} can't wait for a"
         " successor; give the Deployment two replicas, or keep it off spot nodes"
     )
+    # The Event is emitted once for each Pod.
     event = build_event(facts.deployment, names.DRAIN_IMPOSSIBLE, pod.uid, note, facts.terms.now)
     return Consequences(warnings=(f"{MESSAGE_PREFIX}: {note}",), announcements=(event,))
 
@@ -188,11 +171,8 @@ def is_successor(facts: Facts) -> Consequences:
 
 
 def already_rolled(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because an earlier rollout did not replace the Pod.
-
-    The webhook requested that rollout for the same Pod, and the request has ended. The webhook never
-    requests a second rollout for one Pod.
-    """
+    """Return a warning that the eviction is allowed because an earlier rollout did not replace the Pod."""
+    # The webhook's earlier request for this Pod has ended, and one Pod never gets a second rollout.
     return _warn(
         f"a rollout of Deployment {_name(facts.deployment)} was requested for this Pod before, and"
         " is over; not protected again"
@@ -200,14 +180,13 @@ def already_rolled(facts: Facts) -> Consequences:
 
 
 def no_successor_first(facts: Facts) -> Consequences:
-    """Return a warning and an Event that explain why the Pod cannot be replaced before its eviction.
+    """Return a warning and an Event that the Pod is evicted without waiting for a replacement.
 
-    Both name the Deployment field that prevents a zero-downtime rollout. The eviction is allowed.
-
-    The Event is emitted once for each Pod. If the webhook has already requested a rollout, the Event is
-    emitted once for that request instead. The Deployment's sync hook then cancels the request.
+    The warning and the Event name the Deployment field that prevents a zero-downtime rollout.
     """
     deployment = facts.deployment
+    # The Event is emitted once for each Pod. If the webhook has already requested a rollout, the Event is
+    # emitted once for that request instead. The Deployment's sync hook then cancels the request.
     note, event_key = (
         describe_obstacle(deployment),
         _since(facts) if facts.is_tracked else facts.pod.uid,
@@ -236,35 +215,29 @@ def in_progress(facts: Facts) -> Consequences:
 
 
 def adopt_rollout(facts: Facts) -> Consequences:
-    """Return the message, patch and Events that deny an eviction until an already running rollout ends.
-
-    The patch writes the same time to two Deployment annotations. ``restarted-at`` records that an
-    eviction is waiting. ``rolled-for`` tells the Deployment's sync hook not to start another rollout.
-    """
+    """Return the message, patch and Events that make an eviction wait for an already running rollout."""
     since = _new_request_stamp(facts)
     note = f"the eviction of Pod {facts.pod.name} waits for the rollout that is under way"
+    # The patch writes the same time to two Deployment annotations. `restarted-at` records that an
+    # eviction is waiting. `rolled-for` tells the Deployment's sync hook not to start another rollout.
     return _begin_tracking(facts, note, since, rolled_for=since)
 
 
 def request_rollout(facts: Facts) -> Consequences:
-    """Return the message, patch and Events that deny an eviction and request a rollout to replace the Pod.
-
-    The patch sets the Deployment's ``restarted-at`` annotation, which asks the sync hook for a rollout.
-    The patch also removes the ``rolled-for`` annotation, which marks a rollout as started. A value left
-    by an earlier rollout could otherwise be mistaken for the start of this one.
-    """
+    """Return the message, patch and Events that deny an eviction and request a rollout to replace the Pod."""
     note = (
         f"the eviction of Pod {facts.pod.name} asked for a rollout, so that a successor comes first"
     )
+    # The patch sets the Deployment's `restarted-at` annotation, which asks the sync hook for a rollout.
+    # The patch also removes the `rolled-for` annotation, which marks a rollout as started. A value left
+    # by an earlier rollout could otherwise be mistaken for the start of this one.
     return _begin_tracking(facts, note, _new_request_stamp(facts), rolled_for=None)
 
 
 def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | None) -> Consequences:
-    """Return the message, patch and Events that deny an eviction and start its wait for a rollout.
+    """Return the message, Deployment patch and Events that make an eviction wait for a rollout.
 
-    The patch records the wait in the Deployment's annotations. ``since`` is the time at which the wait
-    starts, and ``note`` explains the wait to the user. ``rolled_for`` equals ``since`` if a rollout is
-    already running, and is None if the sync hook must start one.
+    ``note`` explains the wait to the user, and ``since`` is the time at which the wait starts.
     """
     deployment = facts.deployment
     denial = _deny(facts, note, since)
@@ -274,6 +247,7 @@ def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | No
         patch=build_patch(
             deployment,
             (names.DRAIN_RESTARTED_AT, since),
+            # Equals `since` if a rollout is already running. None if the sync hook must start one.
             (names.DRAIN_ROLLED_FOR, rolled_for),
             (names.DRAIN_LAST_POD_UID, facts.pod.uid),
         ),
@@ -285,12 +259,10 @@ def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | No
 
 
 def _node_tolerated_events(facts: Facts, since: str) -> tuple[DeploymentEvent, ...]:
-    """Return a warning Event if the new Pod could be scheduled on the draining Node, otherwise no Events.
-
-    The rollout is worth doing anyway, because the scheduler may choose another Node.
-    """
+    """Return a warning Event if the new Pod could be scheduled on the draining Node, otherwise no Events."""
     if not facts.successor_may_use_same_node:
         return ()
+    # Only warn. The rollout is worth doing anyway, because the scheduler may choose another Node.
     note = (
         f"the successor of Pod {facts.pod.name} may come up on Node {facts.pod.node_name}, though"
         f" that is being drained: {scheduling_advice(facts.deployment)}"
@@ -303,19 +275,16 @@ def _node_tolerated_events(facts: Facts, since: str) -> tuple[DeploymentEvent, .
 def triggered_event(
     deployment: Deployment, since: str, note: str, now: datetime
 ) -> DeploymentEvent:
-    """Return the GracefulDrainTriggered Event, which reports that an eviction is waiting for a rollout.
-
-    The webhook creates this Event first. The Deployment's sync hook tries again, in case the webhook's
-    attempt failed.
-    """
+    """Return the GracefulDrainTriggered Event, which reports that an eviction is waiting for a rollout."""
+    # The webhook creates this Event first. The Deployment's sync hook tries again, in case the webhook's
+    # attempt failed.
     return build_event(deployment, names.DRAIN_TRIGGERED, since, note, now)
 
 
 def _deny(facts: Facts, cause: str, since: str) -> Consequences:
     """Return the message that denies an eviction while the Pod waits for a rollout.
 
-    The message gives ``cause``, the time ``since`` at which the wait began, and the time at which the
-    wait times out.
+    The message states the cause, when the wait began, and when the wait times out.
     """
     deployment, terms = facts.deployment, facts.terms
     until = facts.tracking.until or _new_request_time(facts) + timeout_of(deployment, terms)
@@ -348,14 +317,12 @@ def _new_request_stamp(facts: Facts) -> str:
 
 
 def _new_request_time(facts: Facts) -> datetime:
-    """Return the timestamp with which the webhook requests a new rollout of the Deployment.
-
-    The timestamp goes into the ``restarted-at`` annotation, and later into the Pod template. It is the
-    current time in whole seconds, as ``kubectl rollout restart`` writes it. If the previous request or
-    a manual restart used the same second, return the next second. An equal timestamp would leave the
-    Pod template unchanged, so no rollout would start.
-    """
+    """Return the timestamp with which the webhook requests a new rollout of the Deployment."""
+    # The timestamp goes into the `restarted-at` annotation, and later into the Pod template. Use whole
+    # seconds, as `kubectl rollout restart` does.
     start, deployment = facts.terms.now.replace(microsecond=0), facts.deployment
+    # If the previous request or a manual restart used the same second, use the next second. An equal
+    # timestamp would leave the Pod template unchanged, so no rollout would start.
     is_taken = start in {deployment.rolled_for, deployment.last_restart}
     return start + _SECOND if is_taken else start
 

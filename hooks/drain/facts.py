@@ -32,25 +32,22 @@ _FINISHED_PHASES = frozenset({"Succeeded", "Failed"})
 
 
 def _require(value: T | ReadFailure | Unread | None) -> T:
-    """Return ``value``, an object from the API server, or raise LookupError if the object is not available.
-
-    An object is not available if it does not exist, has not been read yet, or failed to be read. The
-    webhook checks for those cases before it uses an object, so the error indicates a bug.
-    """
+    """Return the given Kubernetes object, or raise LookupError if it has not been read or does not exist."""
     if value is None or isinstance(value, ReadFailure | Unread):
+        # The decision table checks for missing objects and failed reads first, so this indicates a bug.
         raise LookupError("a row asks for what no row before it has made sure of")
     return value
 
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """A view of one eviction request, with a property for each condition that can allow or deny the eviction.
+    """The conditions that decide whether one Pod eviction is allowed, each as a property.
 
-    The properties are computed from the Pod and its ReplicaSet, Deployment and Node. A property raises
-    LookupError if it needs an object that has not been read from the API server. That indicates a bug
-    in the order of the checks in :mod:`hooks.drain.verdict`.
+    A property raises LookupError if it needs an object that has not been read from the API server.
     """
 
+    # Contains the Pod, ReplicaSet, Deployment and Node. A LookupError for one of these indicates a bug in
+    # the order of the checks in `hooks.drain.verdict`.
     case: EvictionCase
 
     # --- The objects that have been read, and the next one to read. ---
@@ -80,11 +77,10 @@ class Facts:
         return _require(self.case.deployment)
 
     def next_read(self, after: Kind | None) -> Read | None:
-        """Return the kind, namespace and name of an object that must still be read from the API server.
+        """Return a request to read the Pod, or its ReplicaSet, Deployment or Node, from the API server.
 
-        ``after`` selects the object: the Pod to be evicted, or its ReplicaSet, Deployment or Node.
-        Return None if ``after`` is None or the object has already been read. Also return None for the
-        Node of a Pod that is not scheduled.
+        ``after`` is the kind of object. Return None if no read is needed, for example because the
+        object has already been read.
         """
         if after is Kind.POD and self.case.pod is Unread.UNREAD:
             return Read(Kind.POD, self.review.namespace, self.review.pod)
@@ -92,6 +88,7 @@ class Facts:
             return Read(after, self.pod.namespace, _require(self._replica_set_owner).name)
         if after is Kind.DEPLOYMENT and self.case.deployment is Unread.UNREAD:
             return Read(after, self.pod.namespace, _require(self._deployment_owner).name)
+        # A Pod that is not scheduled has no Node to read.
         if after is Kind.NODE and self.case.node is Unread.UNREAD and self.pod.node_name:
             return Read(after, "", self.pod.node_name)
         return None
@@ -104,7 +101,7 @@ class Facts:
 
     @property
     def pod_read_failed_too_long(self) -> bool:
-        """Whether reading the Pod from the API server has been failing for at least the rollout timeout."""
+        """Whether reading the Pod has been failing for so long that the eviction must be allowed."""
         return self.pod_read_failed and self._is_denied_for(self.terms.rollout_timeout)
 
     @property
@@ -158,10 +155,8 @@ class Facts:
     # --- The Deployment. ---
     @property
     def is_opted_out(self) -> bool:
-        """Whether the graceful drain skips this Deployment because the Deployment has not opted in.
-
-        Opting in is only required if the ``enabledAnnotation`` setting names an opt-in annotation.
-        """
+        """Whether the graceful drain skips this Deployment because the Deployment has not opted in."""
+        # Opting in is only required if the `enabledAnnotation` setting names an opt-in annotation.
         return is_opted_out(self.deployment, self.terms.enabled_annotation)
 
     @property
@@ -181,39 +176,30 @@ class Facts:
 
     @property
     def has_ready_successor(self) -> bool:
-        """Whether the Deployment has another ready Pod that will keep serving if this Pod is evicted.
-
-        If this Pod has an older revision than the Deployment, a Pod with the current template must be
-        available. Any second ready Pod is not enough, because overlapping rollouts may be about to
-        remove that Pod too.
-
-        If this Pod is not older, two Pods must be ready, and the Deployment controller must have
-        observed the current spec. A stale status may count a Pod that is about to be removed, for
-        example after scaling from two replicas to one. While the webhook's rollout request is active,
-        all ready Pods must also have passed minReadySeconds.
-        """
+        """Whether the Deployment has another ready Pod that will keep serving if this Pod is evicted."""
         if self.is_of_older_revision:
+            # A Pod with the current template must be available. Any second ready Pod is not enough,
+            # because overlapping rollouts may be about to remove that Pod too.
             return self.has_two_ready and rollout.has_available_updated_pod(self.deployment)
+        # While the webhook's rollout request is active, all ready Pods must have passed minReadySeconds.
         if self.is_tracked and self.deployment.ready_not_available:
             return False
+        # The Deployment controller must have observed the current spec. A stale status may count a Pod
+        # that is about to be removed, for example after scaling from two replicas to one.
         return self.has_two_ready and rollout.is_observed(self.deployment)
 
     @property
     def is_of_older_revision(self) -> bool:
-        """Whether the Pod has an older revision than its Deployment, so that a rollout is replacing it.
-
-        It does not matter who started the rollout.
-        """
+        """Whether a rollout is replacing the Pod, as shown by a revision older than the Deployment's."""
+        # It does not matter who started the rollout.
         return owner.is_older(self.replica_set, self.deployment)
 
     @property
     def is_being_replaced(self) -> bool:
-        """Whether a rollout is replacing the Pod, even if the rollout has only just been triggered.
-
-        Normally the revisions of the Pod's ReplicaSet and the Deployment show this. The revision only
-        changes once the Deployment controller observes the new spec. Until then, the two Pod templates
-        are compared instead.
-        """
+        """Whether a rollout is replacing the Pod, even if the rollout has only just been triggered."""
+        # Normally the revisions of the Pod's ReplicaSet and the Deployment show a rollout. The revision
+        # only changes once the Deployment controller observes the new spec. Until then, compare the Pod
+        # templates.
         is_unobserved = not rollout.is_observed(self.deployment)
         return self.is_of_older_revision or (
             is_unobserved and owner.has_outdated_template(self.replica_set, self.deployment)
@@ -221,60 +207,45 @@ class Facts:
 
     @property
     def may_be_successor(self) -> bool:
-        """Whether the Pod to be evicted could be the new Pod that the webhook's rollout created.
-
-        The result is true in three cases:
-
-        - The rollout was requested for another Pod, according to the Deployment's ``last-pod-uid``
-          annotation. Revisions cannot show this, because a second rollout makes the new Pod outdated
-          too.
-
-        - The Pod has the current revision. This includes the original Pod after a rollout is undone,
-          because the Deployment then keeps that Pod.
-
-        - The revisions do not show that the Pod is outdated, for example because one is missing, and
-          the annotation does not name this Pod.
-        """
+        """Whether the Pod to be evicted could be the new Pod from a rollout that the webhook requested."""
+        # Check the `last-pod-uid` annotation before the revisions, because a second rollout makes the new
+        # Pod outdated too.
         if self.is_for_another_pod:
             return True
+        # After a rollout is undone, the original Pod has the current revision. That Pod counts too,
+        # because the Deployment keeps it.
         is_current = owner.is_current(self.replica_set, self.deployment)
+        # If the revisions are inconclusive, for example because one is missing, the Pod counts unless the
+        # annotation names it.
         return is_current or not (self.is_of_older_revision or self.is_last_tracked_pod)
 
     @property
     def is_for_another_pod(self) -> bool:
-        """Whether the webhook last requested a rollout of this Deployment to replace a different Pod.
-
-        The Deployment's ``last-pod-uid`` annotation names that Pod. False if the annotation is missing.
-        """
+        """Whether the webhook last requested a rollout of this Deployment to replace a different Pod."""
+        # The `last-pod-uid` annotation names the Pod to be replaced, and may be missing.
         return self.deployment.last_pod_uid not in {None, self.pod.uid}
 
     @property
     def is_last_tracked_pod(self) -> bool:
-        """Whether the ``last-pod-uid`` annotation shows that the last rollout was requested for this Pod."""
+        """Whether the webhook last requested a rollout of the Deployment to replace this Pod."""
         return self.deployment.last_pod_uid == self.pod.uid
 
     @property
     def was_rolled_for(self) -> bool:
-        """Whether the webhook has already requested a rollout to replace this Pod.
-
-        True if the Deployment's ``last-pod-uid`` annotation names the Pod. Also true if this process
-        remembers making the request and no rollout is replacing the Pod now. The second condition is
-        needed because the process does not remember whether the rollout has finished.
-        """
+        """Whether the webhook has already requested a rollout to replace this Pod."""
+        # This process remembers making a request, but not whether the rollout has finished. The
+        # remembered request therefore only counts if no rollout is replacing the Pod now.
         is_remembered = self.case.remembered.recorded and not self.is_being_replaced
         return is_remembered or self.is_last_tracked_pod
 
     @property
     def is_denied_too_long(self) -> bool:
-        """Whether this process has been denying the Pod's eviction for at least the rollout timeout.
-
-        The process keeps the time of the first denial in memory, so changes to the Deployment's
-        annotations do not reset it.
-
-        The result is false unless the Pod is waiting for a rollout, either requested or running. A Pod
-        that has never had a rollout requested can therefore still get one, with a new timeout.
-        """
+        """Whether the Pod is waiting for a rollout and its eviction has been denied for too long."""
+        # Only a Pod that waits for a requested or running rollout can time out. A Pod that has never had
+        # a rollout requested can therefore still get one, with a new timeout.
         is_waiting = self.is_tracked or self.is_being_replaced
+        # The time of the first denial is kept in memory, so changes to the Deployment's annotations do
+        # not reset the timeout.
         return is_waiting and self._is_denied_for(timeout_of(self.deployment, self.terms))
 
     @property

@@ -207,10 +207,7 @@ class Deployment:
 
 @dataclass(frozen=True, slots=True)
 class ReadFailure:
-    """A failed read from the API server, after which it is unknown whether the object exists.
-
-    ``text`` is the error message.
-    """
+    """A failed read from the API server, with the error message. The object may or may not exist."""
 
     text: str
 
@@ -241,12 +238,12 @@ class Read:
 
 @dataclass(frozen=True, slots=True)
 class DenialHistory:
-    """A record of the webhook's earlier denials of one Pod's eviction, kept in the memory of the process.
+    """An in-memory record of the webhook's earlier denials of one Pod's eviction.
 
-    The record lets the webhook enforce its timeout and avoid a second rollout, even if its annotations
-    on the Deployment are removed.
+    The webhook uses the record to limit the Pod's wait, and to request only one rollout for the Pod.
     """
 
+    # These fields remain even if the webhook's annotations are removed from the Deployment.
     denied_since: datetime | None = None
     """When this process first denied the Pod's eviction, or None if it has not.
 
@@ -259,14 +256,12 @@ class DenialHistory:
 
 @dataclass(frozen=True, slots=True)
 class EvictionCase:
-    """An eviction request, together with the objects that have been read so far to decide on it.
-
-    ``pod``, ``replica_set`` and ``deployment`` each hold the object, :class:`Unread` if it has not been
-    read yet, :class:`ReadFailure` if the read failed, or None if the object does not exist.
-    """
+    """An eviction request, together with the Kubernetes objects that have been read for it so far."""
 
     review: Review
     terms: DrainContext
+    # Each of the next three fields is the object, Unread if the object has not been read yet, ReadFailure
+    # if the read failed, or None if the object does not exist.
     pod: Pod | ReadFailure | Unread | None = Unread.UNREAD
     replica_set: ReplicaSet | ReadFailure | Unread | None = Unread.UNREAD
     deployment: Deployment | ReadFailure | Unread | None = Unread.UNREAD
@@ -277,11 +272,9 @@ class EvictionCase:
 
 @dataclass(frozen=True, slots=True)
 class RemainingPod:
-    """The Pod that a one-replica Deployment has after a rollout, together with the Pod's Node if it exists.
+    """The only Pod of a Deployment after a rollout, together with the Pod's Node."""
 
-    The sync hook uses it to check that the old Pod was replaced, and that the new Pod is not on a
-    draining Node.
-    """
-
+    # The sync hook checks that the old Pod was replaced, and that the new Pod is not on a draining Node.
     pod: Pod
+    # None if the Node does not exist.
     node: Node | None = None

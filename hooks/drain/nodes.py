@@ -27,29 +27,23 @@ _INTERRUPTION_TAINT_KEYS: Final = frozenset(
 
 
 def may_be_interrupted(node: Node) -> bool:
-    """Return whether the Node is a spot Node that is being drained or deleted.
-
-    Only for such a Node is it worth listing Events to look for a spot interruption.
-    """
+    """Return whether the Node is a spot Node that is being drained or deleted."""
+    # Only for such a Node is it worth listing Events to look for a spot interruption.
     return node.spot and (node.deleting or _is_draining(node))
 
 
 def is_interrupted(node: Node) -> bool:
-    """Return whether an Event or a taint shows that the cloud provider is about to terminate the Node.
-
-    The machine then stops within minutes, regardless of the termination grace periods of its Pods.
-    """
+    """Return whether an Event or a taint shows that the cloud provider is about to terminate the Node."""
+    # Such a machine stops within minutes, regardless of the termination grace periods of its Pods.
     return node.interrupted or any(taint.key in _INTERRUPTION_TAINT_KEYS for taint in node.taints)
 
 
 def can_schedule_on_draining_node(deployment: Deployment, pod: Pod, node: Node) -> bool:
-    """Return whether the Node is being drained and a replacement for the Pod could still be placed on it.
-
-    That is possible if the Deployment's template sets nodeName, or if the Pod tolerates every taint on
-    the Node that blocks scheduling.
-    """
+    """Return whether the Node is being drained and a replacement for the Pod could still be placed on it."""
     blocking_taints = (taint for taint in node.taints if taint.effect != "PreferNoSchedule")
     return _is_draining(node) and (
+        # A template that sets nodeName bypasses the scheduler. Otherwise, the Pod must tolerate every
+        # taint that blocks scheduling.
         deployment.pinned
         or all(
             any(_tolerates(toleration, taint) for toleration in pod.tolerations)

@@ -1,8 +1,10 @@
-"""Decides when to start, finish or give up the rollout that the eviction webhook has requested.
+"""Decides when to start, finish or give up a rollout that replaces a Pod before the Pod's eviction.
 
-The /sync/deployment hook calls this module for each Deployment with the ``restarted-at`` annotation.
-The first matching row of :data:`TABLE` determines what the sync does. :mod:`hooks.sync` and
-:mod:`hooks.cluster` make the API calls. ``docs/development/drain.md`` explains the rows.
+The eviction webhook requests the rollout by setting the Deployment's ``restarted-at`` annotation. The
+/sync/deployment hook then calls this module, and applies the first matching rule in :data:`TABLE`.
+``docs/development/drain.md`` explains the rules.
+
+This module makes no API calls. :mod:`hooks.sync` and :mod:`hooks.cluster` make them.
 """
 
 from __future__ import annotations
@@ -39,37 +41,32 @@ SHORT_RESYNC: Final = timedelta(seconds=2)
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """A record of how a rollout that the eviction webhook requested has ended, for the log and the metrics.
-
-    ``key`` identifies this result, so that repeated syncs count it only once. For a completed or
-    timed-out rollout, ``key`` is the name of the Event that reports the result. Only the process that
-    creates that Event counts the result.
-
-    ``took`` is the time since the webhook's request, or None if the request was cancelled.
-    """
+    """The outcome and duration of a rollout that the eviction webhook requested, for logs and metrics."""
 
     outcome: Outcome
+    # Identifies this result, so that repeated syncs count the result only once. For a completed or
+    # timed-out rollout, this is the name of the Event that reports the result. Only the process that
+    # creates that Event counts the result.
     key: str
+    # The time since the webhook's request, or None if the request was cancelled.
     took: timedelta | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """The actions that one sync of a Deployment takes on a rollout that the eviction webhook requested.
-
-    ``patch`` starts the rollout. ``ending`` reports how the request ended. If either is set, the caller
-    must read the Deployment from the API server and call :func:`confirm_step` before acting.
-
-    ``clear`` means that the hook response removes the request, which is the ``restarted-at``
-    annotation. ``resync_after`` is the delay until the next sync, or None if no resync is needed. The
-    Events in ``announcements`` are created after the patch, or when the annotation is removed.
-    """
+    """The actions that one sync of a Deployment takes to start, wait for or end a rollout."""
 
     stage: Stage = Stage.NOT_TRACKED
+    # Starts the rollout. If `patch` or `ending` is set, the caller must read the Deployment from the API
+    # server and call `confirm_step` before acting.
     patch: PatchDeployment | None = None
+    # Whether the hook response removes the webhook's request, which is the `restarted-at` annotation.
     clear: bool = False
+    # The delay until the next sync, or None if no resync is needed.
     resync_after: timedelta | None = None
+    # How the webhook's request ended.
     ending: Ending | None = None
+    # The Events to create after the patch, or when the `restarted-at` annotation is removed.
     announcements: tuple[DeploymentEvent, ...] = ()
     findings: tuple[Finding, ...] = ()
     withdrawn_at: str | None = None
@@ -82,13 +79,11 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """The inputs from which the sync hook decides whether to start, wait for or end a Deployment's rollout.
-
-    ``tracking`` is the state of the eviction webhook's request for that rollout.
-    """
+    """The inputs from which a sync decides whether to start, wait for or end a Deployment's rollout."""
 
     deployment: Deployment
     terms: DrainContext
+    # The state of the eviction webhook's request for the rollout.
     tracking: Tracking
     begun: bool
     """Whether this process remembers starting a rollout for the current ``restarted-at`` value."""
@@ -96,23 +91,20 @@ class View:
 
     @property
     def has_rolled(self) -> bool:
-        """Whether a rollout has already started for the eviction webhook's current request.
-
-        If so, the sync hook must not start another one. A rollout that was already running when the
-        webhook made the request also counts.
-        """
+        """Whether the rollout that the eviction webhook requested has already started."""
+        # If so, the sync hook must not start another rollout. A rollout that was already running when the
+        # webhook made the request also counts.
         return self.begun or self.deployment.rolled_for == self.tracking.since
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One rule for syncing a Deployment for which the eviction webhook has requested a rollout.
+    """A rule for syncing a Deployment, with a condition and the actions to take if the condition is true."""
 
-    If ``matches`` is true, ``follows`` builds the actions to take. ``stage`` names the situation.
-    """
-
+    # Names the situation that the rule handles.
     stage: Stage
     matches: Callable[[View], bool]
+    # Builds the actions.
     follows: Callable[[View], Step]
 
 
@@ -129,19 +121,14 @@ def _wait_briefly(view: View) -> Step:
 
 
 def _time_left(view: View) -> timedelta:
-    """Return the time until the rollout request times out, so that a resync can be scheduled for then.
-
-    Earlier rows of the decision table ensure that the request has not timed out yet.
-    """
+    """Return the time until the Deployment's requested rollout times out."""
+    # Earlier rows of the decision table ensure that the request has not timed out yet.
     until = view.tracking.until
     return until - view.terms.now if until else RESYNC
 
 
 def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
-    """Return a function that builds the actions to cancel the eviction webhook's request for a rollout.
-
-    The actions remove the ``restarted-at`` annotation and report ``outcome`` as the result.
-    """
+    """Return a function that builds the actions to cancel a requested rollout with the given outcome."""
 
     def build_step(view: View) -> Step:
         key = f"{view.deployment.uid} {_since(view) or _invalid_value_id(view)} {outcome}"
@@ -154,12 +141,8 @@ def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
 
 
 def _complete(view: View) -> Step:
-    """Return the actions that end the webhook's rollout request once the Deployment's rollout is complete.
-
-    The Pod that remains determines the reported outcome, because the Deployment's status does not show
-    it. The outcome is "reverted" if the old Pod remains, "misplaced" if the new Pod runs on a draining
-    Node, and "completed" otherwise.
-    """
+    """Return the actions that report a finished rollout and remove the webhook's request for the rollout."""
+    # The Pod that remains determines the outcome, which the Deployment's status does not show.
     took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
         note = (
@@ -192,13 +175,10 @@ def _time_out(view: View) -> Step:
 
 
 def _give_up(view: View) -> Step:
-    """Return the actions that cancel a requested rollout because the Deployment's spec would cause downtime.
-
-    The actions include a GracefulDrainImpossible Event. The eviction webhook may already have created
-    that Event, so the metrics count this outcome even if the Event exists. A completion or timeout is
-    only counted when its Event is created.
-    """
+    """Return the actions that cancel a requested rollout because the rollout would cause downtime."""
     note, now = describe_obstacle(view.deployment), view.terms.now
+    # The eviction webhook may already have created this Event, so the metrics count this outcome even if
+    # the Event exists. A completion or timeout is only counted when its Event is created.
     event = build_event(view.deployment, names.DRAIN_IMPOSSIBLE, _since(view), note, now)
     return replace(_cancel_with(Outcome.IMPOSSIBLE)(view), announcements=(event,))
 
@@ -209,16 +189,14 @@ def _end_with_event(view: View, outcome: Outcome, reason: str, note: str, took: 
 
 
 def _start_rollout(view: View) -> Step:
-    """Return the actions that start the requested rollout by patching the Deployment's Pod template.
-
-    One patch sets the template's ``restartedAt`` annotation, which starts the rollout, and the
-    Deployment's ``rolled-for`` annotation, which records the start. Both get the time of the webhook's
-    request, so repeating the patch changes nothing.
-    """
+    """Return the actions that start the requested rollout by patching the Deployment's Pod template."""
     since, deployment = _since(view), view.deployment
     rolled_for = (names.DRAIN_ROLLED_FOR, since)
     note = "a rollout begins, so that a successor comes before the only Pod goes"
     return Step(
+        # The template's `restartedAt` annotation starts the rollout, and the Deployment's `rolled-for`
+        # annotation records the start. Both get the time of the webhook's request, so repeating the patch
+        # changes nothing.
         patch=build_patch(deployment, rolled_for, restarted_at=since),
         resync_after=min(RESYNC, _time_left(view)),
         announcements=(triggered_event(deployment, since, note, view.terms.now),),
@@ -235,7 +213,8 @@ def _since(view: View) -> str:
 
 
 def _invalid_value_id(view: View) -> str:
-    """Return a short ID for an invalid ``restarted-at`` value, so that each value is reported once."""
+    """Return a short ID for the invalid value of the Deployment's ``restarted-at`` annotation."""
+    # The ID ensures that each invalid value is reported once.
     value = view.deployment.restarted_at
     if isinstance(value, Malformed):
         return hashlib.sha256(value.text.encode(errors="surrogatepass")).hexdigest()[:16]
@@ -300,16 +279,14 @@ def next_step(
 ) -> Step:
     """Return what a sync should do about a rollout that the eviction webhook requested: start, wait or end.
 
-    The function has no side effects and returns a step for every input.
-
-    ``begun`` is true if this process remembers starting that rollout. It prevents a second start if the
-    Deployment's ``rolled-for`` annotation, which records the first, has been removed.
-
-    ``survivor`` is the Pod that remains after the rollout. If the result has the stage COMPLETED, read
-    that Pod and call again. The result can then report that the old Pod was never replaced, or that the
-    new Pod runs on a draining Node.
+    ``begun`` is true if this process has already started the rollout. If the result has the stage
+    COMPLETED, read the Deployment's remaining Pod and call again with that Pod as ``survivor``.
     """
+    # `begun` prevents a second start if the `rolled-for` annotation, which records the first, was
+    # removed. `survivor` shows if the old Pod was never replaced, or if the new Pod runs on a draining
+    # Node.
     view = View(deployment, terms, tracking_of(deployment, terms), begun, survivor)
+    # The last row always matches, so every input has a result. No row has side effects.
     row = next(row for row in TABLE if row.matches(view))
     return replace(
         row.follows(view), stage=row.stage, findings=validate_annotations(deployment, terms)
@@ -317,16 +294,14 @@ def next_step(
 
 
 def confirm_step(live: Deployment | None, terms: DrainContext, *, begun: bool = False) -> Step:
-    """Decide a sync's actions again from ``live``, the Deployment as just read from the API server.
+    """Return the actions for a sync, decided again from a freshly read Deployment (None if deleted).
 
-    Call this before starting a rollout or ending the webhook's request for one, because
-    Metacontroller's cached Deployment may be stale. The returned patch only applies to the
-    resourceVersion of ``live``.
-
-    ``live`` is None if the Deployment is gone. In that case, or if there is nothing to start or end,
-    the result only schedules an early resync.
+    Call this before starting or ending a rollout, because Metacontroller's cached Deployment may be
+    stale.
     """
     step = next_step(live, terms, begun=begun) if live is not None else Step()
     if step.patch is not None or step.ending is not None:
+        # A patch only applies to the resourceVersion of `live`.
         return step
+    # The Deployment is gone, or there is nothing to start or end. Only schedule an early resync.
     return Step(step.stage, resync_after=SHORT_RESYNC, findings=step.findings)

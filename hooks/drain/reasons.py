@@ -72,10 +72,7 @@ class Outcome(StrEnum):
 
 
 class Stage(StrEnum):
-    """The state of a rollout that the eviction webhook requested, as seen by one sync of the Deployment.
-
-    The state determines whether the sync does nothing, ends the request, waits, or starts the rollout.
-    """
+    """The state of a rollout that the eviction webhook requested, which determines what a sync does next."""
 
     # The sync does nothing.
     NOT_TRACKED = "NotTracked"

@@ -35,26 +35,19 @@ class Bounds(NamedTuple):
 
 
 def resolve_bounds(strategy: Strategy, replicas: int) -> Bounds | None:
-    """Return maxSurge and maxUnavailable as numbers of Pods, or None if either value is invalid.
-
-    As in the Deployment controller, a percentage of ``replicas`` is rounded up for maxSurge and down
-    for maxUnavailable. If both come to 0, the rollout could never progress, so maxUnavailable becomes
-    1.
-    """
+    """Return maxSurge and maxUnavailable as numbers of Pods, or None if either value is invalid."""
+    # As in the Deployment controller, a percentage is rounded up for maxSurge and down for
+    # maxUnavailable.
     surge = _resolve(strategy.max_surge, replicas, up=True)
     unavailable = _resolve(strategy.max_unavailable, replicas, up=False)
     if surge is None or unavailable is None:
         return None
+    # If both are 0, the rollout could never progress, so maxUnavailable becomes 1.
     return Bounds(surge, 1 if surge == unavailable == 0 else unavailable)
 
 
 def find_obstacle(deployment: Deployment) -> Obstacle | None:
-    """Return the Deployment field that would cause downtime in a rollout, or None if there is no such field.
-
-    Such a field prevents a new Pod from being ready before the old Pod is removed. For example, with
-    one replica, a maxUnavailable of at least 1 or of 100% lets the Deployment controller remove the
-    only Pod as soon as the new Pod is created.
-    """
+    """Return the Deployment field that prevents a zero-downtime rollout, or None if no field does."""
     if deployment.paused:
         return Obstacle.PAUSED
     strategy = deployment.strategy
@@ -64,6 +57,8 @@ def find_obstacle(deployment: Deployment) -> Obstacle | None:
     if not surge:
         return Obstacle.SURGE
     limits = resolve_bounds(strategy, deployment.replicas)
+    # With one replica, a maxUnavailable of at least 1 or of 100% lets the Deployment controller remove
+    # the only Pod as soon as the new Pod is created.
     return Obstacle.UNAVAILABLE if limits is None or limits.unavailable else None
 
 
@@ -78,10 +73,8 @@ def is_settled(deployment: Deployment) -> bool:
 
 
 def has_available_updated_pod(deployment: Deployment) -> bool:
-    """Return whether at least one available Pod of the Deployment is certain to have the current template.
-
-    This is certain when there are more available Pods than Pods with an older template.
-    """
+    """Return whether the Deployment's status proves that a Pod with the current template is available."""
+    # Such a Pod must exist if there are more available Pods than Pods with an older template.
     return deployment.ready - deployment.ready_not_available > deployment.total - deployment.updated
 
 

@@ -40,25 +40,18 @@ class State(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Tracking:
-    """The eviction webhook's request for a rollout of a Deployment, with its state and its time limit.
-
-    ``since`` is when the request was made, and ``until`` is when it times out. Both are only set in the
-    states LIVE and TIMED_OUT.
-    """
+    """The eviction webhook's request for a rollout of a Deployment, with its state and its time limit."""
 
     state: State
+    # When the request was made. `since` and `until` are only set in the states LIVE and TIMED_OUT.
     since: datetime | None = None
     until: datetime | None = None
     """When the rollout request times out. From then on, evictions are no longer denied."""
 
 
 def tracking_of(deployment: Deployment, terms: DrainContext) -> Tracking:
-    """Return the state of the webhook's request for a rollout: absent, invalid, active or timed out.
-
-    The request is the Deployment's ``restarted-at`` annotation. A missing or invalid annotation does
-    not raise an error. For a valid request, the result also says when it was made and when it times
-    out.
-    """
+    """Return the state and time limit of the eviction webhook's request to roll out the Deployment."""
+    # The request is the `restarted-at` annotation. A missing or invalid annotation raises no error.
     since = deployment.restarted_at
     if since is None:
         return Tracking(State.NONE)
@@ -70,11 +63,8 @@ def tracking_of(deployment: Deployment, terms: DrainContext) -> Tracking:
 
 
 def timeout_of(deployment: Deployment, terms: DrainContext) -> timedelta:
-    """Return the maximum time for which the eviction of this Deployment's Pod is denied.
-
-    This is the Deployment's ``rollout-timeout`` annotation, capped at 24 hours, if it is a positive
-    duration. Otherwise it is the globally configured timeout.
-    """
+    """Return the maximum time for which the webhook denies the eviction of this Deployment's Pod."""
+    # A positive `rollout-timeout` annotation overrides the global setting, up to 24 hours.
     override = deployment.rollout_timeout
     if isinstance(override, timedelta) and override > timedelta(0):
         return min(override, MAX_ROLLOUT_TIMEOUT)

@@ -23,17 +23,14 @@ __all__ = ["TABLE", "Row", "Verdict", "allow_after_failure", "decide_eviction"]
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One rule that allows or denies an eviction. The webhook applies the first rule that matches.
+    """One rule that allows or denies an eviction. The webhook applies the first rule that matches."""
 
-    ``after`` is the kind of object that must be read before the rule is checked, or None. ``matches``
-    is the rule's condition. ``follows`` builds the messages, Deployment patch and Events that accompany
-    the rule's answer.
-    """
-
+    # The kind of object that must be read before the rule is checked, or None.
     after: Kind | None
     reason: Reason
     answer: Answer
     matches: Callable[[Facts], bool]
+    # Builds the messages, Deployment patch and Events that accompany the answer.
     follows: Callable[[Facts], Consequences] = consequences.no_consequences
 
 
@@ -170,29 +167,28 @@ no rollout is replacing yet.
 
 
 def decide_eviction(case: EvictionCase) -> Verdict | Read:
-    """Return whether to allow or deny an eviction, or which object must be read before that can be decided.
+    """Return the decision to allow or deny an eviction, or the next object that the decision needs.
 
-    The function has no side effects and returns a result for every input. Start with a case that holds
-    no objects. While the result is a :class:`Read`, read that object from the API server, add it to the
-    case and call again. At most four reads are needed.
-
-    If the verdict has a ``patch``, apply the patch before responding. After a resourceVersion conflict,
-    read the Deployment again and call again. If the patch fails for another reason, or is still needed
-    after two conflicts, respond with :func:`allow_after_failure`.
+    If the result is a :class:`Read`, read that object from the API server, add the object to ``case``
+    and call again.
     """
     facts = Facts(case)
+    # The last row always matches, and no row has side effects. Starting from a case without objects, at
+    # most four reads are needed.
     row = next(row for row in TABLE if facts.next_read(row.after) or row.matches(facts))
     read = facts.next_read(row.after)
     if read is not None:
         return read
+    # The caller must apply any patch in the verdict before responding. After a resourceVersion conflict,
+    # the caller reads the Deployment again and calls again. If the patch fails for another reason, or is
+    # still needed after two conflicts, the caller responds with `allow_after_failure`.
     return consequences.build_verdict(facts, row.answer, row.reason, row.follows(facts))
 
 
 def allow_after_failure(reason: Reason, what: str) -> Verdict:
-    """Return a verdict that allows the eviction, with a warning, because the webhook itself has failed.
+    """Return a decision that allows the eviction because the webhook itself has failed.
 
-    ``reason`` is the kind of failure, such as ``Reason.OUT_OF_TIME`` or ``Reason.INTERNAL_ERROR``.
-    ``what`` describes the failure in the warning.
+    The client gets a warning that includes ``what``, a description of the failure.
     """
     return Verdict(
         Answer.ALLOW, reason, warnings=(f"{consequences.MESSAGE_PREFIX}: {what}; not protected",)

@@ -16,31 +16,28 @@ from hooks.drain.model import Deployment
 
 @dataclass(frozen=True, slots=True)
 class PatchDeployment:
-    """A patch to a Deployment that is only applied if the Deployment still has ``resource_version``.
-
-    Each entry of ``annotations`` sets an annotation, or removes it if the value is None. Removing a
-    missing annotation has no effect. Unless ``restarted_at`` is None, the same patch writes it to the
-    Pod template's ``restartedAt`` annotation, which starts a rollout.
-    """
+    """A patch to a Deployment that is only applied if the Deployment's resourceVersion is unchanged."""
 
     namespace: str
     name: str
     uid: str
     resource_version: str
+    # Each entry sets an annotation, or removes the annotation if the value is None. Removing a missing
+    # annotation has no effect.
     annotations: tuple[tuple[str, str | None], ...]
+    # If set, the value for the Pod template's `restartedAt` annotation, which starts a rollout.
     restarted_at: str | None = None
 
 
+# An Event that reports a change to the Deployment is created after the change has succeeded, and never
+# delays the change.
 @dataclass(frozen=True, slots=True)
 class DeploymentEvent:
-    """An Event to create for a Deployment, in the Deployment's namespace.
+    """An Event to create for a Deployment, in the Deployment's namespace."""
 
-    Repeated reports of one incident get the same ``name``, which prevents duplicate Events. ``reason``
-    is a key of ``names.DRAIN_EVENTS``, which also gives the Event's type. If the Event reports a change
-    to the Deployment, the Event is created after the change has succeeded, and never delays the change.
-    """
-
+    # Repeated reports of one incident get the same name, which prevents duplicate Events.
     name: str
+    # A key of `names.DRAIN_EVENTS`, which also gives the Event's type.
     reason: str
     note: str
     namespace: str
@@ -89,9 +86,10 @@ def build_event(
 ) -> DeploymentEvent:
     """Return an Event to create for the Deployment.
 
-    ``key`` identifies the incident, for example by a Pod's UID. The Event's name is derived from the
-    Deployment, ``reason`` and ``key``, so reporting the same incident again creates no second Event.
+    ``key`` identifies the incident, for example by a Pod's UID, so that each incident gets only one
+    Event.
     """
+    # Reporting the same incident again gives the same name, so no second Event is created.
     digest = hashlib.sha256(f"{deployment.uid} {reason} {key}".encode()).hexdigest()
     return DeploymentEvent(
         name=f"{names.DRAIN_CONTROLLER}-{digest[:40]}",
