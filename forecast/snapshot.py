@@ -44,24 +44,21 @@ _TIMESTAMP_ANNOTATIONS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """The parsed objects of a cluster at one point in time.
+    """The parsed objects of a cluster at one point in time."""
 
-    ``fleet`` is the input of the forecast, and ``inputs`` is the input of ``noderotation check``.
-    ``newest`` is the latest timestamp found in the objects, which shows roughly when a dump was taken. It
-    is None if the objects have no valid timestamp.
-    """
-
+    # The input of the forecast.
     fleet: Fleet
+    # The input of `noderotation check`.
     inputs: Inputs
+    # The latest timestamp in the objects, which shows roughly when a dump was taken. None if the objects
+    # have no valid timestamp.
     newest: datetime | None
 
 
 def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
     """Parse Kubernetes objects into a :class:`Snapshot`.
 
-    If two RotationPolicies have the same name, the later one wins. The user can therefore try out a
-    change by passing an edited policy after a dump of the cluster. Raise
-    :class:`hooks.cli.documents.InputError` if an object cannot be parsed.
+    Raise :class:`hooks.cli.documents.InputError` if an object cannot be parsed.
     """
     by_kind: defaultdict[str, dict[tuple[str, str], Any]] = defaultdict(dict)
     policies: dict[str, Document] = {}
@@ -75,6 +72,8 @@ def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
             parse, key = _PARSERS[type_key], (str(meta.get("namespace") or ""), name)
             by_kind[kind][key] = document if parse is None else parse_document(parse, document)
         elif kind == names.POLICY_KIND and type_key[0].startswith(names.POLICY_GROUP):
+            # If two RotationPolicies have the same name, the later one wins. The user can therefore try out
+            # a change by passing an edited policy after a dump of the cluster.
             if name in policies:
                 notes.append(f"policy {name} is given twice: the last counts, of {document.source}")
             policies[name] = document

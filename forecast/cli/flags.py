@@ -97,8 +97,7 @@ def what_if_flags(command: Callback) -> Callback:
 def forecast_flags(command: Callback) -> Callback:
     """Add the flags for input files, cluster access and assumed durations to a click command.
 
-    The command receives the values grouped into two arguments, ``source`` and ``assumed``. If the
-    forecast is too large to simulate, the wrapper raises a usage error that suggests a shorter ``--for``.
+    The command receives the flag values grouped into two arguments, ``source`` and ``assumed``.
     """
 
     @wraps(command)
@@ -117,6 +116,7 @@ def forecast_flags(command: Callback) -> Callback:
         )
         try:
             command(source=source, assumed=assumed, **values)
+        # A forecast that is too large to simulate is reported as a usage error.
         except ForecastTooLarge as error:
             raise click.UsageError(f"{error}: look less far ahead with --for") from None
 

@@ -59,10 +59,9 @@ def command(*, source: Source, assumed: Assumptions, output: str) -> None:
 
 @contextmanager
 def _progress_reporter() -> Iterator[ProgressCallback]:
-    """Print progress to standard error periodically while the ``with`` block runs.
+    """Print the forecast's progress to standard error periodically while the ``with`` block runs.
 
-    Yield a callback that takes the completed fraction of the forecast. A short run shows no progress
-    message.
+    Yield a callback that the block calls with its progress, from 0 to 1.
     """
     is_terminal = sys.stderr is not None and sys.stderr.isatty()
     doing, finished = "reading", threading.Event()
@@ -72,6 +71,7 @@ def _progress_reporter() -> Iterator[ProgressCallback]:
         doing = f"planning: {fraction:.0%}"
 
     def print_progress() -> None:
+        # The loop waits before it prints, so a short run shows no progress message.
         while not finished.wait(_PROGRESS_INTERVALS[is_terminal]):
             click.echo(f"\r{doing}" if is_terminal else doing, err=True, nl=not is_terminal)
         if is_terminal:

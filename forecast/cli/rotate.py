@@ -115,16 +115,15 @@ def _request_claim(cluster: AdminClient, name: str, *, cancel: bool) -> tuple[Js
 
 
 def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> RequestEstimate:
-    """Predict when the NodeClaims in ``requested`` will have been rotated, and what delays or blocks them.
+    """Predict when the ``requested`` NodeClaims will have been rotated, and what delays or blocks them.
 
-    The ``rotate`` command calls this function after it has written the annotation that requests the
-    rotations. A failure to read the cluster is therefore reported in the result and does not fail the
-    command.
+    If the cluster cannot be read, the result describes the error and no exception is raised.
     """
     notes: list[str] = []
     try:
         fleet = read_cluster(cluster, notes, need_nodes=True).fleet
     except (ClusterError, InputError) as error:
+        # The annotation that requests the rotations is already written, so the command must not fail.
         return RequestEstimate((f"what is in the way can't be read: {error}",))
     node_pool = fleet.pool(pool)
     if node_pool is None:

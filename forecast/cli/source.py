@@ -66,12 +66,14 @@ class Source:
     def read(self) -> tuple[Snapshot, datetime]:
         """Read the files or the cluster, and return the snapshot and the time at which the forecast starts.
 
-        The start time is ``--at``, or else the current time. Without ``--at``, if the newest timestamp in
-        the files is more than an hour from the current time, that timestamp is used instead. Raise a
-        ClickException on failure, with exit status 2 for files and 1 for a cluster.
+        Raise ClickException if reading fails.
         """
+        # The forecast starts at --at, or else at the current time.
         now, notes = parse_at_flag(self.at).replace(microsecond=0), list[str]()
+        # A failure has exit status 2 for files and 1 for a cluster.
         loaded = self._from_files(notes) if self.files else self._from_cluster(notes)
+        # Without --at, the newest timestamp in the files is the start time if that timestamp is more than
+        # an hour from the current time.
         newest = loaded.newest if self.files and self.at is None else None
         if newest is not None and abs(now - newest) > _STALE_AFTER and newest.year in _VALID_YEARS:
             age = "old" if newest < now else "ahead"
@@ -88,10 +90,10 @@ class Source:
         ), now
 
     def poll(self) -> Iterator[int]:
-        """Yield 0, 1, 2 and so on forever to drive a polling loop, and sleep between iterations.
+        """Yield 0, 1, 2 and so on forever, and sleep for 2 to 60 seconds between the numbers.
 
-        The pause lasts from 2 to 60 seconds, depending on how long the iteration took. Raise UsageError
-        if the input is standard input, which can be read only once.
+        Callers loop over the numbers to read the input repeatedly. Raise UsageError if the input is stdin,
+        which can be read only once.
         """
         if STDIN in self.files:
             raise click.UsageError("standard input can't be read again and again: name a file")
@@ -99,6 +101,7 @@ class Source:
         while True:
             started = time.monotonic()
             yield iteration
+            # The longer the iteration took, the longer the pause.
             time.sleep(
                 min(max(_MIN_POLL_PAUSE, _POLL_PAUSE_FACTOR * (time.monotonic() - started)), 60)
             )
@@ -135,13 +138,13 @@ class Source:
 
 
 def read_cluster(cluster: AdminClient, notes: list[str], *, need_nodes: bool = False) -> Snapshot:
-    """List the objects that a forecast needs from the API server, and return them as a snapshot.
+    """Read the objects that a forecast needs from the API server, and return them as a snapshot.
 
-    RotationPolicies, NodePools and NodeClaims are required, and with ``need_nodes`` Nodes are too. If the
-    user lacks permission to list another kind, that kind is skipped and a message is appended to
-    ``notes``.
+    Optional resources, such as Pods, are skipped if the user is not allowed to list them. A message about
+    each skipped resource is appended to ``notes``.
     """
     with _gc_disabled():
+        # RotationPolicies, NodePools and NodeClaims are always required. Nodes are required on request.
         required = {*_REQUIRED_KINDS, "Node"} if need_nodes else _REQUIRED_KINDS
         return parse_snapshot(_list_objects(cluster, notes, required))
 

@@ -26,14 +26,12 @@ class ActiveRotation:
 
 
 def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
-    """Return the NodePool's rotations that are in progress, ordered by start time.
-
-    A NodeClaim is being rotated if one of the NodePool's ``active-rotation`` annotations names it. A
-    NodeClaim that noderotation has deleted also counts while it drains, even if the annotation was lost.
-    """
+    """Return the NodePool's rotations that are in progress, ordered by start time."""
     lanes, rotations = {lane.anchor: lane for lane in active_lanes_of(obs.pool)}, []
     for claim in obs.claims:
         lane, deleted = lanes.get(claim.name, obs.pool), claim.deleting_since
+        # A NodeClaim is being rotated if one of the NodePool's active-rotation annotations names it. A
+        # NodeClaim that noderotation has deleted also counts while it drains, even without the annotation.
         if (
             claim.state is ClaimState.DRAINING
             if deleted
@@ -47,18 +45,16 @@ def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
 
 
 def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Iterator[ActiveRotation]:
-    """Yield each rotation with ``successor`` set to the new NodeClaim that replaces the old one, if found.
-
-    A rotation creates a placeholder Pod to make Karpenter provision the new node. The new NodeClaim's name
-    is recorded on the old NodeClaim only after that Pod is scheduled. Until then, this function guesses: it
-    takes the first NodeClaim that was created since the rotation started and belongs to no other rotation.
-    """
+    """Yield each rotation with its ``successor`` field set to the new NodeClaim, if one can be found."""
     taken = {name for other in rotations for name in (other.claim.name, other.claim.surge_claim)}
     not_deleting = sorted(
         (c for c in obs.claims if not c.deleting), key=lambda claim: claim.created
     )
     for rotation in rotations:
         named = [claim for claim in not_deleting if claim.name == rotation.claim.surge_claim]
+        # The new NodeClaim's name is recorded on the old NodeClaim only after the placeholder Pod, which
+        # makes Karpenter provision the new node, is scheduled. Until then, guess: take the first NodeClaim
+        # that was created since the rotation started and belongs to no other rotation.
         matches = named or [
             c for c in not_deleting if c.created >= rotation.start and c.name not in taken
         ]

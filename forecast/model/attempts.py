@@ -23,25 +23,21 @@ An age threshold or a timeout takes effect only strictly after its exact time, s
 
 
 class AttemptPredictor:
-    """Predicts whether each rotation attempt in one NodePool succeeds, and when the attempt ends.
-
-    A predicted end is never earlier than the start of the forecast, even for an attempt that is overdue.
-    """
+    """Predicts whether each rotation attempt in one NodePool succeeds, and when the attempt ends."""
 
     def __init__(self, obs: Observation, policy: Policy, assumed: Assumptions) -> None:
         self.surge_time = assumed.surge_time(policy)
+        # No predicted end is earlier than the start of the forecast, even for an overdue attempt.
         self._policy, self._assumptions, self._forecast_start = policy, assumed, obs.now
         self._freeze_end = obs.pool.freeze if isinstance(obs.pool.freeze, datetime) else obs.now
         self._random = Random(f"{assumed.seed} {obs.pool.name}")
 
     def predict_new(self, node: SimulatedNode, mode: Mode, now: datetime) -> Attempt:
-        """Predict the outcome of a new attempt, starting at ``now``, to rotate ``node``.
-
-        In surge mode (the new node is provisioned first), the attempt fails at random with the assumed
-        failure rate. The other modes delete the old node at once.
-        """
+        """Return the predicted outcome of an attempt to rotate ``node`` that starts at ``now``."""
         if mode is not Mode.SURGE:
+            # The other modes delete the old node at once, without waiting for a new node.
             return self._simulate_drain(node, mode, now, now)
+        # Provisioning the new node fails at random, with the assumed failure rate.
         return self._simulate_surge(
             node, now, fails=self._random.random() < self._assumptions.failure_rate
         )
@@ -55,28 +51,29 @@ class AttemptPredictor:
         return self._simulate_surge(node, rotation.start, fails=node.has_unmovable_pods)
 
     def _simulate_surge(self, node: SimulatedNode, start: datetime, *, fails: bool) -> Attempt:
-        """Predict the outcome of an attempt that provisions the new node before it drains the old one.
+        """Predict the outcome of a rotation attempt that provisions the new node first.
 
-        The drain begins once the new node is Ready. If ``fails`` is true or the new node is not Ready in
-        time, the attempt is rolled back. The rollback happens at the policy's ``readyTimeout`` or when the
-        old node expires, whichever comes first.
+        The attempt is rolled back if ``fails`` is true or the new node is not Ready in time.
         """
         ready_at = max(start + self.surge_time, self._forecast_start, self._freeze_end)
+        # A rollback happens at the policy's readyTimeout or when the old node expires, whichever is first.
         timeout_at = start + self._policy.ready_timeout + TICK
         timeout_at = min(timeout_at, node.deadline or timeout_at)
         if fails or ready_at >= timeout_at:
             return Attempt(Mode.SURGE, start, None, max(timeout_at, self._forecast_start))
+        # The drain begins once the new node is Ready.
         return self._simulate_drain(node, Mode.SURGE, start, ready_at)
 
     def _simulate_drain(
         self, node: SimulatedNode, mode: Mode, start: datetime, deleted: datetime
     ) -> Attempt:
-        """Predict when the old node's drain ends, and return the rotation attempt with that end time.
+        """Return a rotation attempt whose end time is the predicted end of the old node's drain.
 
-        The drain begins at ``deleted``, when the old NodeClaim is deleted. If a Pod cannot be evicted, the
-        drain lasts for the whole ``terminationGracePeriod``, or forever if the NodeClaim has none.
+        ``deleted`` is the time at which the old NodeClaim is deleted and the drain begins.
         """
         grace = node.claim.termination_grace_period
+        # If a Pod cannot be evicted, the drain lasts for the whole terminationGracePeriod, or forever if
+        # the NodeClaim has none.
         drain_time = (
             duration_or_none(grace)
             if node.load.held

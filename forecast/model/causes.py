@@ -1,7 +1,7 @@
 """Explain why a node is not rotated in time, and advise the user what to change.
 
-Such a node either expires or is drained before its replacement exists. Each cause has a code, such as
-``WindowsFull``.
+"Not rotated in time" means that the node expires, or has to be drained before a new node exists. Each
+possible cause has a code, such as ``WindowsFull``.
 """
 
 from __future__ import annotations
@@ -97,15 +97,15 @@ EXPLANATIONS: Final = MappingProxyType(
 
 
 def meaning(code: str) -> str:
-    """Return a phrase that explains a cause of late rotation, such as the code ``WindowsFull``.
+    """Return a general phrase that explains why nodes are rotated too late.
 
-    The phrase is general and has no details about a particular node.
+    ``code`` names the cause, for example ``WindowsFull``.
     """
     return EXPLANATIONS[code][0] if code in EXPLANATIONS else f"starts are held back ({code})"
 
 
 def advice(code: str) -> str:
-    """Return advice on how the user can fix a cause of late rotation, such as the code ``WindowsFull``."""
+    """Return what the user should change when nodes are rotated too late for the reason ``code``."""
     return EXPLANATIONS[code][1] if code in EXPLANATIONS else "see noderotation status"
 
 

@@ -1,4 +1,4 @@
-"""Compare, for each maintenance window, the number of due nodes with the number of rotations that fit."""
+"""Compare how many nodes need rotation in each maintenance window with how many rotations fit in it."""
 
 from __future__ import annotations
 
@@ -15,11 +15,7 @@ from hooks.rotation.policy.windows import occurrences, split_long_occurrences
 
 @dataclass(frozen=True, slots=True)
 class WindowDemand:
-    """A comparison of how many nodes need rotation in one maintenance window and how many rotations fit.
-
-    An instance covers one occurrence of the window, from opening to closing. If the maintenance windows
-    never close, each day counts as one occurrence.
-    """
+    """The number of nodes that need rotation in one maintenance window, and how many rotations fit in it."""
 
     start: datetime
     end: datetime
@@ -33,10 +29,7 @@ class WindowDemand:
 def demand_per_window(
     obs: Observation, policy: Policy, nodes: Sequence[SimulatedNode], assumed: Assumptions
 ) -> Iterator[WindowDemand]:
-    """Yield, for each maintenance window in the forecast, how many nodes need rotation and how many fit.
-
-    Each result also counts the successful rotations that the simulation starts in that window.
-    """
+    """Yield, for each maintenance window, how many nodes need rotation and how many rotations fit."""
     now, until, pool = obs.now, obs.now + assumed.span, obs.pool
     due_nodes = [node for node in nodes if node.due is not None and node.skip_cause is None]
     due_times = sorted(node.due for node in due_nodes if node.due)
@@ -50,6 +43,8 @@ def demand_per_window(
         timedelta(seconds=1),
     )
     freeze_end = pool.freeze if isinstance(pool.freeze, datetime) else now
+    # Each result covers one occurrence of a window, from opening to closing. If the maintenance windows
+    # never close, each day counts as one occurrence.
     for window in split_long_occurrences(occurrences(policy.windows, now, until)):
         start, end = max(window.start, now), min(window.end, until)
         if start < end:
@@ -61,5 +56,6 @@ def demand_per_window(
                 window.end,
                 due=bisect_left(due_times, end) - bisect_left(leave_times, start),
                 capacity=-(-usable // start_interval) * policy.parallelism,
+                # The successful rotations that the simulation starts in this window.
                 started=bisect_left(starts, end) - bisect_left(starts, start),
             )

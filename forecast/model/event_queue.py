@@ -29,11 +29,7 @@ class ForecastTooLarge(Exception):
 
 
 class EventQueue:
-    """The queue of scheduled events in a simulation, and the current simulated time (``now``).
-
-    Events run in order of time. Events at the same time are ordered by the ``rank`` given to
-    :meth:`schedule_at`, and then by the order in which they were scheduled.
-    """
+    """A simulated clock (``now``) and the queue of scheduled events, which run in order of time."""
 
     def __init__(self, now: datetime) -> None:
         self.now = now
@@ -42,10 +38,12 @@ class EventQueue:
         self._total_counted = 0
 
     def schedule_at(self, moment: datetime, action: Callable[[], None], rank: str = "") -> None:
-        """Schedule ``action`` to run at ``moment``, or immediately if ``moment`` has already passed.
+        """Schedule ``action`` to run at the simulated time ``moment``.
 
         Among events at the same time, the event with the lower ``rank`` runs first.
         """
+        # A moment in the past counts as now. Events with the same time and rank run in the order in which
+        # they were scheduled.
         heappush(self._events, (max(moment, self.now), rank, next(self._sequence), action))
 
     def count_towards_limit(self) -> None:

@@ -23,11 +23,11 @@ from hooks.rotation.model.objects import (
 class Fleet:
     """The objects of a cluster at one moment, which a forecast reads in place of the API server.
 
-    This class implements :class:`hooks.rotation.model.reader.Reader`. The mappings are keyed by object
-    name unless noted otherwise.
+    This class implements the interface :class:`hooks.rotation.model.reader.Reader`.
     """
 
     policies: tuple[Policy | InvalidPolicy, ...]
+    # The mappings are keyed by object name unless noted otherwise.
     node_pools: Mapping[str, Pool]
     claims: Mapping[str, Claim]
     nodes: Mapping[str, Node]
@@ -56,15 +56,13 @@ class Fleet:
         )
 
     def with_pdbs_for_node(self, node: str) -> Fleet:
-        """Return a copy of the snapshot without the PDBs that cannot match any Pod on the named Node.
-
-        This saves time, because the checks before a rotation compare every PDB with every Pod on the Node.
-        """
+        """Return a copy of the snapshot without the PDBs that cannot match any Pod on the named Node."""
         pods = self.pods_on(node)
         namespaces, labels = (
             {pod.namespace for pod in pods},
             {label for pod in pods for label in pod.labels.items()},
         )
+        # Fewer PDBs save time: the checks before a rotation compare every PDB with every Pod on the Node.
         relevant = (
             pdb
             for pdb in self.disruption_budgets
@@ -75,10 +73,9 @@ class Fleet:
         return replace(self, disruption_budgets=tuple(relevant))
 
     def briefly(self) -> Fleet:
-        """Return this snapshot unchanged when a caller asks for a cluster reader with a short timeout.
+        """Return this snapshot itself, because reads from memory need no timeout.
 
-        The ``Reader`` interface requires this method. The snapshot is in memory, so its reads cannot time
-        out.
+        In the ``Reader`` interface, this method returns a reader whose API requests have a short timeout.
         """
         return self
 
@@ -134,18 +131,16 @@ class Fleet:
         return self.volumes.get((pod.namespace, volume), volume)
 
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
-        """Return None, which means that the Node's limits on attached volumes are unknown.
-
-        The snapshot has no CSINodes. The limits matter only for replacement nodes, which do not exist yet.
-        """
+        """Return None, because the snapshot does not record how many volumes a Node can attach."""
+        # The snapshot has no CSINodes. The limits matter only for new nodes, which do not exist yet.
         del node
         return None
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether the eviction webhook would start a new Pod before the Deployment's Pod is evicted.
+        """Return whether the eviction webhook would move the Deployment's Pods with a rolling restart.
 
-        The webhook (the graceful drain) does so with a rolling restart. The snapshot has no Deployments to
-        inspect, so the result is true whenever the webhook is installed.
+        The forecast assumes a rolling restart for every Deployment if the webhook is installed.
         """
+        # A rolling restart starts the new Pod first. The snapshot has no Deployments to inspect.
         del namespace, deployment
         return self.graceful_drain

@@ -1,4 +1,7 @@
-"""Track the concurrent rotations of a simulated NodePool. Each runs in a numbered slot, called a lane."""
+"""Track the concurrent rotations of a simulated NodePool.
+
+A NodePool has a fixed number of slots, called lanes. Each lane runs one rotation at a time.
+"""
 
 from __future__ import annotations
 
@@ -17,18 +20,19 @@ SimulatedReservation: TypeAlias = tuple[frozenset[str], datetime | None]
 
 
 class SimulatedLanes:
-    """The slots for concurrent rotations (lanes) of one simulated NodePool, and the state of each slot.
+    """Tracks the running and recently finished rotations of one simulated NodePool.
 
-    A lane's state includes its cooldown, which is the pause after a successful rotation. Each lane is
-    stored as a copy of the :class:`Pool` with that state, because the checks before a rotation expect a
-    ``Pool``. ``in_progress`` maps each node that is being rotated to its lane number.
+    The NodePool has a fixed number of slots, called lanes. Each lane runs one rotation at a time.
     """
 
     def __init__(self, pool: Pool, policy: Policy) -> None:
+        # Maps each node that is being rotated to its lane number.
         self.in_progress: dict[SimulatedNode, int] = {}
         self._policy = policy
         self._usable_numbers = range(1, policy.parallelism + 1)
         numbers = {*self._usable_numbers, *(lane_state.lane for lane_state in lanes_of(pool))}
+        # A lane's state includes its cooldown, the pause after a successful rotation. Each lane is stored
+        # as a copy of the Pool with that state, because the checks before a rotation expect a Pool.
         self._pool_by_lane = {number: in_lane(pool, number) for number in sorted(numbers)}
 
     @property
@@ -37,36 +41,37 @@ class SimulatedLanes:
         return any(lane.last_rotation_at for lane in self._pool_by_lane.values())
 
     def free(self) -> Pool | None:
-        """Return the lane (slot for a concurrent rotation) to use next, or None if all lanes are busy.
+        """Return the NodePool state in which to start another rotation.
 
-        The lane that has been idle the longest is chosen. The result is the NodePool with that lane's
-        state.
+        Return None if the NodePool already runs as many concurrent rotations as its policy allows.
         """
         if len(self.in_progress) >= len(self._usable_numbers):
             return None
         busy = set(self.in_progress.values())
         idle = (self._pool_by_lane[number] for number in self._usable_numbers if number not in busy)
+        # Choose the lane that has been idle the longest. The result is the NodePool with that lane's state.
         return min(idle, key=lambda lane: idle_lane_sort_key(lane.last_rotation_at))
 
     def reservations(self, now: datetime) -> Iterator[SimulatedReservation]:
-        """Yield the workloads that other rotations must not disturb at ``now``, and until when.
+        """Yield the workloads that rotations are moving or have just moved.
 
-        A rotation reserves the workloads whose Pods it moves, while it runs and during the cooldown that
-        follows. Each item is one rotation's workloads and an end time, which is None if the drain never
-        ends.
+        Each item is a set of workloads, and the time until which other rotations must leave those workloads
+        alone (None means forever).
         """
+        # A rotation reserves the workloads whose Pods it moves. The end is None if the drain never ends.
         for node in self.in_progress:
             yield node.load.workloads, node.attempts[-1].end
+        # The workloads stay reserved during the cooldown that follows the rotation.
         for lane in self._pool_by_lane.values():
             if lane.last_workloads and (until := reserved_until(lane, self._policy, now)):
                 yield lane.last_workloads, until
 
     def cool_down(self, number: int, workloads: frozenset[str], now: datetime) -> None:
-        """Record a successful rotation in lane (rotation slot) ``number``, which then pauses for a cooldown.
+        """Record that a rotation has succeeded, which starts the pause before the next rotation.
 
-        ``workloads`` are the workloads whose Pods the rotation moved. Other rotations must not disturb them
-        during the cooldown.
+        ``number`` identifies the rotation among the NodePool's concurrent rotations.
         """
+        # Other rotations must not disturb the workloads that this rotation moved until the cooldown ends.
         self._pool_by_lane[number] = replace(
             self._pool_by_lane[number], last_rotation_at=now, last_workloads=workloads
         )

@@ -49,8 +49,7 @@ _DEFAULT_POLICY: Final = Policy("", Selector(), ())
 def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode, ...]:
     """Return a simulated node for each existing NodeClaim of the NodePool.
 
-    Each simulated node records whether anything in the snapshot prevents its rotation. NodeClaims that a
-    user or another controller is removing are left out.
+    Each simulated node records whether anything prevents its rotation.
     """
     rotating = {rotation.claim.name for rotation in active_rotations_of(obs)}
     policy = resolve_governance(obs.policies, obs.pool.labels).policy or _DEFAULT_POLICY
@@ -63,6 +62,7 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
         candidate = Candidate(obs, situation, fleet, reservations, claim, mode)
         blocker = candidate_blocker(candidate, SNAPSHOT_CHECKS)
         being_removed = blocker is not None and blocker.skip in _BEING_REMOVED
+        # Leave out the NodeClaims that a user or another controller is removing.
         if (claim.deleting or being_removed) and claim.name not in rotating:
             continue
         pods = fleet.pods_on(claim.node_name)
@@ -90,11 +90,9 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
 
 
 def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode:
-    """Return the simulated node that Karpenter creates from the NodePool's template to replace ``old``.
-
-    The new node is named after the existing NodeClaim that it descends from: ``NAME+1``, then ``NAME+2``,
-    and so on. Such a name cannot collide with the name of a real NodeClaim.
-    """
+    """Return the simulated node that Karpenter creates from the NodePool's template to replace ``old``."""
+    # The new node is named after the existing NodeClaim that it descends from: NAME+1, then NAME+2, and so
+    # on. Such a name cannot collide with the name of a real NodeClaim.
     name = f"{old.origin}+{old.generation + 1}"
     claim = Claim(
         name=name,
@@ -107,6 +105,8 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
         expire_after=pool.expire_after,
         termination_grace_period=pool.termination_grace_period,
     )
+    # The forecast assumes that all the Pods move to the new node together, so the new node inherits the old
+    # node's load.
     load = replace(old.load, held=()) if old.has_unmovable_pods else old.load
     skip_cause = _template_opt_out_cause(pool) or _endless_drain_cause(claim, load)
     return SimulatedNode(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
@@ -115,11 +115,9 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
 def _skip_cause(
     obs: Observation, claim: Claim, blocker: StartBlocker | None, load: NodeLoad
 ) -> Cause | None:
-    """Return why the forecast must never rotate the NodeClaim, or None if the NodeClaim can be rotated.
-
-    ``blocker`` is the result of running the checks before a rotation against the cluster snapshot. It is
-    None if the NodeClaim passed those checks.
-    """
+    """Return the reason why the NodeClaim cannot be rotated at any time in the forecast, or else None."""
+    # `blocker` is the result of running the checks before a rotation against the cluster snapshot. It is
+    # None if the NodeClaim passed those checks.
     skip = None if blocker is None else blocker.skip
     if skip is SkipReason.OPTED_OUT:
         return _template_opt_out_cause(obs.pool) or Cause(
@@ -157,17 +155,17 @@ def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
 
 
 def without_surge_usage(obs: Observation) -> Observation:
-    """Return ``obs`` with the NodePool's resource usage reduced by the old nodes that are being replaced.
+    """Return ``obs`` with the nodes that are about to leave subtracted from the NodePool's resource usage.
 
-    During a rotation, both the old and the new node count towards the NodePool's limits. The old node's
-    share is free again for the next rotation, so the forecast must not count it. NodeClaims that are being
-    deleted are not counted either.
+    A node is about to leave if it is being deleted or its replacement already exists.
     """
     with_successor = {
         rotation.claim.name
         for rotation in active_rotations_of(obs)
         if rotation.successor is not None
     }
+    # During a rotation, both the old and the new node count towards the NodePool's limits. The old node's
+    # share is free again for the next rotation, so the forecast must not count that share.
     staying = [
         claim for claim in obs.claims if not claim.deleting and claim.name not in with_successor
     ]

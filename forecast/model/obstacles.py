@@ -32,11 +32,8 @@ class Obstacle:
 
 
 def single_replicas(fleet: Fleet) -> frozenset[str]:
-    """Return the namespaced names of the Pods that are the only replica of their Deployment.
-
-    Evicting such a Pod causes downtime. The result is empty if noderotation's eviction webhook (the
-    graceful drain) is installed, because the webhook starts a new Pod first.
-    """
+    """Return the namespaced names of the Pods whose eviction would leave a Deployment with no replica."""
+    # The eviction webhook (the graceful drain) starts a new Pod first, so there is no downtime.
     if fleet.graceful_drain:
         return frozenset()
     owners = {

@@ -21,15 +21,12 @@ from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 
 @dataclass(frozen=True, slots=True)
 class PoolPlan:
-    """The forecast for one NodePool.
-
-    ``lives`` lists the simulated nodes, ordered by the time at which they are rotated or expire. The list
-    has all existing nodes. It has a future replacement node only if that node expires or has a rotation
-    attempt within the forecast period.
-    """
+    """The forecast for one NodePool: its nodes, maintenance windows, problems and suggested fixes."""
 
     pool: Pool
     policy: Policy | None
+    # The simulated nodes, ordered by the time at which they are rotated or expire. All existing nodes are
+    # listed. A future node is listed only if it expires or has a rotation attempt within the forecast.
     lives: Sequence[SimulatedNode]
     windows: Sequence[WindowDemand]
     obstacles: Sequence[Obstacle]

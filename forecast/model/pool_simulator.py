@@ -1,8 +1,8 @@
-"""Simulate the rotations of one NodePool: nodes become due, wait in a queue, and are rotated or expire.
+"""Simulate the rotations of one NodePool.
 
-This module determines the order of events, and records why each node waits. For the decisions, it calls the
-same functions as the hook server: whether a node is due for rotation, whether the rotation may start, which
-node is next, and whether the new node is provisioned first.
+A node waits in a queue from the time it needs rotation until it is rotated or expires. The simulation
+records why each node waits. To decide which node is rotated, when and how, the simulation calls the same
+functions as the real controller.
 """
 
 from __future__ import annotations
@@ -66,12 +66,7 @@ _CAUSE_BY_REASON: Final = {
 
 
 class PoolSimulator:
-    """Simulates the rotations of one NodePool that has a valid RotationPolicy.
-
-    The simulators of all NodePools share one event queue. ``simulators`` gives each one access to the
-    others. This is needed because two rotations must not move Pods of the same workload at once, even in
-    different NodePools.
-    """
+    """Simulates the rotations of one NodePool that has a valid RotationPolicy."""
 
     def __init__(
         self,
@@ -89,6 +84,8 @@ class PoolSimulator:
         """
         self.lanes = SimulatedLanes(obs.pool, policy)
         self._obs, self._pool, self._policy = obs, obs.pool, policy
+        # The simulators of all NodePools share one event queue and can see each other, because two
+        # rotations must not move Pods of the same workload at once, even in different NodePools.
         self._events, self._simulators = events, simulators
         self._attempts = AttemptPredictor(obs, policy, assumed)
         self._schedules: dict[date, Schedule] = {}
@@ -112,11 +109,9 @@ class PoolSimulator:
             self._add_node(node, node.claim.created)
 
     def _schedule(self) -> Schedule:
-        """Return the NodePool's rotation timing, such as the age at which nodes become due for rotation.
-
-        The result changes only with the date, so it is cached by date.
-        """
+        """Return the NodePool's rotation timing, such as the age at which nodes become due for rotation."""
         now = self._events.now
+        # The result changes only with the date, so it is cached by date.
         if now.date() not in self._schedules:
             self._schedules[now.date()] = compute_schedule(self._policy, self._pool, now)
         return self._schedules[now.date()]
@@ -124,22 +119,15 @@ class PoolSimulator:
     # --- Node lifecycle ---
 
     def _add_node(self, node: SimulatedNode, ready_at: datetime) -> None:
-        """Add a node to the simulation, and schedule the events that lead to its rotation or expiry.
-
-        ``ready_at`` is when the node becomes Ready. The simulation first checks at that time whether the
-        node is due for rotation.
-        """
+        """Add a node to the simulation, and schedule the events that lead to its rotation or expiry."""
         self.lives.append(node)
+        # The first check whether the node is due for rotation happens when the node becomes Ready.
         self._events.schedule_at(ready_at, partial(self._enqueue_when_due, node))
         if node.deadline is not None:
             self._events.schedule_at(node.deadline, partial(self._expire, node))
 
     def _enqueue_when_due(self, node: SimulatedNode) -> None:
-        """Queue the node for rotation if it is due, or else schedule this method again for its due time.
-
-        A node that is due only because Karpenter marked it as drifted waits at the back of the queue. This
-        method also runs again for such a node, to move it forward once it is old enough to be due anyway.
-        """
+        """Add the node to the rotation queue, either now or later, when the node needs rotation."""
         if node.turn is not None or node in self.lanes.in_progress:
             return
         now, policy, pool, claim = self._events.now, self._policy, self._pool, node.claim
@@ -155,6 +143,8 @@ class PoolSimulator:
                 self.schedule_sync(now)
             if not drifted:
                 return
+            # A node that is due only because Karpenter marked it as drifted waits at the back of the queue.
+            # Run this method again once the node is old enough to be due anyway, to move the node forward.
             claim = replace(claim, drifted=False)
         due_time = due_at(policy, pool, claim, schedule, now)
         if due_time is not None:
@@ -164,10 +154,8 @@ class PoolSimulator:
             )
 
     def _expire(self, node: SimulatedNode) -> None:
-        """Simulate Karpenter expiring the node: record that it was not rotated in time, and replace it.
-
-        Do nothing if a rotation has already deleted the node or is predicted to delete it.
-        """
+        """Simulate Karpenter expiring and replacing a node that was not rotated in time."""
+        # Do nothing if a rotation has already deleted the node or is predicted to delete it.
         if node.rotation is not None:
             return
         self._events.count_towards_limit()
@@ -197,10 +185,11 @@ class PoolSimulator:
     # --- Simulated syncs ---
 
     def schedule_sync(self, moment: datetime | None) -> None:
-        """Schedule a simulated sync (an attempt to start the NodePool's queued rotations) at ``moment``.
+        """Schedule an attempt to start the NodePool's queued rotations at the simulated time ``moment``.
 
-        Do nothing if ``moment`` is None, or if a sync is already scheduled for that time.
+        Do nothing if ``moment`` is None.
         """
+        # One sync for each point in time is enough.
         if moment is not None and moment not in self._sync_times:
             self._sync_times.add(moment)
             # The rank makes the sync run after all other events at that time, in order of NodePool name.
@@ -208,7 +197,7 @@ class PoolSimulator:
             self._events.schedule_at(moment, self._sync, self._pool.name)
 
     def _sync(self) -> None:
-        """Simulate one sync: start as many queued rotations as possible, and record what blocks the rest."""
+        """Start as many queued rotations as possible, and record why the remaining nodes have to wait."""
         now = self._events.now
         self._sync_times.discard(now)
         blocker, previously_waiting, self.waiting_for_workload = (
@@ -236,11 +225,9 @@ class PoolSimulator:
         return Situation(self._events.now, lane, self._policy, self._obs.suspended, None)
 
     def _all_lanes_busy_blocker(self) -> StartBlocker:
-        """Return the reason to report when the NodePool already runs as many rotations as its policy allows.
-
-        The reason depends on the attempt that started last: its drain never ends, it is going to fail, or
-        it proceeds normally.
-        """
+        """Return the reason to report when the NodePool is at its limit of concurrent rotations."""
+        # The reason depends on the attempt that started last: its drain never ends, it is going to fail, or
+        # it proceeds normally.
         node = next(reversed(self.lanes.in_progress))
         attempt = node.attempts[-1]
         if attempt.end is None:
@@ -249,11 +236,11 @@ class PoolSimulator:
         return StartBlocker(Reason.BACKING_OFF if fails else Reason.DRAINING)
 
     def _start_next(self, lane: Pool) -> StartBlocker | None:
-        """Try to start rotating the next queued node in ``lane``, a free slot for a concurrent rotation.
+        """Try to start rotating the next queued node, and return the reason if no rotation can start.
 
-        Return the reason if no rotation can start. Return None if a rotation started or the queue changed,
-        in which case the caller should try again.
+        Return None if a rotation started or the queue changed.
         """
+        # `lane` is a free slot for a concurrent rotation. After a result of None, the caller tries again.
         situation = self._situation(lane)
         blocker = pool_blocker(situation, POOL_CHECKS)
         if blocker is not None:
@@ -295,8 +282,7 @@ class PoolSimulator:
     ) -> SimulatedNode | StartBlocker | None:
         """Return the next queued node to rotate, or the reason why no node can be rotated now.
 
-        Return None if a queued node turned out to be no longer due. That node has left the queue, and the
-        caller must select again.
+        None means that this call changed the queue, and the caller must call again.
         """
         too_large: SimulatedNode | None = None
         skipped: StartBlocker | None = None
@@ -309,6 +295,7 @@ class PoolSimulator:
             blocker = claim_blocker(situation, node.claim, CLAIM_CHECKS)
             if blocker is not None and blocker.skip is SkipReason.TOO_YOUNG:
                 # The node was due because of an exclusion, which is over.
+                # The node is not due any more, so it leaves the queue.
                 self._queue.leave(node)
                 self._enqueue_when_due(node)
                 return None
@@ -339,12 +326,10 @@ class PoolSimulator:
         self._start_attempt(node, lane, self._attempts.predict_in_progress(node, rotation))
 
     def _start_attempt(self, node: SimulatedNode, lane: Pool, attempt: Attempt) -> None:
-        """Start a rotation attempt: take the node out of the queue, and schedule the attempt's predicted end.
-
-        The attempt occupies ``lane``, one of the NodePool's slots for concurrent rotations.
-        """
+        """Start a rotation attempt: take the node out of the queue, and schedule the attempt's end."""
         self._events.count_towards_limit()
         self._queue.leave(node)
+        # The attempt occupies one of the NodePool's slots for concurrent rotations.
         self.lanes.in_progress[node] = lane.lane
         node.attempts.append(attempt)
         if attempt.deleted is not None or attempt.end == node.deadline:
@@ -353,15 +338,15 @@ class PoolSimulator:
             self._events.schedule_at(attempt.end, partial(self._finish_attempt, node))
 
     def _finish_attempt(self, node: SimulatedNode) -> None:
-        """End the node's rotation attempt, and free its lane (its slot among the concurrent rotations).
-
-        After a success, that lane pauses for the policy's cooldown. After a failure, the whole NodePool
-        pauses and the node is queued again, unless the node has expired.
-        """
+        """End the node's rotation attempt, and queue the node for a retry if the attempt failed."""
+        # Free the attempt's lane, which is its slot among the concurrent rotations.
         now, claim, lane = self._events.now, node.claim, self.lanes.in_progress.pop(node)
         if node.rotation is not None:
+            # After a success, only this lane pauses, for the policy's cooldown.
             self.lanes.cool_down(lane, node.load.workloads, now)
         elif node.deadline is None or now < node.deadline:
+            # After a failure, the whole NodePool pauses and the node is queued again. This branch is
+            # skipped if the node has expired.
             count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
             node.claim = replace(
                 claim, state=ClaimState.FAILED, failed_at=now, retry_count=count + 1
@@ -372,19 +357,20 @@ class PoolSimulator:
 
 
 def _cause_of_blocker(blocker: StartBlocker) -> Cause:
-    """Convert the reason why a rotation cannot start into the reason shown for a node not rotated in time."""
+    """Return the cause to show the user when ``blocker`` keeps a node from being rotated in time."""
     return _CAUSE_BY_REASON.get(blocker.reason) or Cause(blocker.reason, blocker.detail)
 
 
 class RotationQueue:
-    """The nodes of one NodePool that are due for rotation, in the order in which the hook server picks them.
+    """The nodes of one NodePool that are waiting to be rotated, in the order of their rotation.
 
-    The queue also measures how long the nodes wait for each reason while a maintenance window is open. If a
-    node is not rotated in time, the forecast reports the reason that delayed the node the longest.
+    The queue also measures how long the nodes wait, and for which reasons.
     """
 
     def __init__(self, now: datetime) -> None:
         self._lives: list[SimulatedNode] = []
+        # Waiting time counts only while a maintenance window is open. If a node is not rotated in time, the
+        # forecast reports the reason that delayed the node the longest.
         self._seconds_by_cause: Counter[Cause] = Counter()
         self._seconds_at_entry: dict[SimulatedNode, Counter[Cause]] = {}
         self._cause: Cause | None = None
@@ -397,13 +383,11 @@ class RotationQueue:
         return len(self._lives)
 
     def enter(self, node: SimulatedNode, now: datetime) -> None:
-        """Add a node that is due for rotation to the queue, or update its position if it is already queued.
-
-        Nodes that are due only because Karpenter marked them as drifted come after all other nodes.
-        """
+        """Add a node to the queue, or update the node's position if it is already queued."""
         self.leave(node)
         self.record_blocker(self._cause, now)
         self._seconds_at_entry.setdefault(node, self._seconds_by_cause.copy())
+        # Nodes that are due only because Karpenter marked them as drifted come after all other nodes.
         insort(
             self._lives,
             node,
@@ -416,24 +400,23 @@ class RotationQueue:
             self._lives.remove(node)
 
     def record_blocker(self, cause: Cause | None, now: datetime) -> None:
-        """Record that ``cause`` blocks all queued nodes from ``now`` on.
+        """Record that all queued nodes are waiting because of ``cause`` from ``now`` on.
 
-        The queue adds up the waiting time for each cause, to explain later why a node was not rotated in
-        time. Pass None if the nodes only wait for a maintenance window. That time is not counted for any
-        cause.
+        Pass None if the nodes are only waiting for a maintenance window to open.
         """
+        # Add up the waiting time for each cause, to explain later why a node was not rotated in time. Time
+        # spent waiting for a maintenance window is not counted for any cause.
         if self._cause is not None:
             self._seconds_by_cause[self._cause] += int((now - self._cause_since).total_seconds())
         self._cause, self._cause_since = cause, now
 
     def why_late(self, node: SimulatedNode, now: datetime) -> Cause:
-        """Return the cause that has blocked the node the longest since the node first joined the queue.
-
-        The cause is ``DueTooLate`` if the node was never queued, and ``NoWindow`` if the node only waited
-        for a maintenance window.
-        """
+        """Return the cause that delayed the node's rotation the longest."""
+        # The node was never queued.
         if node not in self._seconds_at_entry:
             return Cause(causes.DUE_TOO_LATE)
         self.record_blocker(self._cause, now)
+        # Count the waiting time since the node first joined the queue.
         longest = (self._seconds_by_cause - self._seconds_at_entry[node]).most_common(1)
+        # If no time was counted, the node only waited for a maintenance window.
         return longest[0][0] if longest else Cause(causes.NO_WINDOW)

@@ -33,14 +33,13 @@ _SHORT_COOLDOWN: Final = timedelta(minutes=2)
 
 @dataclass(frozen=True, slots=True)
 class Remedy:
-    """A suggested RotationPolicy change, and its effect on one NodePool.
-
-    ``before`` counts the nodes that are not rotated in time because the maintenance windows leave too
-    little time. ``after`` is the same count with the change applied.
-    """
+    """A suggested RotationPolicy change that gets more nodes of one NodePool rotated in time."""
 
     change: str
+    # The number of nodes in one NodePool that are not rotated in time because the maintenance windows leave
+    # too little time.
     before: int
+    # The same number with the change applied.
     after: int
 
 
@@ -51,16 +50,16 @@ def find_remedies(
 ) -> dict[str, list[Remedy]]:
     """Return, by NodePool name, the RotationPolicy changes that would get more nodes rotated in time.
 
-    ``results`` is the simulation with the current policies. A change must help the cluster as a whole, and
-    the most effective change comes first. Each change is tested with another simulation, so the result is
-    empty if the forecast is too large.
+    ``results`` holds the simulated nodes of each NodePool under the current policies.
     """
     short_of_time = [
         state for state in initial_states if _count_short_of_time(results[state.obs.pool.name])
     ]
+    # Each change is tested with another simulation, so suggest nothing if the forecast is too large.
     if len(short_of_time) * sum(map(len, results.values())) > MAX_REMEDY_SEARCH_SIZE:
         return {}
     return {
+        # The most effective change comes first.
         state.obs.pool.name: sorted(
             _try_changes(state, initial_states, results, assumed), key=lambda remedy: remedy.after
         )
@@ -74,10 +73,9 @@ def _try_changes(
     results: Mapping[str, list[SimulatedNode]],
     assumed: Assumptions,
 ) -> Iterator[Remedy]:
-    """Yield the RotationPolicy changes that get more nodes of the NodePool ``target`` rotated in time.
+    """Simulate several RotationPolicy changes, and yield those that get more nodes rotated in time.
 
-    Each candidate change is simulated and compared with ``results``, the simulation without the change. A
-    change is dropped if it increases the number of other nodes that are not rotated in time.
+    ``target`` is the NodePool to improve. ``results`` is the outcome of the simulation without any change.
     """
     name, policy = target.obs.pool.name, target.governance.policy
     for change, changed_policy in () if policy is None else _policy_changes(policy):
@@ -93,6 +91,8 @@ def _try_changes(
                 _count_short_of_time(results[name]),
                 _count_short_of_time(new_results[name]),
             )
+            # A change must help the cluster as a whole. Drop the change if it increases the number of other
+            # nodes that are not rotated in time.
             if after < before and _count_late(new_results) <= _count_late(results) - (
                 before - after
             ):
@@ -142,8 +142,5 @@ def _count_short_of_time(nodes: Iterable[SimulatedNode]) -> int:
 
 
 def _count_late(results: Mapping[str, list[SimulatedNode]]) -> int:
-    """Count the nodes in all NodePools that are not rotated in time.
-
-    Such a node either expires, or is so close to expiry that it is drained before a new node exists.
-    """
+    """Count the nodes in all NodePools that expire, or have to be drained before a new node exists."""
     return sum(node.cause is not None for nodes in results.values() for node in nodes)

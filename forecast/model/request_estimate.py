@@ -32,11 +32,11 @@ from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 class RequestEstimate:
     """A prediction of when the rotations that a user requested will be done, and of what delays them.
 
-    ``done_by`` is the completion time, or None if no time can be predicted. If ``done_by`` is set, all
-    ``obstacles`` are temporary, and ``done_by`` includes the wait for them.
+    ``done_by`` is None if no completion time can be predicted.
     """
 
     obstacles: tuple[str, ...] = ()
+    # If this time is set, all obstacles are temporary, and the time includes the wait for them.
     done_by: datetime | None = None
     notes: tuple[str, ...] = ()
     """The kinds of objects that the estimate could not take into account, one sentence for each."""
@@ -109,7 +109,7 @@ def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[st
 
 
 def _never_rotated(nodes: Sequence[SimulatedNode]) -> Iterator[str]:
-    """Yield messages about those ``nodes`` that can never be rotated: one per reason, with the node names."""
+    """Yield messages that name the nodes that can never be rotated, one message for each reason."""
     skipped = defaultdict(list)
     for node in nodes:
         if node.skip_cause is not None:

@@ -14,17 +14,16 @@ from hooks.rotation.policy.schedule import duration_or_none, expected_rotation_t
 
 @dataclass(frozen=True, slots=True)
 class Assumptions:
-    """The inputs of a forecast that cannot be read from the cluster, such as how long a drain takes.
+    """The inputs of a forecast that cannot be read from the cluster, such as how long a drain takes."""
 
-    ``span`` is how far the forecast looks ahead. ``provisioning`` and ``drain`` are durations; if one is
-    None, the estimate in the RotationPolicy applies. ``failure_rate`` is the fraction of attempts in which
-    the new node does not become Ready in time. ``seed`` is the random seed that picks those attempts.
-    """
-
+    # How far the forecast looks ahead.
     span: timedelta = timedelta(days=30)
+    # How long a new node and a drain take. None means that the estimate in the RotationPolicy applies.
     provisioning: timedelta | None = None
     drain: timedelta | None = None
+    # The fraction of attempts in which the new node does not become Ready in time.
     failure_rate: float = 0.0
+    # The random seed that picks the attempts that fail.
     seed: int = 0
 
     def surge_time(self, policy: Policy) -> timedelta:
@@ -57,11 +56,7 @@ class Cause:
 
 @dataclass(frozen=True, slots=True)
 class NodeLoad:
-    """The facts about a node's Pods that affect its rotation, such as which Pods cannot be evicted.
-
-    The forecast assumes that all the Pods move to the replacement node together, so the replacement
-    inherits these facts.
-    """
+    """The facts about a node's Pods that affect its rotation, such as which Pods cannot be evicted."""
 
     workloads: frozenset[str] = frozenset()
     held: tuple[str, ...] = ()
@@ -74,31 +69,27 @@ class NodeLoad:
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """One simulated attempt to rotate a node.
-
-    ``deleted`` is when the old NodeClaim is deleted, or None if the attempt is rolled back. ``end`` is when
-    the drain or the rollback ends, or None if the drain never ends.
-    """
+    """One simulated attempt to rotate a node, which either drains the old node or is rolled back."""
 
     mode: Mode
     start: datetime
+    # When the old NodeClaim is deleted, or None if the attempt is rolled back.
     deleted: datetime | None
+    # When the drain or the rollback ends, or None if the drain never ends.
     end: datetime | None
 
 
 @dataclass(slots=True, eq=False)
 class SimulatedNode:
-    """One node in a forecast, and what happens to the node during the simulation.
-
-    A node that exists in the cluster has ``generation`` 0. Its future replacement has generation 1, and so
-    on. ``origin`` is the name of the existing NodeClaim at the start of that chain. ``deadline`` is when
-    Karpenter expires the node, or None if the node never expires.
-    """
+    """One existing or future node in a forecast, and what happens to the node during the simulation."""
 
     claim: Claim
+    # The name of the existing NodeClaim that this node is, or that this node descends from.
     origin: str
+    # When Karpenter expires the node, or None if the node never expires.
     deadline: datetime | None
     load: NodeLoad = field(default_factory=NodeLoad)
+    # A node that exists in the cluster has generation 0. Its replacement has generation 1, and so on.
     generation: int = 0
     skip_cause: Cause | None = None
     """The reason why the node is always skipped, however long it waits. None if the node can be rotated."""

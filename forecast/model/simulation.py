@@ -48,6 +48,7 @@ def simulate(
     ``initial_states`` is not modified. Raise :class:`ForecastTooLarge` if there are too many rotations and
     expiries to simulate.
     """
+    # Reject a forecast that is too large without simulating it first.
     if (
         sum(_min_replacements(state, assumed.span) for state in initial_states)
         > MAX_ATTEMPTS_AND_EXPIRIES
@@ -60,6 +61,8 @@ def simulate(
         nodes = [replace(node, attempts=[]) for node in state.lives]
         policy = state.governance.policy
         if policy is None:
+            # The NodePool's RotationPolicy is invalid or several policies conflict, so there are no
+            # rotations to simulate.
             _mark_expiring_nodes(nodes, state.governance, until)
         else:
             simulators.append(PoolSimulator(state.obs, policy, assumed, events, simulators))
@@ -76,14 +79,15 @@ def simulate_until(
     assumed: Assumptions,
     watched: Callable[[SimulatedNode], bool],
 ) -> dict[str, list[SimulatedNode]]:
-    """Simulate just far enough to learn when certain nodes are rotated, and return all nodes by NodePool.
+    """Simulate until every node that ``watched`` selects has started its rotation or has expired.
 
-    ``watched`` selects those nodes. The simulated period grows until each of them has started its rotation
-    or has expired. The period never exceeds ``assumed.span``, and stops growing before the simulation would
-    have too many events.
+    Return all simulated nodes, keyed by NodePool name. The simulation ends earlier if it reaches the end of
+    the forecast period or becomes too large.
     """
     span = timedelta(minutes=1)
     results: dict[str, list[SimulatedNode]] = {}
+    # Repeat the simulation with a growing period, up to assumed.span. If a simulation has too many events,
+    # keep the results of the previous one.
     with suppress(ForecastTooLarge):
         while True:
             results = simulate(initial_states, now, replace(assumed, span=min(span, assumed.span)))
@@ -95,10 +99,7 @@ def simulate_until(
 
 
 def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
-    """Return a lower bound on the number of rotations and node expiries in the NodePool during ``span``.
-
-    The caller uses this to reject a forecast that is too large without simulating it first.
-    """
+    """Return a lower bound on the number of rotations and node expiries in the NodePool during ``span``."""
     lifetime, until = duration_or_none(state.obs.pool.expire_after), state.obs.now + span
     if lifetime is None or state.governance.policy is None:
         return 0
@@ -111,11 +112,7 @@ def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
 def _mark_expiring_nodes(
     nodes: list[SimulatedNode], governance: Governance, until: datetime
 ) -> None:
-    """Mark the ``nodes`` that expire before ``until`` as not rotated in time.
-
-    This replaces the simulation for a NodePool that is never rotated, because its RotationPolicy is invalid
-    or several policies conflict.
-    """
+    """Record which nodes expire before ``until``, in a NodePool that has no usable RotationPolicy."""
     cause = Cause(NOT_GOVERNED[governance.kind], ", ".join(governance.names))
     for node in nodes:
         if node.deadline is not None and node.deadline < until and not node.claim.deleting:

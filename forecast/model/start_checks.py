@@ -1,11 +1,10 @@
-"""Define how the forecast simulates the start checks, which must all pass before a rotation starts.
+"""Define how the forecast simulates the checks that must all pass before a rotation starts.
 
-The checks are listed in :data:`hooks.rotation.checks.start.START_CHECKS`, and the forecast runs most of
-them unchanged. Checks of a NodePool or a NodeClaim run at every simulated moment. Checks that read the
-cluster run once, against the snapshot, and a node that they block stays blocked. A check that depends on
-other simulated rotations is replaced by a stand-in function in this module, called a model.
+The real checks are listed in :data:`hooks.rotation.checks.start.START_CHECKS`. For each check,
+:data:`TREATMENTS` specifies whether the forecast runs the check unchanged, replaces it with a function in
+this module, or skips it.
 
-A test fails when :data:`TREATMENTS` lacks an entry for a start check.
+When you add a check, also add an entry to :data:`TREATMENTS`. A test fails if the entry is missing.
 """
 
 from __future__ import annotations
@@ -53,22 +52,21 @@ Model: TypeAlias = Callable[[SimulatedSync, SimulatedNode], StartBlocker | None]
 
 @dataclass(frozen=True, slots=True)
 class Unchanged:
-    """A label for a check before a rotation that the forecast runs exactly as the hook server does."""
+    """Specifies that the forecast runs one of the pre-rotation checks exactly as the real controller does."""
 
 
 @dataclass(frozen=True, slots=True)
 class Modelled:
-    """A label for a check before a rotation that the forecast replaces with the function ``model``.
+    """Specifies that the forecast calls the function ``model`` in place of one of the pre-rotation checks."""
 
-    The real check cannot see simulated rotations. Only checks of workloads and of capacity can be replaced.
-    """
-
+    # The real check cannot see simulated rotations. Only checks of workloads and of capacity can be
+    # replaced.
     model: Model
 
 
 @dataclass(frozen=True, slots=True)
 class Ignored:
-    """A label for a check before a rotation that the forecast does not run. ``why`` gives the reason."""
+    """Specifies that the forecast skips one of the pre-rotation checks, for the reason given in ``why``."""
 
     why: str
 
@@ -123,10 +121,10 @@ def _limits_allow_a_new_node(sync: SimulatedSync, node: SimulatedNode) -> StartB
 
 
 def _fallback_from(policy: Policy, node: SimulatedNode) -> datetime | None:
-    """Return the time from which the node is so close to expiry that it is drained without a new node.
+    """Return the time from which the node is too close to expiry to wait for a new node.
 
-    This last resort is called the fallback. Return None if the policy disables the fallback or the node
-    never expires.
+    From then on, a rotation deletes the old node first. Return None if the policy does not allow such a
+    rotation, or if the node never expires.
     """
     if not policy.fallback or node.deadline is None:
         return None
@@ -180,13 +178,16 @@ def _models(checks: Iterable[start.StartCheck]) -> tuple[Model, ...]:
     return tuple(each.model for each in treatments if isinstance(each, Modelled))
 
 
+# The checks of a NodePool or a NodeClaim run at every simulated moment.
 POOL_CHECKS: Final = _unchanged(start.POOL_CHECKS)
 CLAIM_CHECKS: Final = _unchanged(start.CLAIM_CHECKS)
+# The checks that read the cluster run once, against the snapshot. A node that they block stays blocked.
 SNAPSHOT_CHECKS: Final[tuple[start.NodeCheck | start.WorkloadCheck | start.CapacityCheck, ...]] = (
     *_unchanged(start.NODE_CHECKS),
     *_unchanged(start.WORKLOAD_CHECKS),
     *_unchanged(start.CAPACITY_CHECKS),
 )
+# A check that depends on other simulated rotations is replaced by a stand-in function, called a model.
 WORKLOAD_MODELS: Final = _models(start.WORKLOAD_CHECKS)
 CAPACITY_MODELS: Final = _models(start.CAPACITY_CHECKS)
 
@@ -194,9 +195,9 @@ CAPACITY_MODELS: Final = _models(start.CAPACITY_CHECKS)
 def modelled_blocker(
     sync: SimulatedSync, node: SimulatedNode, models: Iterable[Model]
 ) -> StartBlocker | None:
-    """Return the first reason why the node's rotation cannot start, or None if all ``models`` allow it.
+    """Return the first reason why the node cannot be rotated now, or None if all checks pass.
 
-    Each model is a function that stands in for one of the hook server's checks during a simulation.
+    ``models`` are the check functions to run.
     """
     for model in models:
         if (blocker := model(sync, node)) is not None:

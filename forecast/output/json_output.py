@@ -129,11 +129,7 @@ def _findings(report: Report) -> Iterator[JsonObject]:
 def status_json(
     pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[str]
 ) -> JsonObject:
-    """Return the JSON object that ``noderotation status --output json`` prints.
-
-    If a NodePool has several rotations in progress, its ``phase`` and ``nodeClaim`` fields describe the
-    first one.
-    """
+    """Return the JSON object that ``noderotation status --output json`` prints."""
     return {
         "at": _format_timestamp(now),
         "pools": [
@@ -141,6 +137,7 @@ def status_json(
                 "nodePool": status.pool,
                 "policy": None if status.policy is None else status.policy.name,
                 "windowOpen": status.window_open,
+                # If several rotations are in progress, "phase" and "nodeClaim" describe the first one.
                 "phase": status.phase.value,
                 "nodeClaim": status.rotations[0].rotation.claim.name if status.rotations else None,
                 "rotations": list(map(_rotation_fields, status.rotations)),

@@ -33,11 +33,7 @@ _MIN_NAME_WIDTH: Final = 8
 
 
 def plan_text(report: Report) -> str:
-    """Return the text that ``noderotation plan`` prints.
-
-    The text lists the nodes, the maintenance windows, and the problems. The summary comes last, because
-    the end of the output is what the user sees first in a terminal.
-    """
+    """Return the text that ``noderotation plan`` prints: nodes, windows, problems and a summary."""
     plan = report.plan
     blocks = [_node_table(plan), *(_window_table(pool, plan) for pool in plan.pools)]
     blocks += [list(_problem_lines(pool)) for pool in plan.pools]
@@ -48,6 +44,7 @@ def plan_text(report: Report) -> str:
         ]
         + [f"note: {note}" for note in report.notes]
     )
+    # The summary comes last, because the end of the output is what the user sees first in a terminal.
     blocks.append([f"{words.sums(plan)}.", f"{words.verdict(plan)}."])
     return "\n\n".join("\n".join(map(words.printable, block)) for block in blocks if block)
 
@@ -72,10 +69,9 @@ def _node_table(plan: Plan) -> list[str]:
 
 
 def _collapse_rows(similar_rows: list[tuple[str, ...]]) -> list[tuple[str, ...]]:
-    """Shorten the table of maintenance windows by merging consecutive similar rows into one row.
+    """Merge a long run of table rows that differ only in their start time into one summary row.
 
-    ``similar_rows`` differ only in their start time. If there are no more than ``_MAX_SIMILAR_ROWS`` of
-    them, they are returned unchanged.
+    A short run is returned unchanged.
     """
     if len(similar_rows) <= _MAX_SIMILAR_ROWS:
         return similar_rows

@@ -48,17 +48,16 @@ _MAX_CONVERTIBLE_TIME: Final = datetime(9999, 12, 30, tzinfo=UTC)
 
 @dataclass(slots=True)
 class Trouble:
-    """A group of nodes in one NodePool that the forecast shows to have the same problem.
+    """A problem that the forecast found in one NodePool, with the affected nodes and advice for the user."""
 
-    ``fate`` is "expired" if the nodes expire before they are rotated. It is "fallback" if time runs short
-    and they are drained before a new node exists. It is empty if the problem is only a warning. ``meaning``
-    describes the problem, ``advice`` says what to change, and ``tried`` lists simulated policy changes that
-    would help.
-    """
-
+    # "expired" if the nodes expire before they are rotated, "fallback" if time runs short and the nodes are
+    # drained before a new node exists, or empty if the problem is only a warning.
     fate: str
+    # A description of the problem.
     meaning: str
+    # What the user should change.
     advice: str
+    # The simulated policy changes that would help.
     tried: Sequence[str] = ()
     nodes: list[tuple[SimulatedNode, str]] = field(default_factory=list)
 
@@ -70,22 +69,20 @@ class Trouble:
 
 
 def troubles(pool: PoolPlan) -> list[Trouble]:
-    """Return the problems in a NodePool's forecast, each with the nodes that it affects.
-
-    Nodes that will expire come first. Next are nodes so close to expiry that they will be drained before a
-    new node exists. Other warnings come last.
-    """
+    """Return the problems in a NodePool's forecast, with the most serious problem first."""
     groups: dict[tuple[str, str], Trouble] = {}
     tried = [
         f"{remedy.change}: saves {remedy.before - remedy.after} of {remedy.before}"
         for remedy in pool.remedies
     ]
+    # Nodes that will expire come first, then nodes that will be drained before a new node exists.
     for life in worst_first(pool.lives):
         if life.cause is not None:
             code = life.cause.code
             key = (fate(life), causes.meaning(code))
             group = Trouble(*key, causes.advice(code), tried if code in SHORT_OF_TIME else ())
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
+    # Other warnings come last.
     for obstacle in pool.obstacles:
         if obstacle.life.cause is None or obstacle.life.cause.code != obstacle.code:
             group = Trouble("", obstacle.meaning, obstacle.advice)
@@ -96,24 +93,19 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
 
 
 def fate(life: SimulatedNode) -> str:
-    """Return one word for a node's forecast outcome: "expired", "stays", or the mode of its rotation.
-
-    "stays" means that the node is neither rotated nor expires within the forecast. The modes are "surge"
-    (the new node comes first), "recreate" (the old node is deleted first) and "fallback" (the old node is
-    deleted first because it is about to expire).
-    """
+    """Return one word for what happens to a node in the forecast, such as "expired" or "stays"."""
     if life.rotation is None:
+        # "stays" means that the node is neither rotated nor expires within the forecast.
         return EXPIRED if life.missed else STAYS
+    # A rotated node gets the mode of its rotation: "surge" (the new node comes first), "recreate" (the old
+    # node is deleted first) or "fallback" (the old node is deleted first because it is about to expire).
     return FALLBACK if life.rotation.mode is Mode.FALLBACK else life.rotation.mode.value
 
 
 def worst_first(lives: Iterable[SimulatedNode]) -> list[SimulatedNode]:
-    """Return the nodes sorted by forecast outcome, with the worst outcome first.
-
-    Nodes that expire come first, then nodes that are drained without a new node because they are about to
-    expire. Other rotated nodes follow, and nodes that keep running come last. Nodes in the same group keep
-    their order.
-    """
+    """Return the nodes sorted from the worst forecast outcome (the node expires) to the most harmless."""
+    # Nodes that expire come first, then nodes that are drained without a new node because they are about to
+    # expire. Other rotated nodes follow, and nodes that keep running come last. The sort is stable.
     return sorted(lives, key=lambda life: _OUTCOME_ORDER.get(fate(life), 0))
 
 
@@ -219,20 +211,15 @@ def underway(rotation: RotationProgress) -> str:
 
 
 def zone_of(policy: Policy | None) -> tzinfo:
-    """Return the time zone for displaying a NodePool's times: that of the policy's first maintenance window.
-
-    Return UTC if there is no policy or no window.
-    """
+    """Return the time zone of the policy's first maintenance window, or UTC if there is none."""
     return load_zone(policy.windows[0].timezone) if policy is not None and policy.windows else UTC
 
 
 def local(at: datetime | None, time_zone: tzinfo, time_format: str = "%a %Y-%m-%d %H:%M %Z") -> str:
-    """Format a time in the given time zone, or return "-" for None.
-
-    A time at either end of the datetime range is not converted, because the conversion could overflow.
-    """
+    """Format a time in the given time zone, or return "-" for None."""
     if at is None:
         return "-"
+    # A time at either end of the datetime range is not converted, because the conversion could overflow.
     return (
         at.astimezone(time_zone) if at.year > 1 and at < _MAX_CONVERTIBLE_TIME else at
     ).strftime(time_format)

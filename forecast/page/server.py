@@ -37,14 +37,12 @@ class _PageVersion:
 
 
 class LivePage:
-    """A local web server for the latest version of the forecast page.
-
-    One thread publishes new versions while other threads serve requests. ``source`` is shown on the page
-    to say where the data comes from, for example "the cluster".
-    """
+    """A local web server for the latest version of the forecast page."""
 
     def __init__(self, page: str, source: str) -> None:
+        # One thread publishes new versions while other threads serve requests.
         self._current = _PageVersion(page, time.time())
+        # The page shows where the data comes from, for example "the cluster".
         self._source = source
         self.app = Flask(__name__, static_folder=None)
         self.app.before_request(_refuse_foreign_hosts)
@@ -94,12 +92,11 @@ class LivePage:
 
 
 def _refuse_foreign_hosts() -> Response | None:
-    """Return a 403 response unless the Host header is 127.0.0.1 or localhost; None accepts the request.
-
-    This prevents DNS rebinding, in which a website points its own host name at 127.0.0.1 to read the
-    page. Any port number is accepted, because a tunnel may forward the page from a different port.
-    """
+    """Return a 403 response if the request's Host header is not 127.0.0.1 or localhost, or else None."""
+    # This check prevents DNS rebinding, in which a website points its own host name at 127.0.0.1 to read
+    # the page.
     name, colon, port = request.headers.get("Host", "").partition(":")
+    # Any port number is accepted, because a tunnel may forward the page from a different port.
     if name.lower() in _ALLOWED_HOSTS and (port.isdecimal() or not colon):
         return None
     text = f"This page answers only as {HOST} or localhost.\n"

@@ -34,9 +34,9 @@ _MAX_WINDOW_ZOOMS: Final = 14
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """A bar (a period) or a marker (a point in time) on a node's timeline.
+    """One element drawn on a node's timeline: a bar for a period, or a symbol for a point in time.
 
-    ``width`` is None for a marker. ``kind`` is the CSS class of the shape.
+    ``kind`` is the CSS class. ``width`` is None for a point in time.
     """
 
     kind: str
@@ -46,14 +46,12 @@ class Shape:
 
 @dataclass(frozen=True, slots=True)
 class Zoom:
-    """A time range that the user can select to fill the width of the timeline.
-
-    ``box`` is the SVG viewBox of the range. Each entry of ``ticks`` is the position of an axis label, as
-    a percentage of the width, and the label's text.
-    """
+    """A time range that the user can zoom in to on the timeline."""
 
     name: str
+    # The SVG viewBox of the range.
     box: str
+    # The axis labels. Each entry is the position, as a percentage of the width, and the text.
     ticks: Sequence[tuple[float, str]]
 
 
@@ -87,11 +85,8 @@ class Timeline:
 
     @property
     def held(self) -> str:
-        """The SVG path data that shades the periods in which rotations are forbidden.
-
-        These are the exclusions in the RotationPolicy, and the time for which a user has frozen the
-        NodePool.
-        """
+        """The SVG path data that shades the periods in which rotations are forbidden."""
+        # Rotations are forbidden during the policy's exclusions, and while a user has frozen the NodePool.
         policy, freeze = self._pool.policy, self._pool.pool.freeze
         spans = (
             [(exclusion.start, exclusion.end) for exclusion in policy.exclusions] if policy else []
