@@ -88,9 +88,8 @@ class AdminClient:
     def sweep(self, namespace: str, *, dry_run: bool = False) -> SweepResult:
         """Remove noderotation's annotations, labels and placeholder Pods, in order to uninstall it.
 
-        A placeholder Pod reserves capacity for the Pods of a node that is being rotated.
-        ``namespace`` is the namespace of those Pods. See :func:`hooks.cluster.sweep.sweep_all` for
-        the details.
+        ``namespace`` is the namespace of the placeholder Pods. See
+        :func:`hooks.cluster.sweep.sweep_all` for the errors.
         """
         return sweep_all(self.connection, namespace, dry_run=dry_run)
 

@@ -1,9 +1,9 @@
-"""Sends the writes of a NodePool sync to the API server, in order.
+"""Sends the writes (patches, deletes and Events) of a NodePool sync to the API server, in order.
 
-:mod:`hooks.rotation` decides what to write. Before each patch or delete, this module reads the
-affected objects again and checks that the write is still valid. A patch that conflicts with another
-update is retried. The first write that fails its check ends the sync. Events are created by
-:mod:`hooks.cluster.events`.
+Before each patch or delete, this module reads the affected objects again. If the write is no longer
+valid, the sync ends. A patch that conflicts with another update is retried.
+
+:mod:`hooks.rotation` decides what to write, and :mod:`hooks.cluster.events` creates the Events.
 """
 
 from __future__ import annotations
@@ -41,26 +41,24 @@ _ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
 
 
 class Applier:
-    """Sends the patches, deletes and Events of a NodePool sync to the API server.
-
-    The client ``api`` carries the time limit of the sync. No API call continues past that limit.
-    """
+    """Sends the patches, deletes and Events of a NodePool sync to the API server."""
 
     def __init__(self, api: Api, reader: ApiReader, recorder: EventRecorder) -> None:
+        # This client has the deadline of the sync, so no API call continues past that deadline.
         self._api = api
         self._reader = reader
         self._recorder = recorder
 
     def apply(self, writes: Sequence[Write]) -> Reason | None:
-        """Send the patches, deletes and Events in order, and stop at the first one that is abandoned.
+        """Send the patches, deletes and Events in order, and return None if all of them succeed.
 
-        A write is abandoned if it is no longer valid for the current objects, or if it conflicts
-        with other updates. Return the reason for that, or None if all writes succeeded. Raise
-        ClusterError if an API call fails. Writes that were already sent are never rolled back.
+        If a write is no longer valid or conflicts with another update, stop and return the reason.
+        Raise ClusterError if an API call fails.
         """
         for write in writes:
             refusal = self._send(write)
             if refusal is not None:
+                # The writes that were already sent are never rolled back, not even after an error.
                 return refusal
         return None
 
@@ -162,11 +160,12 @@ class Applier:
 
 
 def _unprotect_change_for(node: Node, claim: str) -> NodeChange | None:
-    """Return the change that removes the annotations, labels and cordon that a rotation put on a Node.
+    """Return the change that removes a rotation's annotations, labels and cordon from a Node.
 
-    ``claim`` names the old NodeClaim, which that rotation replaces. Return None if there is nothing
-    to remove, or if the Node is annotated for the rotation of another NodeClaim.
+    ``claim`` is the name of the NodeClaim being rotated. Return None if there is nothing to remove
+    for this rotation.
     """
+    # Leave the Node unchanged if it is annotated for the rotation of another NodeClaim.
     if node.surge_for is not None and node.surge_for != claim:
         return None
     return unprotect_change(node)

@@ -100,20 +100,20 @@ class Connection:
     def patch(self, path: str, ops: Sequence[Json], *, ask: bool = True) -> Json:
         """Apply a JSON Patch and return the patched object. Raise Conflict if a ``test`` operation fails.
 
-        The API server responds with the same HTTP 422 error in two cases: a ``test`` failed, or the
-        patch refers to a path that the object does not have. To distinguish the two, this method
-        reads the object and evaluates the ``test`` operations itself.
-
-        With ``ask=False``, this method skips the extra read and raises Conflict in both cases. Use
-        this if the caller reads the object again anyway.
+        Confirming that a ``test`` failed costs one extra read. ``ask=False`` skips that read, so a
+        patch that refers to a missing path also raises Conflict.
         """
         try:
             return self._call("PATCH", path, body=list(ops), content_type=JSON_PATCH)
         except Refused as refused:
             if refused.status != UNPROCESSABLE or refused.fields:
                 raise
+            # The API server returns the same HTTP 422 error for a failed `test` and for a path that
+            # the object does not have. A caller that reads the object again anyway does not need to
+            # know the cause, and passes ask=False.
             if not ask:
                 raise Conflict(refused.message) from refused
+            # Find the cause by reading the object and evaluating the `test` operations here.
             failed = failed_test(ops, self.get(path))
             if failed is None:
                 raise

@@ -2,9 +2,11 @@
 
 The graceful drain delays the eviction of a Deployment's Pod until a rollout has started a new Pod.
 
-The graceful drain makes only the calls in this module, and the RBAC rules of the eviction webhook
-and the hook server mirror these calls. Objects are passed as plain JSON. :mod:`hooks.drain` decides
-what to write and when, and :mod:`hooks.cluster.connection` sends the requests.
+This module lists every API call of the graceful drain. The RBAC rules of the eviction webhook and
+the hook server match this list. Objects are passed as plain JSON.
+
+:mod:`hooks.drain` decides what to write and when, and :mod:`hooks.cluster.connection` sends the
+requests.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ from hooks.drain.writes import DeploymentEvent, PatchDeployment
 
 
 class DrainApi(Protocol):
-    """The API calls that the graceful drain can make while it handles one request.
+    """The Kubernetes API calls for the graceful drain, which replaces a Pod before the Pod is evicted.
 
     Every call raises a :class:`hooks.cluster.errors.ClusterError` if it fails.
     """
@@ -71,10 +73,8 @@ class DrainApi(Protocol):
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
         """Apply a JSON Patch to a Deployment and return the patched Deployment.
 
-        Raise NotFound if the Deployment does not exist, and Conflict if a ``test`` operation fails.
-        Conflict is also raised if the patch does not fit the Deployment, for example because a path
-        is missing. Distinguishing the two cases would cost a second API call. After a Conflict, the
-        caller must read the Deployment and decide again.
+        Raise NotFound if the Deployment does not exist. Raise Conflict if the patch cannot be
+        applied, for example because a ``test`` operation fails or a path is missing.
         """
 
     def create_event(self, namespace: str, body: Json) -> bool:
@@ -144,6 +144,8 @@ class DrainApiClient:
 
         See :meth:`DrainApi.patch_deployment` for the errors.
         """
+        # Distinguishing a failed `test` from a missing path would cost a second API call. After a
+        # Conflict, the caller must read the Deployment and decide again in either case.
         return self.connection.patch(DEPLOYMENTS.object_path(name, namespace), ops, ask=False)
 
     def create_event(self, namespace: str, body: Json) -> bool:
@@ -165,13 +167,11 @@ def send_deployment_patch(api: DrainApi, write: PatchDeployment, observed: Json)
 
 
 def event_body(announcement: DeploymentEvent) -> Json:
-    """Build the events.k8s.io/v1 Event object that reports ``announcement`` on a Deployment.
-
-    The Event belongs in the Deployment's namespace.
-    """
+    """Return the manifest of a Kubernetes Event (events.k8s.io/v1) about a Deployment."""
     return {
         "apiVersion": "events.k8s.io/v1",
         "kind": "Event",
+        # The Event belongs in the Deployment's namespace.
         "metadata": {"name": announcement.name, "namespace": announcement.namespace},
         "action": "Drain",
         "reason": announcement.reason,

@@ -60,14 +60,14 @@ class MalformedObject(ClusterError):
     """The API server returned an object that cannot be parsed as its kind, so the object cannot be used."""
 
 
+# Also raised for HTTP 429, a failed connection and a response body that is not JSON.
 class Unavailable(ClusterError):
-    """The API server gave no usable response, and the request can be retried later.
+    """The API server gave no usable response (such as HTTP 5xx or a timeout), so retry later.
 
-    The causes include HTTP 429, HTTP 5xx, a timeout, a failed connection and a body that is not
-    JSON. A write that fails with this error may still have been applied. ``retry_after`` is the
-    number of seconds that the API server asked the client to wait, or None if it specified none.
+    A write that fails with this error may still have been applied.
     """
 
+    # The number of seconds that the API server asked the client to wait, or None if not specified.
     retry_after: int | None
 
     def __init__(self, message: str, retry_after: int | None = None) -> None:

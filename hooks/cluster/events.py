@@ -46,41 +46,35 @@ class EventApi(Protocol):
 
 
 class EventCache:
-    """An in-memory record of Kubernetes Events by name, which avoids repeated API calls and double counting.
+    """Remembers Kubernetes Events by name, so that no Event is created twice or counted twice in metrics.
 
-    An Event needs no further API call once this process has created it or found that it exists. The
-    same applies if the API server rejected the Event.
-
-    After a temporary failure, the next ``pause`` attempts to create that Event are skipped. An
-    Event API that hangs therefore does not delay every sync.
-
-    Some Events also increase a Prometheus counter, such as the number of completed rotations. The
-    cache ensures that each Event is counted once, even if creating it takes several attempts.
+    ``pause`` is the number of attempts to skip after creating an Event has failed temporarily.
     """
 
     def __init__(self, pause: int = 0) -> None:
         self._pause = pause
+        # The Events that this process created, found to exist, or had rejected by the API server.
         self._done: LRUCache[str, str] = LRUCache(EVENT_CACHE_SIZE)
+        # Skipping attempts after a failure keeps an Event API that hangs from delaying every sync.
         self._remaining_skips: LRUCache[str, int] = LRUCache(EVENT_CACHE_SIZE)
+        # Some Events increase a Prometheus counter, such as the number of completed rotations.
+        # Each Event is counted once, even if creating the Event takes several attempts.
         self._counted: LRUCache[str, str] = LRUCache(EVENT_CACHE_SIZE)
 
     def is_done(self, name: str) -> bool:
-        """Return whether the named Event is known to exist already or to have been rejected.
-
-        Such an Event needs no further API call. The lookup marks the name as recently used, which
-        keeps the name in the cache.
-        """
+        """Return whether the named Event is known to exist, or was rejected by the API server."""
+        # The lookup marks the name as recently used, which keeps the name in the cache.
         return self._done.get(name) is not None
 
     def should_create(self, name: str) -> bool:
-        """Return whether the caller should try to create the Event with this name now.
+        """Return whether the caller should try to create the named Event now.
 
-        Return False if the Event is known to exist or was rejected by the API server. After a
-        temporary failure, also return False for a fixed number of calls with this name (the
-        constructor's ``pause``), which delays the retry.
+        Return False if the Event is known to exist, was rejected, or failed too recently to be
+        retried.
         """
         if self.is_done(name):
             return False
+        # After a temporary failure, the next `pause` calls with this name return False.
         skips = self._remaining_skips.get(name)
         if not skips:
             return True
@@ -92,11 +86,8 @@ class EventCache:
         self._done.put(name, name)
 
     def fail(self, name: str) -> None:
-        """Record a temporary failure to create the named Event, in order to delay the retry.
-
-        :meth:`should_create` then returns False for this name a fixed number of times (the
-        constructor's ``pause``).
-        """
+        """Record a temporary failure to create the named Event, so that the next attempts are skipped."""
+        # `should_create` now returns False for this name `pause` times.
         self._remaining_skips.put(name, self._pause)
 
     def count(self, name: str) -> bool:
@@ -105,12 +96,10 @@ class EventCache:
 
 
 class EventRecorder:
-    """Creates the Kubernetes Events of one sync, and records which of them are new.
+    """Creates the Kubernetes Events of one sync.
 
-    The attribute ``counted`` contains the names of the new Events. Callers use it to update the
-    Prometheus counters, such as the number of completed rotations. An Event that could not be
-    created also counts as new, so the counters stay correct when the Event API fails. Each process
-    counts an Event at most once.
+    The attribute ``counted`` collects the names of the new Events. Callers use these names to
+    update Prometheus counters, such as the number of completed rotations.
     """
 
     def __init__(self, api: EventApi, cache: EventCache) -> None:
@@ -119,27 +108,23 @@ class EventRecorder:
         self.counted: set[str] = set()
 
     def record(self, write: EmitEvent) -> None:
-        """Create the Kubernetes Event that ``write`` describes.
+        """Create the Kubernetes Event that ``write`` describes, unless the Event is a duplicate.
 
-        The Event is skipped if it is known to exist, was rejected, or is waiting for a retry. API
-        errors are ignored. Only OutOfTime is raised, which means that time ran out before
-        the request was sent.
+        API errors are ignored. Raise OutOfTime if the deadline has already passed.
         """
         self.create(event_body(write))
 
     def create(self, body: Json) -> None:
-        """Create a Kubernetes Event from its complete manifest, ``body``.
+        """Create a Kubernetes Event from the manifest ``body``, unless the Event is a duplicate.
 
-        The Event is skipped if it is known to exist, was rejected, or is waiting for a retry. API
-        errors are ignored. Only OutOfTime is raised, which means that time ran out before
-        the request was sent.
+        API errors are ignored. Raise OutOfTime if the deadline has already passed.
         """
         self._create(self._api, body)
 
     def record_best_effort(self, events: Iterable[EmitEvent]) -> None:
-        """Create the Events that report on a finished sync, spending at most one second on all of them.
+        """Try to create the given Kubernetes Events, spending at most one second in total.
 
-        This method never raises. Events that it has no time for are left for the next sync.
+        This method never raises. Any remaining Events are left for the next sync.
         """
         due = [event for event in events if self._cache.should_create(event.name)]
         if not due:
@@ -153,12 +138,9 @@ class EventRecorder:
             return
 
     def _create(self, api: EventApi, body: Json) -> bool:
-        """Try to create the Event ``body``, and return False only if the API call failed.
-
-        The Event is skipped if it is known to exist, was rejected, or is waiting for a retry. A
-        skipped Event returns True.
-        """
+        """Create the Event ``body`` if necessary. Return False if the API call failed, and True otherwise."""
         name = body["metadata"]["name"]
+        # Skip an Event that is known to exist, was rejected, or is waiting for a retry.
         if not self._cache.should_create(name):
             return True
         created: bool | None = None
@@ -171,17 +153,15 @@ class EventRecorder:
             self._cache.fail(name)
         except ClusterError:
             self._cache.remember(name)
+        # An Event that could not be created also counts as new, so the Prometheus counters stay
+        # correct when the Event API fails. Each process counts an Event at most once.
         if created is not False and self._cache.count(name):
             self.counted.add(name)
         return created is not None
 
 
 def event_body(write: EmitEvent) -> Json:
-    """Build the events.k8s.io/v1 Event object that ``write`` describes.
-
-    The Event is about a NodePool or a NodeClaim. These kinds are cluster-scoped, so the Event
-    belongs in the ``default`` namespace.
-    """
+    """Return the manifest of a Kubernetes Event (events.k8s.io/v1) about a NodePool or a NodeClaim."""
     regarding = {
         "apiVersion": "karpenter.sh/v1",
         "kind": write.kind,
@@ -191,6 +171,7 @@ def event_body(write: EmitEvent) -> Json:
     return {
         "apiVersion": "events.k8s.io/v1",
         "kind": "Event",
+        # NodePools and NodeClaims are cluster-scoped, so the Event belongs in `default`.
         "metadata": {"name": write.name, "namespace": names.EVENT_NAMESPACE},
         "reportingInstance": names.DECORATOR_CONTROLLER,
         "action": "Rotate",

@@ -16,11 +16,10 @@ def parse_api_object(
 ) -> Value:
     """Parse an object that was read from the API server. Raise MalformedObject if it is invalid.
 
-    ``what`` names the object in the error message, for example "NodePool api". ``parse`` raises
-    ShapeError for invalid data, but callers take that error to mean a bad hook request. Here the
-    data came from the cluster, so the error is converted to MalformedObject.
+    ``what`` names the object in the error message, for example "NodePool api".
     """
     try:
         return parse(live)
     except ShapeError as error:
+        # Callers take a ShapeError to mean a bad hook request, but this data came from the cluster.
         raise MalformedObject(f"{what} can't be read: {error}") from error

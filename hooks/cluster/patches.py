@@ -28,17 +28,17 @@ def build_patch(
     unschedulable: bool | None = None,
     restarted_at: str | None = None,
 ) -> list[Json]:
-    """Return the JSON Patch that sets the given annotations, labels and fields on ``observed``.
+    """Return the JSON Patch that sets the given annotations, labels and fields on the object ``observed``.
 
-    An annotation or label with the value None is removed if it is present. ``unschedulable`` sets
-    (True) or removes (False) a Node's ``spec.unschedulable``. ``restarted_at`` is set on a
-    Deployment's Pod template, as ``kubectl rollout restart`` does. Return an empty list if nothing
-    would change.
+    An annotation or label with the value None is removed. Return an empty list if nothing would
+    change.
     """
     changes = [
         *_metadata_ops(observed, "annotations", annotations),
         *_metadata_ops(observed, "labels", labels),
+        # True sets a Node's `spec.unschedulable`, and False removes the field.
         *(() if unschedulable is None else _cordon_ops(observed, cordoned=unschedulable)),
+        # The timestamp is set on a Deployment's Pod template, as `kubectl rollout restart` does.
         *(() if restarted_at is None else _restart_ops(observed, restarted_at)),
     ]
     return [_version_test(observed), *changes] if changes else []

@@ -52,11 +52,8 @@ The limit leaves the sync enough time for its writes.
 class ApiReader:
     """Reads the cluster objects that the rotation logic needs from the API server, and parses them.
 
-    This class implements :class:`hooks.rotation.model.reader.Reader`. Every method raises a
-    :class:`hooks.cluster.errors.ClusterError` if its API call fails.
-
-    ``namespace`` is the namespace of the placeholder Pods. A placeholder Pod reserves capacity for
-    the Pods of a node that is being rotated.
+    This class implements :class:`hooks.rotation.model.reader.Reader`. Every method raises
+    ClusterError if its API call fails. ``namespace`` is the namespace of the placeholder Pods.
     """
 
     api: Api
@@ -92,11 +89,7 @@ class ApiReader:
         )
 
     def placeholder(self, name: str) -> Pod | None:
-        """Read the named placeholder Pod from the API server. Return None if it does not exist.
-
-        A placeholder Pod reserves capacity for the Pods of a node that is being rotated. Such Pods
-        are in noderotation's namespace.
-        """
+        """Read the named placeholder Pod from noderotation's namespace. Return None if it does not exist."""
         return _parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
 
     def budgets(self) -> tuple[Budget, ...]:
@@ -131,10 +124,7 @@ class ApiReader:
     def volume(self, pod: Pod, volume: Volume) -> Volume:
         """Return a Pod's volume with the details from its PersistentVolume filled in.
 
-        Return ``volume`` unchanged if its PersistentVolumeClaim (PVC) is unbound. Do the same if
-        the PVC or the PersistentVolume is missing, or if RBAC forbids reading it. A successful
-        lookup is cached, because the PVC cannot be bound to another PersistentVolume while the Pod
-        exists.
+        Return ``volume`` unchanged if the PersistentVolume cannot be found.
         """
         key = (pod.key, pod.uid, volume.claim)
         cached = self.volumes.get(key)
@@ -143,9 +133,12 @@ class ApiReader:
         claim = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, volume.claim, pod.namespace)
         name = _parse_optional(parse_volume_name, f"PersistentVolumeClaim {volume.claim}", claim)
         obj = self._get_optional(resources.PERSISTENTVOLUMES, name) if name else None
+        # The PersistentVolumeClaim (PVC) is unbound, the PVC or the PersistentVolume is missing, or
+        # RBAC forbids reading one of them.
         if obj is None:
             return volume
         resolved = parse_api_object(partial(parse_volume, volume), f"PersistentVolume {name}", obj)
+        # Caching is safe: the PVC cannot be bound to another PersistentVolume while the Pod exists.
         self.volumes.put(key, resolved)
         return resolved
 
@@ -160,20 +153,21 @@ class ApiReader:
         )
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether the eviction webhook would have this Deployment's Pod replaced before evicting it.
+        """Return whether evicting a Pod of this Deployment would first trigger a rollout to replace the Pod.
 
-        That feature, the graceful drain, starts a rollout so that a new Pod runs first. Return
-        False if the graceful drain is not installed (its DecoratorController is not found). Also
-        return False if the Deployment has opted out, or if its settings prevent a new Pod from
-        starting first. If the Deployment is missing or RBAC forbids reading it, assume that it
-        allows the rollout.
+        noderotation's eviction webhook starts such rollouts, so that a new Pod runs before the old
+        Pod stops.
         """
+        # Without its DecoratorController, the graceful drain is not installed.
         if self._get_optional(resources.DECORATORCONTROLLERS, names.DRAIN_CONTROLLER) is None:
             return False
         obj = (
             self._get_optional(resources.DEPLOYMENTS, deployment, namespace) if deployment else None
         )
         parsed = _parse_optional(parse_deployment, f"Deployment {deployment}", obj)
+        # If the Deployment is missing or RBAC forbids reading it, assume that the rollout is
+        # allowed. There is no rollout if the Deployment's settings prevent a new Pod from starting
+        # first, or if the Deployment has opted out.
         return parsed is None or not (
             find_obstacle(parsed) or is_opted_out(parsed, self.enabled_annotation)
         )

@@ -2,15 +2,12 @@
 
 A placeholder Pod reserves capacity for the Pods of a node that is being rotated.
 
-There are two cleanups. :func:`sweep_stale` runs when the hook server starts, and removes what
-belongs to no active rotation. :func:`sweep_all` removes everything when noderotation is
-uninstalled. :mod:`hooks.rotation.cleanup.orphans` decides what is orphaned,
-:mod:`hooks.cluster.bulk` makes the changes, and the caller reports the result.
+:func:`sweep_stale` runs when the hook server starts, and cleans up after rotations that are no
+longer active. :func:`sweep_all` removes everything when noderotation is uninstalled. Neither
+function changes annotations or cordons that a user has set.
 
-Every patch tests the resourceVersion that it was computed from, and Pods are deleted by UID.
-Annotations and cordons that a user has set are never changed. Only :func:`sweep_all` cleans up
-Deployments and ReplicaSets, because the hook server has no permission to list them, and their
-annotations may still be in use at startup.
+:mod:`hooks.rotation.cleanup.orphans` decides what is orphaned, :mod:`hooks.cluster.bulk` makes the
+changes, and the caller reports the result.
 """
 
 from __future__ import annotations
@@ -73,10 +70,7 @@ in the Pod template also stays, because removing it would change the template an
 
 
 class ControllerStillInstalled(ClusterError):
-    """An error raised when the uninstall cleanup is started while noderotation is still installed.
-
-    As long as noderotation's DecoratorController exists, the controller would undo the cleanup.
-    """
+    """The uninstall cleanup cannot start, because noderotation's DecoratorController still exists."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,37 +82,36 @@ class SweepResult:
 
 
 def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepResult:
-    """Clean up, when the hook server starts, what rotations that are no longer active have left behind.
+    """Clean up after rotations that are no longer active. This runs when the hook server starts.
 
-    A rotation is active if a NodePool's ``active-rotation`` annotation names the old NodeClaim. For
-    any other rotation, this function deletes the placeholder Pod (which reserves capacity for the
-    old node's Pods). It removes noderotation's annotations, labels and cordon from the Nodes. It
-    marks the old NodeClaim as failed if that NodeClaim still appears to be in rotation. Leftover
-    annotations on a NodePool are removed by the next sync of that NodePool instead.
-
-    The NodePools are listed last, so that a rotation that starts during the listing is seen as
-    active. A patch that conflicts is not retried, because an object that has changed since the
-    listing is in use. This function does not raise: errors are returned as failures in the result.
-
-    This function also takes over active rotations from noderotation's predecessor, the Go program
-    node-rotation-controller. It deletes their placeholder Pods, and adds the ``surge-for`` label,
-    by which Metacontroller selects Nodes, to their Nodes.
+    Delete leftover placeholder Pods, remove noderotation's annotations, labels and cordons from
+    Nodes, and mark abandoned NodeClaims as failed. Errors are returned in the result instead of
+    being raised.
     """
+    # Every patch tests the resourceVersion that it was computed from. A patch that conflicts is not
+    # retried, because an object that has changed since the listing is in use.
     editor = BulkEditor(connection.within(connection.clock() + STARTUP_SWEEP_TIMEOUT), attempts=1)
     pods = editor.list_with_keys(POD, MARKER_KEYS, namespace) or []
     nodes = editor.list_with_keys(NODE, MARKER_KEYS) or []
     claims = editor.list_with_keys(NODECLAIM, (names.STATE,)) or []
+    # A rotation is active if a NodePool's `active-rotation` annotation names the old NodeClaim.
+    # List the NodePools last, so that a rotation that starts during the listing is seen as active.
+    # Leftover annotations on a NodePool are removed by the next sync of that NodePool, not here.
     annotated_pools = editor.list_with_keys(NODEPOOL, POOL_KEYS)
     pools = None if annotated_pools is None else _parse_pools(editor, annotated_pools)
     if annotated_pools is None or pools is None:
         # Without the NodePools' active-rotation annotations, nothing can be identified as stale.
         return _result(editor)
     for pod in pods:
+        # Active rotations of noderotation's predecessor, the Go program node-rotation-controller,
+        # are taken over. The predecessor's placeholder Pod is deleted, because noderotation needs
+        # the same Pod name for its own placeholder Pod.
         if _is_from_go_controller(pod) or is_stale(_placeholder_mark(pod), pools):
             _delete_placeholder(editor, pod)
     for node in nodes:
         editor.patch(NODE, node, lambda obj: _unprotect_or_label_patch(obj, pools))
     for claim in claims:
+        # Mark a NodeClaim as failed if it appears to be in rotation but its rotation is not active.
         editor.patch(NODECLAIM, claim, lambda obj: _fail_if_orphaned_patch(obj, pools, now))
     return _result(editor)
 
@@ -126,15 +119,11 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
 def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) -> SweepResult:
     """Remove all of noderotation's annotations, labels and placeholder Pods, in order to uninstall it.
 
-    The NodePools are cleaned first, each with a single patch, and then the other objects.
-    ``namespace`` is the namespace of the placeholder Pods, which reserve capacity during a
-    rotation. The graceful drain's annotations are removed from a Deployment even during a rollout.
-    Kubernetes continues that rollout.
-
-    Unless this is a dry run, raise ControllerStillInstalled if noderotation's DecoratorController
-    still exists, because the controller would undo the cleanup. Raise another ClusterError if the
-    DecoratorController cannot be looked up.
+    ``namespace`` is the namespace of the placeholder Pods. Except in a dry run, raise
+    ControllerStillInstalled if noderotation's DecoratorController still exists.
     """
+    # An installed controller would undo the cleanup. If the DecoratorController cannot be looked
+    # up, the ClusterError is passed on to the caller.
     if not dry_run and is_controller_installed(connection):
         raise ControllerStillInstalled(
             f"DecoratorController {names.DECORATOR_CONTROLLER} still exists and would undo the "
@@ -142,6 +131,7 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
             f"{names.DECORATOR_CONTROLLER})"
         )
     editor = BulkEditor(connection, MAX_PATCH_ATTEMPTS, dry_run=dry_run)
+    # Clean the NodePools first, each with a single patch.
     for pool in editor.list_with_keys(NODEPOOL, POOL_KEYS) or []:
         editor.patch(NODEPOOL, pool, lambda obj: build_patch(obj, annotations=_removals(POOL_KEYS)))
     for pod in editor.list_with_keys(POD, MARKER_KEYS, namespace) or []:
@@ -152,9 +142,12 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
         editor.patch(
             NODECLAIM, claim, lambda obj: build_patch(obj, annotations=_removals(CLAIM_KEYS))
         )
+    # Only the uninstall cleans up Deployments and ReplicaSets. The hook server has no permission to
+    # list them, and their annotations may still be in use when the hook server starts.
     # The Deployment controller copies a Deployment's annotations to its ReplicaSets and never
     # removes them there. `kubectl rollout undo` would copy them back to the Deployment.
     for kind in (DEPLOYMENT, REPLICASET):
+        # The annotations are removed even during a rollout. Kubernetes continues that rollout.
         for workload in editor.list_with_keys(kind, DRAIN_KEYS) or []:
             editor.patch(
                 kind, workload, lambda obj: build_patch(obj, annotations=_removals(DRAIN_KEYS))
@@ -177,6 +170,7 @@ def _result(editor: BulkEditor) -> SweepResult:
 
 def _delete_placeholder(editor: BulkEditor, pod: Json) -> None:
     if not pod["metadata"].get("deletionTimestamp"):
+        # The Pod is deleted by UID, so a newer Pod with the same name is not affected.
         editor.delete(POD, pod)
 
 
@@ -195,14 +189,10 @@ def _parse_pools(editor: BulkEditor, objects: Sequence[Json]) -> list[Pool] | No
 
 
 def _is_from_go_controller(pod: Json) -> bool:
-    """Return whether a placeholder Pod was created by noderotation's predecessor, which is written in Go.
-
-    A placeholder Pod reserves capacity for the Pods of a node that is being rotated. The
-    predecessor's Pods have a NodePool label and no owner, so Metacontroller does not manage them.
-    While such a Pod exists, noderotation cannot create its own placeholder Pod for the same
-    NodeClaim, because both Pods would have the same name.
-    """
+    """Return whether a placeholder Pod was created by noderotation's predecessor, which is written in Go."""
     meta = pod["metadata"]
+    # The predecessor's Pods have a NodePool label and no owner, so Metacontroller does not manage
+    # them.
     return names.NODEPOOL_LABEL in (meta.get("labels") or {}) and not meta.get("ownerReferences")
 
 
@@ -233,18 +223,18 @@ def _unprotect_patch(obj: Json, node: Node) -> list[Json]:
 
 
 def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
-    """Return the JSON Patch that cleans up a Node at startup, or an empty list if none is needed.
+    """Return the JSON Patch to apply to a Node at startup, or an empty list if none is needed.
 
-    If the Node belongs to no active rotation, the patch removes noderotation's annotations, labels
-    and cordon. Otherwise the patch adds the ``surge-for`` label, which identifies the NodeClaim
-    being replaced. Metacontroller selects Nodes by this label, and noderotation's predecessor (a Go
-    controller) does not set it.
+    If the Node belongs to an active rotation, the patch adds the label by which Metacontroller
+    finds the Node. Otherwise the patch removes noderotation's annotations, labels and cordon.
     """
     node = _parse_node(obj)
     if is_stale(marker_of(node), pools):
         return _unprotect_patch(obj, node)
     if node.surge_for is None:
         return []
+    # The `surge-for` label identifies the NodeClaim being replaced. noderotation's predecessor (a
+    # Go controller) does not set this label, so the label is added when a rotation is taken over.
     return build_patch(obj, labels={names.SURGE_FOR: label_value(node.surge_for)})
 
 

@@ -86,12 +86,10 @@ def _read_body(response: BaseHTTPResponse, deadline: float, clock: Callable[[], 
 
 
 def is_safe_to_retry(method: str, error: Exception) -> bool:
-    """Return whether it is safe to send a request again after it failed with ``error``.
-
-    Any request can be retried if no connection was established. A GET can also be retried if the
-    server closed an idle connection. A write cannot, because the server may already have applied
-    it.
-    """
+    """Return whether it is safe to send a request again after it failed with ``error``."""
+    # Any request can be retried if no connection was established.
     if isinstance(error, NewConnectionError | ConnectTimeoutError):
         return True
+    # A GET can also be retried if the server closed an idle connection. A write is not retried,
+    # because the server may already have applied the write.
     return method == "GET" and isinstance(error, ProtocolError)

@@ -1,7 +1,7 @@
 """The API calls that the hook server makes to rotate nodes.
 
-A rotation makes only the calls in this module, and the RBAC rules of the hook server mirror these
-calls. Objects are passed as plain JSON. :mod:`hooks.cluster.connection` sends the requests.
+This module lists every API call of a rotation, and the RBAC rules of the hook server match this
+list. Objects are passed as plain JSON. :mod:`hooks.cluster.connection` sends the requests.
 """
 
 from __future__ import annotations

@@ -140,13 +140,13 @@ def call_and_count(
 ) -> T:
     """Make an API call, count it in the metrics, and return its response.
 
-    The counter has a ``result`` label. The function passed as ``result`` computes that label's
-    value from the response. If ``call`` raises a ClusterError, :data:`RESULTS` gives the value for
-    that type of error, and the error is raised again.
+    ``result`` is a function that converts the response into the value of the counter's ``result``
+    label. A ClusterError is also counted, and is then raised again.
     """
     try:
         response = call()
     except errors.ClusterError as error:
+        # RESULTS gives the value of the `result` label for each type of error.
         kind = next(label for kind, label in RESULTS if isinstance(error, kind))
         metrics.count_api_call(verb, resource, kind)
         raise

@@ -62,9 +62,9 @@ class EvictionMetrics(Collector):
 
 
 class RolloutMetrics(Collector):
-    """A Prometheus collector for the outcome and duration of the graceful drain's Deployment rollouts.
+    """A Prometheus collector for the Deployment rollouts that replace Pods before their eviction.
 
-    The graceful drain starts such a rollout to replace a Pod before that Pod is evicted.
+    The collector exports the outcome and the duration of these rollouts.
     """
 
     def __init__(self) -> None:

@@ -1,4 +1,4 @@
-"""Logs the graceful drain's responses to eviction requests, and the start and end of its rollouts.
+"""Logs the eviction webhook's responses, and the Deployment rollouts that replace Pods before eviction.
 
 A client whose eviction is denied retries every few seconds and gets the same response. This module
 therefore remembers what it has logged, and does not repeat a line.
@@ -33,7 +33,7 @@ WARNING_OUTCOMES: Final = frozenset(
 
 
 class DrainLog:
-    """Writes the log lines of the graceful drain: eviction responses, rollouts and invalid annotations."""
+    """Logs eviction responses, the rollouts that evictions trigger, and invalid Deployment annotations."""
 
     def __init__(self) -> None:
         self._last: LRUCache[tuple[str, str], int] = LRUCache(LOG_CACHE_SIZE)
@@ -62,11 +62,8 @@ class DrainLog:
     def log_rollout_started(
         self, deployment: str, stage: Stage, since: str, request_id: str
     ) -> None:
-        """Log that the graceful drain started a rollout of a Deployment.
-
-        This method does not suppress repeated lines. None can occur, because the Deployment patch
-        that starts a rollout succeeds only once.
-        """
+        """Log that a rollout of a Deployment was started to replace a Pod before its eviction."""
+        # This line cannot repeat, because the patch that starts a rollout succeeds only once.
         structlog.get_logger().info(
             "rollout started",
             deployment=deployment,
@@ -83,9 +80,9 @@ class DrainLog:
         took: timedelta | None,
         request_id: str,
     ) -> None:
-        """Log the outcome of a Deployment rollout for the graceful drain, such as completed or timed out.
+        """Log the outcome of a Deployment rollout, such as completed or timed out.
 
-        The caller must ensure that this method is called only once for each rollout.
+        Call this method only once for each rollout.
         """
         log = structlog.get_logger()
         write_line = log.warning if outcome in WARNING_OUTCOMES else log.info
@@ -115,11 +112,10 @@ class DrainLog:
                 )
 
     def _has_changed(self, object_name: str, topic: str, value: Hashable) -> bool:
-        """Return whether ``value`` differs from the last one seen, so that repeated log lines can be skipped.
+        """Store ``value``, and return whether it differs from the previous value for this object and topic.
 
-        The method remembers one value for each pair of ``object_name`` (a Pod or a Deployment) and
-        ``topic`` (the kind of message). Only the hash of the value is stored, so long messages use
-        no extra memory.
+        ``object_name`` names a Pod or a Deployment, and ``topic`` is the kind of log message.
         """
+        # Only the hash is stored, so long messages use no extra memory.
         value_hash = hash(value)
         return self._last.put((object_name, topic), value_hash) != value_hash

@@ -37,11 +37,9 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
 
 
 def _unix_timestamp(stamp: ParsedTime) -> float:
-    """Return a time as a Unix timestamp, 0 if it is not set, or infinity if it could not be parsed.
-
-    A user can pause (freeze) a NodePool's rotations until a given time. If that time is invalid,
-    the pause never ends, which the gauge shows as infinity.
-    """
+    """Return a time as a Unix timestamp, 0 if it is not set, or infinity if it could not be parsed."""
     if isinstance(stamp, Malformed):
+        # A user can pause (freeze) a NodePool's rotations until a given time. If that time is
+        # invalid, the pause never ends, which the gauge shows as infinity.
         return inf
     return stamp.timestamp() if isinstance(stamp, datetime) else 0.0

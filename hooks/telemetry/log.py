@@ -64,19 +64,18 @@ class SyncLog:
         *,
         landed: bool = True,
     ) -> None:
-        """Write the log lines of one NodePool sync (``decision.reports``), skipping repeated lines.
+        """Write the log lines of one NodePool sync, skipping repeated lines.
 
         ``counted`` contains the names of the Kubernetes Events that are new in this sync.
         ``landed`` is true if all API writes of the sync succeeded.
-
-        A line that names an Event in its ``once`` field is written only if that Event is new. Any
-        other line is written only if ``landed`` is true. A line with ``on_change`` set is also
-        skipped if it has not changed since it was last written.
         """
         log = structlog.get_logger()
         for report in decision.reports:
+            # A line that names an Event in its `once` field is written only if that Event is new.
+            # Any other line is written only if all API writes succeeded.
             if report.once not in counted and (report.once is not None or not landed):
                 continue
+            # A line with `on_change` set is skipped if it is the same as when it was last written.
             if report.on_change and not self._has_changed(pool, decision, report):
                 continue
             line: dict[str, object] = {
