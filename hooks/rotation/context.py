@@ -116,7 +116,7 @@ class View:
         return is_frozen(self.pool, self.now)
 
     def stop(self, reason: Reason) -> Decision:
-        """Return a decision that changes nothing and asks for another sync soon."""
+        """Return a result that tells the sync to change nothing and to run again soon."""
         return stop(self.obs, reason)
 
     def node_named(self, name: str) -> Node | None:
@@ -246,7 +246,10 @@ class Rotation:
         return PatchClaim.of(self.pool, self.claim, changes)
 
     def claim_precondition(self) -> PatchClaim:
-        """Return an empty patch that stops the sync if the old NodeClaim's state has changed meanwhile."""
+        """Return a patch that only verifies that the old NodeClaim's ``state`` annotation is unchanged.
+
+        If the annotation has changed since this sync read the NodeClaim, the patch fails and the sync stops.
+        """
         # Steps send this patch before they end a rotation, because Metacontroller checks only the NodePool
         # for conflicts when it applies the hook response. Without the patch, a stale request could end the
         # rotation, and a second rotation could start while the first node drains.
@@ -275,7 +278,7 @@ class GovernedRotation(Rotation):
 
     @lazy
     def not_ready_reason(self) -> Reason | None:
-        """The reason why the old node's Pods cannot move to the successor node yet, or None if they can."""
+        """The reason why the old node's Pods cannot move to the new node yet, or None if they can."""
         # Both checks read from the API server.
         return self.not_up_reason or (
             self._pre_delete_objection.reason if self._pre_delete_objection else None
@@ -283,9 +286,9 @@ class GovernedRotation(Rotation):
 
     @property
     def objection(self) -> Objection | None:
-        """The problem that blocks deleting the old node although the new node is up.
+        """The reason to keep the old node even though the new node is running, or None if none is known.
 
-        An example is a Pod that does not fit on the new node. None means that no problem is known.
+        For example, a Pod of the old node might not fit on the new node.
         """
         # To save API calls, skip the check while the rotation could not delete the old node anyway.
         worth_checking = (
@@ -332,7 +335,7 @@ class GovernedRotation(Rotation):
         return tuple(other for other in reservations if other.workloads & self.pool.workloads)
 
     def deletion(self) -> DeleteRotatedClaim:
-        """Return the request to delete the old NodeClaim, to be sent later in this sync."""
+        """Return a description of the old NodeClaim's deletion, which the sync performs later."""
         situation = self.governed.situation
         # delete_guard uses these values to check the deletion just before it is sent.
         return DeleteRotatedClaim(
@@ -382,7 +385,7 @@ def manifest_to_keep(pod: Pod | None) -> Manifest | None:
 
 
 def stop(obs: Observation, reason: Reason) -> Decision:
-    """Return a decision that changes nothing and asks for another sync soon."""
+    """Return a result that tells the sync to change nothing and to run again soon."""
     # List an existing placeholder Pod, because Metacontroller deletes a Pod that the hook response omits.
     manifest = manifest_to_keep(placeholder_of(obs))
     return Decision(

@@ -297,11 +297,12 @@ TABLE: Final[tuple[Section[Any], ...]] = (
 
 
 def decide(obs: Observation, reader: Reader) -> Decision:
-    """Return what this sync should do for one of a NodePool's concurrent rotations.
+    """Return the changes that this sync should make to start or continue one rotation in a NodePool.
 
-    The function writes nothing itself. It may read from the API server through ``reader``, and read errors
-    propagate to the caller.
+    The caller applies the changes. This function may read from the API server through ``reader``, and read
+    errors propagate to the caller.
     """
+    # A NodePool can run several rotations concurrently. Each call handles one of them.
     view = View(obs, CachingReader(reader))
     decision = _choose_step(view)
     decision = replace(

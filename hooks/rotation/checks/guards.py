@@ -6,9 +6,9 @@ The checks are needed because Metacontroller's request can be stale, repeated or
 - :func:`claim_guard` runs before a NodeClaim is patched.
 - :func:`create_guard` runs before a placeholder Pod is created.
 
-To add a check before the delete, follow the steps in :mod:`hooks.rotation.checks.pre_delete`. Only checks of
-the rotation's recorded state, or of whether the new node is up, belong in this module. Add the check's reason
-to :data:`STEP_BACK_REASONS` if a failure should send the rotation back to waiting.
+This module checks the rotation's recorded state and whether the new node is running. Any other check before
+the deletion belongs in :mod:`hooks.rotation.checks.pre_delete`, which explains how to add one. If a failed
+check should make the rotation wait for the new node again, add its reason to :data:`STEP_BACK_REASONS`.
 """
 
 from __future__ import annotations

@@ -143,7 +143,10 @@ def _missing_in_lane(
 def _unready_pods(
     reader: Reader, workloads: frozenset[str], new_claims: list[Claim], ended: datetime
 ) -> list[Pod]:
-    """Return the Pods of ``workloads`` that are Running on one of the new nodes but are not Ready."""
+    """Return the Pods of ``workloads`` that are Running but not Ready on the Nodes of ``new_claims``.
+
+    ``ended`` is the time at which the previous rotation ended.
+    """
     # Read only the nodes that were created closest to the end of the rotation.
     nearest = sorted(new_claims, key=lambda claim: (abs(claim.created - ended), claim.name))[
         :_MAX_NODES_TO_READ

@@ -169,9 +169,10 @@ def is_successor_due(
 
 
 def read_claim_of_node(reader: Reader, host: Node, successor: str | None) -> Claim | None:
-    """Return the NodeClaim of the Node ``host`` from the API server, or None if none is found.
+    """Read the NodeClaim of the Node ``host`` from the API server, or return None if none is found.
 
-    ``successor`` is a NodeClaim name to try if the Node's owner reference leads to no NodeClaim.
+    The function first follows the Node's owner reference. If that finds no NodeClaim, the function checks
+    whether the NodeClaim named ``successor`` belongs to the Node.
     """
     owner = reader.claim(host.owner_claim) if host.owner_claim else None
     if owner is not None or successor is None:

@@ -1,11 +1,11 @@
 """The checks that decide whether a rotation may start, in one ordered list: :data:`START_CHECKS`.
 
 Each check returns a blocker (a :class:`StartBlocker`, the reason not to start), or None if the check passes.
-The list applies to new rotations, to retries and to the forecast command. The checks for a rotation that has
-already started are in :mod:`hooks.rotation.checks.pre_delete`.
+The checks run before a new rotation and before a retry. The command-line tool also uses them to predict
+rotations. The checks for a rotation that has already started are in :mod:`hooks.rotation.checks.pre_delete`.
 
-To add a check, write such a function and add it to the list. Wrap the function in the class for what it
-examines, such as :class:`PoolCheck` or :class:`NodeCheck`.
+To add a check, write a function and add an entry to the list. For example, add ``PoolCheck(my_check)`` if the
+function examines the NodePool, or ``NodeCheck(my_check)`` if the function examines a Node.
 """
 
 from __future__ import annotations
@@ -511,7 +511,11 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
 
 
 def _with_pending_successors(obs: Observation, reader: Reader) -> Observation:
-    """Return a copy of ``obs`` whose NodePool resource usage includes other rotations' future nodes."""
+    """Return a copy of ``obs`` with the nodes that other rotations wait for added to the NodePool's usage.
+
+    ``obs`` holds the objects of the sync request. Usage means the resources that count against
+    ``spec.limits``.
+    """
     pool = obs.pool
     claims = (
         reader.claim(claim.name) for claim in other_claims_awaiting_successor(obs) if pool.limits

@@ -52,9 +52,9 @@ def _blocker(obs: Observation, situation: Situation, claim: Claim) -> StartBlock
 
 
 def near_deadline_hosts(obs: Observation, situation: Situation, candidate: str) -> tuple[str, ...]:
-    """Return the hostnames of the other nodes that need rotating, which the placeholder Pod should avoid.
+    """Return the hostnames of all nodes that are due for rotation, except the NodeClaim ``candidate``.
 
-    ``candidate`` is the name of the NodeClaim being rotated.
+    The caller keeps the placeholder Pod off these nodes while ``candidate`` is being rotated.
     """
     # Pods that moved to one of these nodes would soon have to move again.
     due = (

@@ -162,9 +162,9 @@ class _Search:
         return Candidate(obs, situation, reader, self._reservations, claim, mode, workloads)
 
     def reserve(self, claim: Claim, examined: NodeCheckResult) -> None:
-        """Make less urgent NodeClaims wait behind ``claim`` if they run Pods of the same workloads.
+        """Give the waiting NodeClaim ``claim`` priority over less urgent NodeClaims that share its workloads.
 
-        Only the first call in a search has an effect.
+        In each search, only the first NodeClaim passed to this method gets priority.
         """
         # `claim` waits for another rotation, and without priority it could be overtaken forever. Only the
         # first waiting NodeClaim gets priority, because otherwise few rotations could run concurrently.

@@ -47,7 +47,7 @@ MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
 
 
 def delete(rotation: GovernedRotation) -> Decision:
-    """Delete the old NodeClaim and the placeholder Pod, because the successor node is ready."""
+    """Delete the old NodeClaim and the placeholder Pod, because the new node is ready."""
     # The decision omits the placeholder Pod, so the Pod is deleted now and not at the end of the drain.
     # Karpenter immediately provisions capacity for the Pods of a node that is being deleted, and does not
     # consider preemption. If the placeholder Pod stayed, Karpenter would launch an extra node.

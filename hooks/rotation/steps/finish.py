@@ -148,7 +148,10 @@ def governance_lost(rotation: Rotation) -> Decision:
 
 
 def _outcome_changed(view: View) -> Reason | None:
-    """Return a reason to stop the sync if its copy of the rotation's state is out of date, or else None."""
+    """Return a reason to stop the sync if the NodePool is gone or its rotation state has changed.
+
+    Return None if the sync request and the API server show the same rotation state.
+    """
     # Compare the request with the API server, so that a stale request cannot count a rotation as completed
     # or expired.
     current = view.reader.pool(view.pool.name)

@@ -35,7 +35,10 @@ from hooks.rotation.successor.scheduling_warnings import pending_pod_warning
 
 @dataclass(frozen=True, slots=True)
 class DesiredPlaceholder:
-    """The placeholder Pod that should exist, if any, with the reason, log lines and Events to report."""
+    """The result of deciding whether a rotation's placeholder Pod should exist.
+
+    The result contains the Pod's manifest, if any, and the reason, log lines and Events to report.
+    """
 
     placeholder: Manifest | None
     """The manifest of the Pod to create or keep, or None if there should be no placeholder Pod."""

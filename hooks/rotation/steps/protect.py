@@ -45,10 +45,10 @@ def unprotect(view: View) -> tuple[Write, ...]:
 def protect(
     rotation: Rotation, node: str, *, cordon: bool = False, avoid: str | None = None
 ) -> tuple[Write, ...]:
-    """Return the write that keeps Karpenter from disrupting a Node, or nothing if no change is needed.
+    """Return the Node update that keeps Karpenter from disrupting ``node``, or ``()`` if none is needed.
 
-    If ``cordon`` is true, the write also cordons the Node. ``avoid`` is the value of an optional label that
-    keeps placeholder Pods off the Node.
+    If ``cordon`` is true, the update also cordons the Node. If ``avoid`` is given, the update sets a label
+    with that value, which keeps placeholder Pods off the Node.
     """
     claim = rotation.claim.name
     related = rotation.view.node_named(node)

@@ -143,10 +143,10 @@ def _fail_attempt(
     text: str,
     cleanup: tuple[Write, ...] = (),
 ) -> Decision:
-    """Return the decision that ends the rotation and records the attempt as failed.
+    """Return the changes that end the rotation and record the attempt as failed.
 
-    The NodeClaim is marked ``failed`` and its retry count is increased. ``cleanup`` contains the writes
-    that delete unused new nodes.
+    The old NodeClaim is marked ``failed`` and its retry count is increased. ``cleanup`` contains the API
+    requests that delete unused new nodes.
     """
     claim = rotation.claim
     count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
@@ -175,7 +175,7 @@ def _fail_attempt(
 
 
 def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> Decision:
-    """Return the decision that ends the rotation attempt without counting it as a failure.
+    """Return the changes that end the rotation attempt without counting the attempt as a failure.
 
     A new node that was already provisioned is normally kept for the next attempt.
     """
@@ -207,7 +207,10 @@ def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> 
 
 
 def _blocking_reservation(rotation: GovernedRotation) -> WorkloadReservation | None:
-    """Return another rotation that blocks this one by moving Pods of the same workload, or None."""
+    """Return a record of another rotation that ``rotation`` must wait for, or None.
+
+    A rotation must wait while another rotation is moving Pods of the same workload.
+    """
     reservation, policies = None, rotation.view.obs.policies
     # Return None if the API server does not respond quickly, so that the rollback is not delayed.
     with suppress(ReadError):
@@ -246,9 +249,9 @@ def _failure_line(
 
 
 def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine] | None:
-    """Return the Event and log line for a failed attempt, or None if the failure needs no report.
+    """Return the Event and log line for a failed attempt that may not have been reported yet, or None.
 
-    A report is needed if an earlier sync might have crashed before it reported the failure.
+    A failure stays unreported if a sync marks the NodeClaim ``failed`` and then crashes.
     """
     claim, last = rotation.claim, rotation.pool.last_failure_at
     failed_at = claim.failed_at

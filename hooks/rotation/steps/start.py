@@ -127,7 +127,7 @@ def _select_within_limits(
 
 
 def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decision:
-    """Return the decision that starts a rotation by setting the NodePool's ``active-rotation`` annotation."""
+    """Return the changes that start a rotation, such as the NodePool's ``active-rotation`` annotation."""
     is_fallback = mode is Mode.FALLBACK
     # No NodeClaim or Node is changed yet, because every later step relies on the annotation being
     # persisted.
@@ -169,7 +169,10 @@ def give_way(rotation: GovernedRotation) -> Decision:
 
 
 def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bool:
-    """Return whether a conflicting rotation will cancel itself, so that this rotation can continue."""
+    """Return whether the rotation ``rival`` will cancel itself and let ``rotation`` continue.
+
+    The two rotations conflict because both would move Pods of the same workload.
+    """
     # The rival cancels itself if the name of its NodePool sorts later and it has not begun an attempt.
     later = rival.pool.name > rotation.pool.name
     claim = rotation.reader.claim(rival.pool.anchor) if later and rival.pool.anchor else None
@@ -223,10 +226,10 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
 
 
 def _awaited_annotation(view: View, selection: Selection) -> str | None:
-    """Return the annotation value that asks other NodePools to let a waiting node be rotated first.
+    """Return the value of the NodePool's ``awaited`` annotation, or None if no node needs priority.
 
-    A node waits while another NodePool is moving Pods of the same workload. Return None if no node needs
-    this priority.
+    A node has to wait while another NodePool is moving Pods of a workload that also runs on the node. The
+    annotation asks other NodePools to let the waiting node be rotated next.
     """
     if selection.awaited is None or view.governed is None:
         return None
@@ -256,7 +259,10 @@ def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
 
 
 def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
-    """Return the decision to start no rotation, which reports ``blocker`` and schedules the next sync."""
+    """Return the result of a sync that starts no rotation: a report of why, and when to sync again.
+
+    ``blocker`` is the reason why no rotation can start.
+    """
     resync_times: list[datetime | None] = [selection.next_change, blocker.until]
     missing, replaced = None, False
     if view.governed is not None:

@@ -48,7 +48,7 @@ from hooks.rotation.successor.node_fit import AvoidReason
 
 
 def await_successor(rotation: GovernedRotation) -> Decision:
-    """Protect and cordon the old node, create or keep the placeholder Pod, and wait for a successor node."""
+    """Protect and cordon the old node, create or keep the placeholder Pod, and wait for the new node."""
     claim, now, view = rotation.claim, rotation.now, rotation.view
     started_at = rotation.started_at or now
     rejection = reject_unsuitable_successor(rotation)
@@ -110,7 +110,7 @@ def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
 
 
 def decide_to_delete(rotation: GovernedRotation) -> Decision:
-    """Record on the NodePool that the old NodeClaim will be deleted, because the successor node is ready.
+    """Record on the NodePool that the old NodeClaim will be deleted, because the new node is ready.
 
     A later sync performs the deletion.
     """
@@ -153,7 +153,7 @@ def begin_again(rotation: GovernedRotation) -> Decision:
 
 
 def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reason) -> Decision:
-    """Return the decision that cancels the planned deletion of the old NodeClaim."""
+    """Return the changes that cancel the planned deletion of the old NodeClaim."""
     claim = rotation.claim
     current = rotation.reader.claim(claim.name)
     # Change nothing if the API server shows that the old NodeClaim is gone or is being deleted, or that its
