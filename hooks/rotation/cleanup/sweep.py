@@ -45,7 +45,8 @@ CLAIM_KEYS: Final = (
 class RotationMarker:
     """The annotation and label values that show which rotation a Node or a placeholder Pod belongs to.
 
-    A field is None if the Node or Pod does not have that value.
+    A placeholder Pod reserves capacity on the new node for the old node's Pods. A field is None if the Node
+    or Pod does not have that value.
     """
 
     # The full name of the NodeClaim being rotated, from the `surge-for` annotation.
@@ -64,10 +65,10 @@ def marker_of(node: Node) -> RotationMarker:
 
 
 def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
-    """Return whether the rotation that a Node or placeholder Pod belongs to has certainly ended.
+    """Return whether the rotation that annotated or labelled a Node or Pod has certainly ended.
 
-    ``mark`` identifies the rotation. Read ``pools`` after the Node or Pod, so that a rotation that has just
-    started is not missed.
+    ``mark`` contains those annotation and label values. The caller must read ``pools`` from the API server
+    after the Node or Pod, so that ``pools`` includes a rotation that has just started.
     """
     rotating = [pool.anchor for pool in pools if pool.anchor is not None]
     if mark.claim is not None:

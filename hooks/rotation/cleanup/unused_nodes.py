@@ -45,7 +45,10 @@ def unused_node_deletions(
 
 
 def is_new_node_ambiguous(obs: Observation, claim: Claim) -> bool:
-    """Return whether a starting node could belong to either the rotation of ``claim`` or a concurrent one."""
+    """Return whether it is unclear which rotation a node that is still starting up was provisioned for.
+
+    The node could be the replacement for ``claim``, or for another NodeClaim that is being rotated.
+    """
     # An unscheduled placeholder Pod makes Karpenter provision a node.
     unscheduled = any(not pod.node_name and not pod.deleting for pod in obs.placeholders)
     # `surge_claim` is None until the rotation of `claim` has recorded its successor node.
@@ -86,7 +89,10 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
 
 
 def _placeholder_exists(reader: Reader, write: DeleteUnusedClaim) -> bool:
-    """Return whether the rotation's placeholder Pod exists and is not terminating."""
+    """Return whether the Pod that reserves capacity on the rotation's new node exists.
+
+    A terminating Pod counts as gone.
+    """
     pod = reader.placeholder(placeholder.placeholder_name_for(write.claim))
     return pod is not None and not pod.deleting
 
@@ -150,7 +156,11 @@ def _is_opted_out_or_cordoned(reader: Reader, claim: Claim) -> bool:
 
 
 def _is_unusable(reader: Reader, write: DeleteUnusedClaim, pool: Pool, claim: Claim) -> bool:
-    """Return whether the new node ``claim`` was rejected by this rotation, or is stuck unable to run Pods."""
+    """Return whether the new NodeClaim ``claim`` is useless as a replacement for the old node.
+
+    A new node is useless if the failed rotation labelled the node as one to avoid, or if the node has
+    stayed uninitialized or unexpectedly tainted for too long.
+    """
     node = reader.node(claim.node_name)
     if node is None or _is_opted_out_or_cordoned(reader, claim):
         return False

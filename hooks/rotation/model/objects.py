@@ -166,7 +166,7 @@ class Node:
 
     @property
     def avoided(self) -> str | None:
-        """Why no rotation is allowed to use this Node as its new node, or None if that is allowed."""
+        """The reason why this Node is barred from being a replacement node, or None if it is not barred."""
         # The label keeps placeholder Pods off the Node.
         return self.labels.get(names.AVOID)
 
@@ -488,7 +488,7 @@ class StartBlocker:
 
     @property
     def counted_as(self) -> str:
-        """The reason why the rotation cannot start, as the log spells it, such as ``optedOut``."""
+        """The name under which the log counts this obstacle to starting a rotation, such as ``optedOut``."""
         return self.reason[0].lower() + self.reason[1:] if self.skip is None else self.skip.value
 
 

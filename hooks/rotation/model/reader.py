@@ -46,7 +46,10 @@ class Reader(Protocol):
         """Return the Pods of all namespaces that are bound to the named Node."""
 
     def placeholder(self, name: str) -> Pod | None:
-        """Return the named placeholder Pod from noderotation's namespace, or None if it does not exist."""
+        """Return the named placeholder Pod from noderotation's namespace, or None if it does not exist.
+
+        A placeholder Pod reserves capacity on the new node for the old node's Pods.
+        """
 
     def budgets(self) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of all namespaces."""
@@ -76,9 +79,9 @@ class Reader(Protocol):
         """
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether the eviction webhook starts a new Pod before a Pod of this Deployment is evicted.
+        """Return whether evicting a Pod of this Deployment would first trigger a rollout to replace the Pod.
 
-        Return False if noderotation's eviction webhook is not installed.
+        noderotation's eviction webhook starts such rollouts. Return False if the webhook is not installed.
         """
 
 

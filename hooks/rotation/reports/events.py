@@ -240,7 +240,7 @@ def attempt_event(pool: Pool, claim: Claim, reason: str, note: str, now: datetim
 def clamp_events(
     pool: Pool, claim: Claim, clamp: ClampResult, now: datetime
 ) -> tuple[EmitEvent, ...]:
-    """Return an Event if the placeholder Pod would request more resources than the new node offers.
+    """Return an Event if the capacity to reserve for the old node's Pods exceeds what a new node offers.
 
     Otherwise return an empty tuple.
     """

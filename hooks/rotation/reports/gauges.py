@@ -23,7 +23,7 @@ from hooks.rotation.state.lanes import active_lanes_of
 
 
 def claims_with_short_lead(view: View) -> list[Claim]:
-    """Return the NodeClaims that expire too early to get enough maintenance windows for their rotation.
+    """Return the NodeClaims whose lifetime covers fewer maintenance windows than the policy requires.
 
     The list is empty if no valid RotationPolicy applies to the NodePool.
     """

@@ -27,7 +27,11 @@ MAX_SHORT_LEAD_EVENTS: Final = 100
 def pool_warning_events(
     view: View, decision: Decision, short_lead_claims: list[Claim]
 ) -> tuple[EmitEvent, ...]:
-    """Return the Warning Events about the NodePool's settings and about NodeClaims that expire too early."""
+    """Return the Warning Events about the NodePool's settings and about its short-lived NodeClaims.
+
+    ``short_lead_claims`` are the NodeClaims that expire before they get the number of maintenance windows
+    that the policy requires.
+    """
     if view.governance.kind is GovernanceKind.CONFLICT:
         return (_policy_conflict_event(view),)
     governed = view.governed

@@ -148,7 +148,10 @@ def _reason_and_message(standing: SelectedPools, now: datetime) -> tuple[ReadyRe
 
 
 def _fatal_problems(policy: Policy, standing: SelectedPools, now: datetime) -> Iterator[str]:
-    """Yield a message for each configuration problem that prevents all rotations of a policy or NodePool."""
+    """Yield a message for each configuration problem that prevents rotations from starting.
+
+    A problem can be in the RotationPolicy itself, or in one of the policy's NodePools.
+    """
     fatal_in_policy = [
         finding for finding in policy_findings(policy, now) if finding.severity == "fatal"
     ]

@@ -88,7 +88,10 @@ def report_surge_wait(
 
 
 def _is_still_unscheduled(rotation: GovernedRotation, pod: Pod) -> bool:
-    """Read the placeholder Pod from the API server again, and return whether the Pod is still unscheduled."""
+    """Read ``pod`` from the API server again, and return whether the Pod is still unscheduled.
+
+    ``pod`` is the placeholder Pod, which reserves capacity on the new node for the old node's Pods.
+    """
     # `pod` comes from Metacontroller's request, which may be stale. A fresh read avoids a warning about a
     # rotation that has gone well. If the read fails, `pod` is used.
     current_pod: Pod | None = pod

@@ -95,9 +95,9 @@ def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime
 
 
 def with_lane_keys(lane: Pool, changes: Mapping[str, str | None]) -> Changes:
-    """Return ``changes`` with annotation keys that are specific to one of a NodePool's concurrent rotations.
+    """Return ``changes`` with each annotation key renamed to the key that the rotation ``lane`` uses.
 
-    Separate keys keep the rotations from overwriting each other's annotations.
+    Concurrent rotations of a NodePool use separate keys, so that they keep each other's annotations intact.
     """
     # Lane 1 uses the plain keys. Any other lane N uses the prefix `lane-N.noderotation.io/`.
     return {names.lane_key(lane.lane, key): value for key, value in changes.items()}

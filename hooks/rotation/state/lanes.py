@@ -39,9 +39,9 @@ _EMPTY_LANE: Final = {field_name: getattr(Pool(""), field_name) for field_name i
 
 
 def lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Return the NodePool's rotations, both running and finished, as recorded in its annotations.
+    """Return one ``Pool`` object for each running or finished rotation in the NodePool's annotations.
 
-    A NodePool that has never been rotated gets one empty entry.
+    A NodePool that has never been rotated yields a single object with no rotation state.
     """
     # The result is in lane order. Lane 1 is always included, and other lanes only if they have stored
     # state.
@@ -51,12 +51,15 @@ def lanes_of(pool: Pool) -> tuple[Pool, ...]:
 
 
 def active_lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Return the rotations that are in progress in the NodePool."""
+    """Return one ``Pool`` object for each rotation that is in progress in the NodePool."""
     return tuple(lane for lane in lanes_of(pool) if lane.anchor is not None)
 
 
 def in_lane(pool: Pool, number: int) -> Pool:
-    """Return the NodePool with the progress of the concurrent rotation that has the given number."""
+    """Return ``pool`` with its rotation fields set to those of the rotation numbered ``number``.
+
+    A NodePool can run several rotations at once, but these fields describe one rotation at a time.
+    """
     if number == pool.lane:
         return pool
     lanes = {lane.lane: lane for lane in lanes_of(pool)}
@@ -66,9 +69,9 @@ def in_lane(pool: Pool, number: int) -> Pool:
 
 
 def lane_of(pool: Pool | None, claim: str) -> Pool | None:
-    """Return the NodePool with the progress of the rotation that is replacing the named NodeClaim.
+    """Return ``pool`` with its rotation fields set to those of the rotation of NodeClaim ``claim``.
 
-    Return ``pool`` unchanged if there is no such rotation.
+    Return ``pool`` unchanged if the NodePool is not rotating that NodeClaim.
     """
     if pool is None:
         return None
@@ -94,9 +97,10 @@ def other_claims_awaiting_successor(obs: Observation) -> list[Claim]:
 
 
 def lanes_to_sync(obs: Observation) -> list[Observation]:
-    """Return the inputs for each rotation that this NodePool sync must process, in processing order.
+    """Return a copy of the sync's inputs for each rotation that the sync must process, in order.
 
-    If the policy allows one more concurrent rotation, the last entry is for starting that rotation.
+    Rotations in progress come first. If the policy allows another concurrent rotation, one more copy
+    follows, which the sync can use to start that rotation.
     """
     pool = obs.pool
     policy = resolve_governance(obs.policies, pool.labels).policy
@@ -117,7 +121,10 @@ def lanes_to_sync(obs: Observation) -> list[Observation]:
 
 
 def _is_ready_to_delete(obs: Observation, lane: Pool) -> bool:
-    """Return whether the rotation has decided to delete its old node and still has its placeholder Pod."""
+    """Return whether the old node's deletion is decided and the rotation's placeholder Pod still exists.
+
+    A placeholder Pod reserves capacity on the new node for the old node's Pods.
+    """
     name = placeholder_name_for(lane.anchor or "")
     return lane.delete_decided and any(p.name == name and not p.deleting for p in obs.placeholders)
 
@@ -125,7 +132,8 @@ def _is_ready_to_delete(obs: Observation, lane: Pool) -> bool:
 def must_end_sync(turn: Observation, decision: Decision) -> bool:
     """Return whether the sync must respond to Metacontroller now, leaving other rotations to the next sync.
 
-    The result is true if ``decision`` deletes the old node while the placeholder Pod still exists.
+    The sync must respond when it deletes an old node while a placeholder Pod still reserves capacity on the
+    new node. The response removes that Pod, which frees the capacity for the evicted Pods.
     """
     # Metacontroller deletes the placeholder Pod only after it receives the hook response, so the response
     # must not be delayed. Otherwise the evicted Pods would find no capacity on the new node. They would
@@ -136,9 +144,9 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
 
 
 def idle_lane_sort_key(since: object) -> float:
-    """Return a key that sorts the end times of rotations, oldest first.
+    """Return a sort key for ``since``, the time at which a rotation ended.
 
-    None sorts before all times, and an invalid time sorts last.
+    The order is None (no rotation has ended), then valid times from oldest to newest, then invalid values.
     """
     if isinstance(since, datetime):
         return since.timestamp()

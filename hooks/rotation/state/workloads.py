@@ -31,7 +31,10 @@ _REVISION_LABELS: Final = ("pod-template-hash", "rollouts-pod-template-hash")
 
 @dataclass(frozen=True, slots=True)
 class WorkloadReservation:
-    """The workloads whose Pods one rotation is moving, and that other rotations must not disrupt."""
+    """The workloads that one rotation is disrupting, which other rotations must leave alone for now.
+
+    A workload is a Pod's controller, such as a Deployment, or a PodDisruptionBudget.
+    """
 
     pool: Pool
     workloads: frozenset[str]
@@ -40,7 +43,10 @@ class WorkloadReservation:
     until: datetime | None = None
 
     def blocks_deletion_by(self, other: Pool) -> bool:
-        """Return whether another rotation must wait for this rotation before deleting its old node."""
+        """Return whether the rotation ``other`` must wait before deleting its old node.
+
+        ``other`` shares a workload with the rotation in ``self.pool``, so the two must evict Pods in turn.
+        """
         # The caller has already checked that the two rotations move Pods of the same workload. If neither
         # rotation has decided to delete its node, the first by NodePool name and lane number has priority.
         has_priority = (self.pool.name, self.pool.lane) < (other.name, other.lane)
@@ -102,9 +108,9 @@ def other_pools(reader: Reader, own: Pool) -> list[Pool]:
 def reservations_of_others(
     reader: Reader, own: Pool, policies: tuple[Policy | InvalidPolicy, ...], now: datetime
 ) -> tuple[WorkloadReservation, ...]:
-    """Return the workloads that other rotations, in any NodePool, are moving or have just moved.
+    """Return the workloads that each rotation other than ``own`` is disrupting or has just disrupted.
 
-    The result has one entry per rotation.
+    The result covers the rotations of all NodePools.
     """
     # The other NodePools are read from the API server.
     lanes = (lane for pool in other_pools(reader, own) for lane in lanes_of(pool))
@@ -117,7 +123,7 @@ def reservations_of(
     policies: tuple[Policy | InvalidPolicy, ...],
     now: datetime,
 ) -> tuple[WorkloadReservation, ...]:
-    """Return the workloads that the given rotations are moving or have just moved, one entry per rotation."""
+    """Return, for each rotation in ``lanes``, the workloads that it is disrupting or has just disrupted."""
     reservations = []
     for pool in lanes:
         if pool.anchor is not None:
@@ -158,7 +164,10 @@ def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime
 def find_overlapping_reservation(
     reservations: Iterable[WorkloadReservation], workloads: frozenset[str]
 ) -> WorkloadReservation | None:
-    """Return the first entry that includes any of ``workloads``, or None if no entry does."""
+    """Return the first item of ``reservations`` that shares a workload with ``workloads``, or None.
+
+    Each item lists the workloads that one rotation is disrupting or has just disrupted.
+    """
     return next(
         (reservation for reservation in reservations if reservation.workloads & workloads), None
     )
