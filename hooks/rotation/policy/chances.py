@@ -53,7 +53,10 @@ class Chances:
         return max(0, self.count_usable_by(until) - self.count_ended_by(after))
 
     def count_usable_by(self, until: datetime) -> int:
-        """Return the number of maintenance windows that opened at least a minute before ``until``."""
+        """Return how many maintenance windows become usable for starting a rotation before ``until``.
+
+        A window becomes usable once it has allowed rotations for one minute.
+        """
         # The number also identifies the last of those windows. Callers use the number to group the
         # NodeClaims that have the same last window in which to start rotating.
         return bisect_right(self.usable_from, until)
@@ -63,9 +66,9 @@ class Chances:
         return bisect_right(self.ends, at)
 
     def at_most_left_from(self, until: datetime, wanted: int) -> datetime | None:
-        """Return the time from which only ``wanted`` maintenance windows are left before ``until``.
+        """Return when the number of maintenance windows left before ``until`` drops to ``wanted``.
 
-        Return None if there are never more than ``wanted`` windows left.
+        Return None if the number is ``wanted`` or lower from the start.
         """
         # Find the window just before the last `wanted` windows. The result is that window's end.
         index = self.count_usable_by(until) - wanted - 1
@@ -86,7 +89,7 @@ def chances_between(
 def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
     """Return a timeline of the maintenance windows in which a rotation can start from ``after`` to ``until``.
 
-    Do not use the result if the policy's windows are open all the time.
+    The timeline is meaningful only for a policy whose maintenance windows close at some point.
     """
     # The timeline covers more than was asked for: from the midnight before `after` to at least `until`.
     day = _midnight(after)
@@ -98,9 +101,9 @@ def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
 def last_chances_begin_at(
     policy: Policy, after: datetime, until: datetime, max_duration: timedelta
 ) -> datetime | None:
-    """Return the time from which only ``minRotationChances`` maintenance windows are left before ``until``.
+    """Return when the number of maintenance windows left before ``until`` drops to ``minRotationChances``.
 
-    Return None unless that time is later than ``after``.
+    Return None if the number is already that low at the time ``after``.
     """
     # If the windows never close, divide the time outside exclusions into slots, and count each slot as
     # one window. A slot lasts `max_duration`, the longest that a rotation can take.
@@ -139,7 +142,7 @@ def _open_time_runs_short_at(
 ) -> datetime | None:
     """Return the moment at which the time left for rotations before ``until`` drops below ``wanted``.
 
-    Return None if less than ``wanted`` is already left at ``after``.
+    The search starts at ``after``. Return None if the time left is below ``wanted`` from the start.
     """
     # Time inside an exclusion is not available for rotations, so that time does not count.
     for part in reversed(
@@ -177,7 +180,10 @@ def _cached_chances(
 
 
 def _usable_from(parts: tuple[Occurrence, ...]) -> datetime | None:
-    """Return the time at which the periods in ``parts`` add up to one minute, or None if they never do."""
+    """Return the time at which a maintenance window has allowed rotations for one minute in total.
+
+    ``parts`` are the periods in which the window allows rotations. Return None if they total under a minute.
+    """
     # `parts` are the periods of one maintenance window that no exclusion blocks. The window is usable
     # once the parts have lasted for MIN_OPEN_TIME in total.
     missing = MIN_OPEN_TIME

@@ -89,7 +89,7 @@ def _existing_lifespans(
 def _future_lifespans(
     policy: Policy, pool: Pool, upcoming: tuple[Occurrence, ...], now: datetime
 ) -> Iterator[_Lifespan]:
-    """Yield the period from creation to expiry of sample nodes that the NodePool could create in the future.
+    """Yield the period from creation to expiry of hypothetical nodes, to check nodes that do not exist yet.
 
     Yield nothing if the NodePool's nodes never expire.
     """

@@ -207,7 +207,11 @@ def low_age_threshold_warning(
 
 
 def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | None:
-    """Return a warning if the NodeClaim expires too early to get enough maintenance windows, or else None."""
+    """Return a warning if the NodeClaim's ``expireAfter`` is too short for the policy, or else None.
+
+    The NodeClaim must live long enough to get ``minRotationChances`` maintenance windows, and to get one
+    window after reaching ``ageThreshold``.
+    """
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or not has_short_lead(policy, schedule, claim):
         return None
@@ -232,7 +236,11 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
 
 
 def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
-    """Return whether the NodeClaim expires too early to get enough maintenance windows for its rotation."""
+    """Return whether the NodeClaim's ``expireAfter`` is too short for the policy.
+
+    The NodeClaim must live long enough to get ``minRotationChances`` maintenance windows, and to get one
+    window after reaching ``ageThreshold``.
+    """
     # This check is cheaper than short_lead(), which also builds a message.
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or claim.deleting or schedule.period <= ZERO:
@@ -244,14 +252,14 @@ def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
 
 
 def _required_lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta:
-    """Return how long before the NodeClaim expires the attempts to rotate it must begin."""
+    """Return the time needed between the first attempt to rotate the NodeClaim and the NodeClaim's expiry."""
     # Allow time for minRotationChances maintenance windows to open, and for the longest possible
     # rotation.
     return schedule.window_lead + max_rotation_time(policy, claim.termination_grace_period)
 
 
 def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
-    """Return how long the NodeClaim must live to get one maintenance window after reaching ``ageThreshold``.
+    """Return the shortest ``expireAfter`` that leaves one maintenance window after the ``ageThreshold`` age.
 
     Return None if the policy's ``ageThreshold`` is ``auto``.
     """

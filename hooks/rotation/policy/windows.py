@@ -101,7 +101,10 @@ def occurrences(windows: Windows, after: datetime, until: datetime) -> tuple[Occ
 
 
 def split_long_occurrences(timeline: Iterable[Occurrence]) -> Iterator[Occurrence]:
-    """Yield the periods in ``timeline``, splitting each one longer than eight days into one-day periods."""
+    """Yield the open periods of the maintenance windows, splitting very long periods into single days.
+
+    A period longer than eight days is split, so that each of its days counts as a separate window.
+    """
     # Maintenance windows in different time zones can join up for months when daylight saving time closes
     # the daily gap between the windows. Without the split, those months would count as a single opening,
     # as if nodes had to wait half a year for the next opening.
@@ -174,7 +177,8 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
 def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ...]:
     """Return the periods in which a maintenance window is open, sorted and with overlaps merged.
 
-    The result covers ``horizons`` times 54 weeks, starting at the date ordinal ``day``.
+    ``day`` is the first day to cover, as from ``date.toordinal()``. ``horizons`` is the number of 54-week
+    spans to cover.
     """
     # Add extra days at each end, so that a window that is open at either end is seen in full.
     first = max(day - _MARGIN_DAYS, _FIRST_DAY)

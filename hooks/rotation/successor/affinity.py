@@ -187,9 +187,10 @@ def choose_node_affinity(
 
 
 def _reservation_keys(policy: Policy, node: Node) -> list[str]:
-    """Return the label keys not to require of the new node if the old node uses reserved cloud capacity.
+    """Return the labels in which the new node may differ from an old node in a capacity reservation.
 
-    These are the RotationPolicy's required labels for the capacity type and for capacity reservations.
+    These are the capacity type and capacity reservation labels that the RotationPolicy normally requires
+    both nodes to share. The list is empty for any other old node.
     """
     if node.labels.get(names.CAPACITY_TYPE_LABEL) != "reserved":
         return []
@@ -206,7 +207,11 @@ def count_capacity_failures(claim: Claim) -> int:
 
 
 def _keys_to_relax(pool: Pool, keys: list[str], claim: Claim) -> list[str]:
-    """Return the label ``keys`` to stop requiring, because earlier rotation attempts got no new node."""
+    """Return the labels in which the new node may differ from the old one, after failures to get a node.
+
+    ``keys`` names the labels that the placeholder Pod would normally require to match the old node. The
+    result is a subset of ``keys``.
+    """
     failures = count_capacity_failures(claim)
     if failures < 1:
         return []

@@ -83,7 +83,7 @@ def first_fit_failure(
 ) -> FitFailure | None:
     """Return the first Pod that would not fit on the new node ``host``, with the reason, or None if all fit.
 
-    ``shortfall`` is the amount of each resource that the new node is allowed to lack.
+    The Pods' total requests may exceed the node's free resources by the amounts in ``shortfall``.
     """
     host_pods = [
         pod for pod in host.pods if pod.phase not in FINISHED_PHASES and pod.surge_for is None

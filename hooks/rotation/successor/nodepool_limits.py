@@ -43,7 +43,7 @@ def instance_capacity(claim: Claim) -> Resources:
 
 
 def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
-    """Return an instance's ``capacity``, with its CPUs raised to the minimum that the NodePool requires."""
+    """Return an instance's ``capacity``, raising a CPU count below the NodePool's minimum to that minimum."""
     min_cpus, _ = cpu_count_range(pool)
     below_minimum = min_cpus is not None and min_cpus > ceil(capacity.get("cpu", min_cpus))
     return {**capacity, "cpu": Fraction(min_cpus or 0)} if below_minimum else capacity
@@ -95,7 +95,10 @@ def limits_blocking_successor(
 def _other_instance_sizes(
     obs: Observation, reader: Reader, old: Claim
 ) -> Iterator[tuple[Resources, Resources]]:
-    """Yield (capacity, allocatable) for other instance sizes that could replace the NodeClaim ``old``."""
+    """Yield the capacity and the allocatable resources of other instance sizes that the NodePool could use.
+
+    The sizes are alternatives to the size of ``old``, the NodeClaim to replace.
+    """
     capacity, allocatable = instance_capacity(old), old.allocatable or {}
     cpu_requirements = (
         r for r in obs.pool.requirements if r.key.endswith("-cpu") and r.operator == "In"

@@ -211,9 +211,9 @@ def build_placeholder(
 
 
 def _not_used_by_other_rotation(claim: Claim) -> tuple[Requirement, ...]:
-    """Return node requirements that keep the placeholder Pod off the new nodes of other rotations.
+    """Return node requirements that keep the placeholder Pod off nodes reserved to replace other NodeClaims.
 
-    The requirements are alternatives: a node has to meet only one.
+    A node is acceptable if it meets any one of the requirements.
     """
     # The `surge-for` label of a reserved Node names the old NodeClaim that the Node replaces.
     own = Requirement(names.SURGE_FOR, "In", (label_value(claim.name),))
@@ -224,7 +224,8 @@ def _not_used_by_other_rotation(claim: Claim) -> tuple[Requirement, ...]:
 def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozenset[str]) -> bool:
     """Return whether the placeholder Pod should get a new node instead of spare capacity on an existing node.
 
-    ``avoided`` contains the reasons why this rotation attempt has rejected nodes so far.
+    ``avoided`` lists why this rotation attempt has rejected possible replacement nodes so far, for example
+    because a node was too small.
     """
     # Force a new node only if this attempt has already rejected a node other than the old one, and a
     # node as large as the old one is likely to be available.
@@ -260,9 +261,9 @@ def _is_limited_by_pod_count(claim: Claim, sizing: PlaceholderSize) -> bool:
 
 
 def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Iterator[PodTerm]:
-    """Yield anti-affinity terms that keep the placeholder Pod off nodes that ``moving_pods`` could not use.
+    """Yield anti-affinity terms that steer the placeholder Pod to a node where ``moving_pods`` can run.
 
-    ``pods`` are all Pods on the old node.
+    ``pods`` are all Pods on the old node, and ``moving_pods`` are those that need a place on the new node.
     """
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
     # The placeholder Pod must follow the moving Pods' anti-affinity and topology spread rules on the

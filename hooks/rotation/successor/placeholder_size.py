@@ -81,7 +81,7 @@ def compute_placeholder_size(
 
 
 def unlisted_extended_resources(claim: Claim, requests: Resources) -> list[str]:
-    """Return the extended resources and huge pages in ``requests`` that the NodeClaim's allocatable lacks."""
+    """Return the requested extended resources and huge pages missing from the NodeClaim's allocatable."""
     allocatable = claim.allocatable
     # Karpenter does not know that the instance type has these resources. A NodeClaim that reports no
     # allocatable at all gives an empty result.
@@ -137,7 +137,7 @@ class ClampOutcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class ClampedResource:
-    """A record of one resource, such as CPU, that a new node would have too little of for the old Pods."""
+    """A resource, such as CPU, for which the old node's Pods request more than a new node would offer."""
 
     resource: str
     # The sum of the requests of the old node's Pods.
@@ -155,9 +155,9 @@ class ClampedResource:
 
     @property
     def exceeds_band(self) -> bool:
-        """Whether the placeholder Pod's request for this resource had to be cut by more than expected.
+        """Whether the placeholder Pod's request was cut by more than Karpenter underestimated the old node.
 
-        A small cut is expected, because Karpenter can underestimate the size of a node.
+        A cut up to that amount is expected, because real nodes can be larger than Karpenter's estimate.
         """
         # An unknown underestimate explains nothing.
         return self.band is None or self.shortfall > self.band
@@ -181,10 +181,10 @@ def clamp_requests(
     planned: Resources | None,
     actual: Resources | None,
 ) -> tuple[Resources, ClampResult]:
-    """Cap the ``wanted`` requests at what a new node of the old instance type has left after its DaemonSets.
+    """Cap the ``wanted`` requests so that they fit next to the DaemonSets on a node of the old instance type.
 
-    Return the capped requests and a record of what was reduced. ``planned`` is the old NodeClaim's
-    allocatable, and ``actual`` is the old Node's.
+    Return the capped requests and a record of what was reduced. ``planned`` is the allocatable capacity that
+    Karpenter estimated in the old NodeClaim, and ``actual`` is the allocatable capacity of the old Node.
     """
     # `daemons` is what the DaemonSets request. A resource missing from `planned` is not capped.
     cuts = tuple(

@@ -114,9 +114,10 @@ def combine_pod_constraints(
 ) -> LabelRequirements | str:
     """Return the label requirements that one new node of the NodePool must meet to run all of ``pods``.
 
-    If no such node is possible, return a message that says why. ``surging`` means that the new node is
-    provisioned before the drain. ``turn`` is the number of earlier attempts that got no node.
+    If no such node is possible, return a message that says why.
     """
+    # `surging` is true if the new node is provisioned before the old node is drained. `turn` is the
+    # number of earlier rotation attempts that got no new node.
     for pod in pods:
         if pod.unreadable:
             return f"Pod {pod.key} can't be read: {pod.unreadable}"
@@ -160,9 +161,9 @@ def combine_pod_constraints(
 
 
 def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Term:
-    """Rewrite a node selector term to require the old instance type instead of labels added after startup.
+    """Return the node selector term with agent-added labels replaced by the old node's instance type.
 
-    An agent such as Node Feature Discovery adds those labels to a running node.
+    An agent-added label is one that software such as Node Feature Discovery sets on a running node.
     """
     rest = tuple(
         requirement
@@ -198,7 +199,8 @@ def _add_term(
 ) -> LabelRequirements | None:
     """Return the label requirements in ``combined`` with one more node selector ``term`` added.
 
-    Return None if no new node can meet the resulting requirements.
+    Return None if no new node can meet the resulting requirements. If ``implied`` is true, labels unknown to
+    Karpenter are skipped instead of making the term impossible to meet.
     """
     result = dict(combined)
     # Labels that Karpenter cannot provision a node for, such as most `karpenter.sh` labels, are left
@@ -255,7 +257,7 @@ def _is_node_name_requirement(requirement: Requirement, old: Node) -> bool:
 def _is_known_to_karpenter(key: str, pool_requirements: Term) -> bool:
     """Return whether Karpenter knows in advance that a new node will have this label.
 
-    Karpenter provisions no node for a Pod that requires any other label.
+    If a Pod requires a label that Karpenter does not know, Karpenter provisions no node for the Pod.
     """
     set_by_provider = is_provider_label(key) and key not in _NODE_GROUP_LABELS
     return (

@@ -146,8 +146,8 @@ def reschedulable_pods(pods: Iterable[Pod]) -> tuple[Pod, ...]:
 def daemon_overhead(pods: Iterable[Pod], expected: Iterable[Pod] = ()) -> Resources:
     """Return the total requests of the DaemonSet Pods that a new node will run.
 
-    ``pods`` are the old node's Pods. ``expected`` are the Pods that the current DaemonSets would create
-    on the new node.
+    Each DaemonSet counts once, whether it has a Pod on the old node (in ``pods``), would create a Pod on the
+    new node (in ``expected``), or both.
     """
     return sum_resources(daemon_requests(pods, expected))
 
@@ -155,8 +155,8 @@ def daemon_overhead(pods: Iterable[Pod], expected: Iterable[Pod] = ()) -> Resour
 def daemon_requests(pods: Iterable[Pod], expected: Iterable[Pod]) -> list[Resources]:
     """Return the requests of each DaemonSet Pod that a new node will run.
 
-    ``pods`` are the old node's Pods. ``expected`` are the Pods that the current DaemonSets would create
-    on the new node.
+    Each DaemonSet gets one entry, whether it has a Pod on the old node (in ``pods``), would create a Pod on
+    the new node (in ``expected``), or both.
     """
     by_daemon_set: dict[tuple[str, str], Resources] = {}
     for index, pod in enumerate((*pods, *expected)):

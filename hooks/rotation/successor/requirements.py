@@ -70,7 +70,7 @@ class _AllowedValues:
         return replace(self, high=bound if self.high is None else min(self.high, bound))
 
     def admits(self, value: str) -> bool:
-        """Return whether a label value is within the numeric bounds and is not an excluded value."""
+        """Return whether a label value passes this set's checks for excluded values, minimum and maximum."""
         # `listed` is not checked here. The caller must check that list separately.
         if value in self.barred:
             return False
@@ -189,8 +189,8 @@ def intersect_requirements(
 ) -> tuple[Requirement, ...] | None:
     """Return requirements for the label values that both ``wanted`` and the NodePool allow.
 
-    All of ``wanted`` must have the same label key. Return None if no node can meet them in this
-    NodePool.
+    The requirements in ``wanted`` must all be for the same label. Return None if no node of the NodePool
+    can satisfy ``wanted``.
     """
     key = wanted[0].key
     combined = [*wanted, *(rule for rule in pool_requirements if rule.key == key)]
@@ -208,9 +208,9 @@ def requirements_matching_node(
     node_labels: Mapping[str, str],
     pool_requirements: Iterable[Requirement],
 ) -> tuple[Requirement, ...]:
-    """Return requirements that give the new node the same values as the old node for the label ``keys``.
+    """Return node requirements that make the new node match the old node in each label named in ``keys``.
 
-    A key is skipped if the old value is unknown, or if no new node can have that value.
+    A label is skipped if its value on the old node is unknown, or if no new node can have that value.
     """
     pool = tuple(pool_requirements)
     # The result follows the order of `keys`. Values that the NodePool no longer allows are removed, and
@@ -225,10 +225,10 @@ def unmatchable_keys(
     node_labels: Mapping[str, str],
     pool_requirements: Iterable[Requirement],
 ) -> tuple[str, ...]:
-    """Return the label ``keys`` whose value on the old node cannot be required of a new node.
+    """Return those labels in ``keys`` for which a new node cannot be required to match the old node.
 
-    Either the NodePool no longer allows the old value, or Karpenter does not let a Pod require that
-    label.
+    This happens when the NodePool no longer allows the old node's value, or when Karpenter does not let a
+    Pod require the label.
     """
     pool = tuple(pool_requirements)
     return tuple(
@@ -276,9 +276,9 @@ def _old_node_values(
 def can_pod_require(key: str) -> bool:
     """Return whether Karpenter provisions a node for a Pod that requires this label key.
 
-    Karpenter refuses the hostname label, which no new node shares, and most labels in the
-    ``karpenter.sh`` domain.
+    Karpenter provisions no node for a Pod that requires the hostname label or most ``karpenter.sh`` labels.
     """
+    # A new node never has the hostname of an existing node.
     domain = key.rpartition("/")[0]
     in_karpenter_domain = domain == _KARPENTER_DOMAIN or domain.endswith("." + _KARPENTER_DOMAIN)
     return key != names.HOSTNAME_LABEL and (

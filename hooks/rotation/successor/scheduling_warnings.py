@@ -109,7 +109,7 @@ def _daemon_set_spread_risks(
 def _topology_domain_risks(
     old: Node, moving_pods: Sequence[Pod], cluster: TopologyReader
 ) -> Iterator[tuple[Pod, str]]:
-    """Yield (Pod, reason) for Pods whose topology spread or affinity may rule out the new node's zone."""
+    """Yield (Pod, reason) for Pods that may stay Pending because of affinity or topology spread by zone."""
     # The new node is in the old node's zone. That zone suited the Pod when it was scheduled, but other
     # Pods may have moved since. Every other topology key except the hostname is checked in the same
     # way.

@@ -162,7 +162,7 @@ def _check_other_instance_types(
 
 
 def _is_restrictive(term: Sequence[Requirement]) -> bool:
-    """Return whether the requirements need particular label values that a new node might not have."""
+    """Return whether a node selector term demands a label value, which could rule out a new node."""
     any_arch = all(
         labels_satisfy(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64")
     )
@@ -239,7 +239,7 @@ def _check_static_pool(
 def _possible_values(pool: Pool, key: str) -> list[str]:
     """Return the values of the label ``key`` that a static NodePool might choose for a new node.
 
-    An empty result means that the new node is assumed to keep the old node's value.
+    Return an empty list if no value is known. The caller then assumes that the label keeps its old value.
     """
     rules = [rule for rule in pool.requirements if rule.key == key]
     # If the NodePool's template lists no values, assume that the label does not change. The zone is the
