@@ -1,4 +1,4 @@
-"""Implement ``noderotation plan``, which forecasts when each node is rotated and which nodes expire first."""
+"""Implement ``noderotation plan``, which forecasts when each node will be rotated or will expire."""
 
 from __future__ import annotations
 

@@ -90,10 +90,10 @@ class Source:
         ), now
 
     def poll(self) -> Iterator[int]:
-        """Yield 0, 1, 2 and so on forever, and sleep for 2 to 60 seconds between the numbers.
+        """Pace an endless loop that rereads the input, by sleeping 2 to 60 seconds between iterations.
 
-        Callers loop over the numbers to read the input repeatedly. Raise UsageError if the input is stdin,
-        which can be read only once.
+        Yield the number of each iteration, starting at 0. Raise UsageError if the input is stdin, which can
+        be read only once.
         """
         if STDIN in self.files:
             raise click.UsageError("standard input can't be read again and again: name a file")

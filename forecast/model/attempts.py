@@ -67,7 +67,7 @@ class AttemptPredictor:
     def _simulate_drain(
         self, node: SimulatedNode, mode: Mode, start: datetime, deleted: datetime
     ) -> Attempt:
-        """Return a rotation attempt whose end time is the predicted end of the old node's drain.
+        """Predict when the old node's drain ends, and return a rotation attempt that ends at that time.
 
         ``deleted`` is the time at which the old NodeClaim is deleted and the drain begins.
         """

@@ -97,10 +97,7 @@ EXPLANATIONS: Final = MappingProxyType(
 
 
 def meaning(code: str) -> str:
-    """Return a general phrase that explains why nodes are rotated too late.
-
-    ``code`` names the cause, for example ``WindowsFull``.
-    """
+    """Translate a code such as ``WindowsFull`` into a phrase that says why nodes are rotated too late."""
     return EXPLANATIONS[code][0] if code in EXPLANATIONS else f"starts are held back ({code})"
 
 

@@ -56,7 +56,7 @@ class Fleet:
         )
 
     def with_pdbs_for_node(self, node: str) -> Fleet:
-        """Return a copy of the snapshot without the PDBs that cannot match any Pod on the named Node."""
+        """Return a copy of the cluster's objects, keeping only the PDBs that might match the Node's Pods."""
         pods = self.pods_on(node)
         namespaces, labels = (
             {pod.namespace for pod in pods},
@@ -73,14 +73,12 @@ class Fleet:
         return replace(self, disruption_budgets=tuple(relevant))
 
     def briefly(self) -> Fleet:
-        """Return this snapshot itself, because reads from memory need no timeout.
-
-        In the ``Reader`` interface, this method returns a reader whose API requests have a short timeout.
-        """
+        """Return ``self`` when the caller asks for a cluster reader with a short request timeout."""
+        # The Reader interface requires this method. Reads from memory need no timeout.
         return self
 
     def pool(self, name: str) -> Pool | None:
-        """Return the NodePool with this name, or None if the snapshot has none."""
+        """Return the NodePool with this name, or None if there is none."""
         return self.node_pools.get(name)
 
     def pools(self) -> tuple[Pool, ...]:
@@ -88,11 +86,11 @@ class Fleet:
         return tuple(self.node_pools.values())
 
     def claim(self, name: str) -> Claim | None:
-        """Return the NodeClaim with this name, or None if the snapshot has none."""
+        """Return the NodeClaim with this name, or None if there is none."""
         return self.claims.get(name)
 
     def node(self, name: str) -> Node | None:
-        """Return the Node with this name, or None if the snapshot has none."""
+        """Return the Node with this name, or None if there is none."""
         return self.nodes.get(name)
 
     def pods_on(self, node: str) -> tuple[Pod, ...]:
@@ -112,7 +110,7 @@ class Fleet:
         return tuple(pod for pods in self.pods.values() for pod in pods if pod.phase == "Pending")
 
     def placeholder(self, name: str) -> Pod | None:
-        """Return the placeholder Pod with this name, or None if the snapshot has none.
+        """Return the placeholder Pod with this name, or None if there is none.
 
         A rotation creates a placeholder Pod to make Karpenter provision the new node.
         """
@@ -131,15 +129,15 @@ class Fleet:
         return self.volumes.get((pod.namespace, volume), volume)
 
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
-        """Return None, because the snapshot does not record how many volumes a Node can attach."""
+        """Return None, because the forecast does not know how many volumes a Node can attach."""
         # The snapshot has no CSINodes. The limits matter only for new nodes, which do not exist yet.
         del node
         return None
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether the eviction webhook would move the Deployment's Pods with a rolling restart.
+        """Return whether evicting a Pod of the Deployment would trigger a rolling restart instead.
 
-        The forecast assumes a rolling restart for every Deployment if the webhook is installed.
+        The forecast assumes that this is true for every Deployment if the eviction webhook is installed.
         """
         # A rolling restart starts the new Pod first. The snapshot has no Deployments to inspect.
         del namespace, deployment

@@ -41,22 +41,23 @@ class SimulatedLanes:
         return any(lane.last_rotation_at for lane in self._pool_by_lane.values())
 
     def free(self) -> Pool | None:
-        """Return the NodePool state in which to start another rotation.
+        """Choose a free slot for another concurrent rotation, or return None if all slots are busy.
 
-        Return None if the NodePool already runs as many concurrent rotations as its policy allows.
+        The result is a copy of the NodePool that carries the slot's number and the time of its last rotation.
         """
+        # The policy's parallelism sets the number of slots, which are called lanes.
         if len(self.in_progress) >= len(self._usable_numbers):
             return None
         busy = set(self.in_progress.values())
         idle = (self._pool_by_lane[number] for number in self._usable_numbers if number not in busy)
-        # Choose the lane that has been idle the longest. The result is the NodePool with that lane's state.
+        # Choose the lane that has been idle the longest.
         return min(idle, key=lambda lane: idle_lane_sort_key(lane.last_rotation_at))
 
     def reservations(self, now: datetime) -> Iterator[SimulatedReservation]:
-        """Yield the workloads that rotations are moving or have just moved.
+        """Yield the workloads that each running or recent rotation protects from other rotations.
 
-        Each item is a set of workloads, and the time until which other rotations must leave those workloads
-        alone (None means forever).
+        Each item is a pair: the workloads with Pods on the rotated node, and the time at which the protection
+        ends (None means never).
         """
         # A rotation reserves the workloads whose Pods it moves. The end is None if the drain never ends.
         for node in self.in_progress:
@@ -69,7 +70,7 @@ class SimulatedLanes:
     def cool_down(self, number: int, workloads: frozenset[str], now: datetime) -> None:
         """Record that a rotation has succeeded, which starts the pause before the next rotation.
 
-        ``number`` identifies the rotation among the NodePool's concurrent rotations.
+        Each concurrent rotation runs in a numbered slot, and only the slot ``number`` pauses.
         """
         # Other rotations must not disturb the workloads that this rotation moved until the cooldown ends.
         self._pool_by_lane[number] = replace(

@@ -155,9 +155,10 @@ def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
 
 
 def without_surge_usage(obs: Observation) -> Observation:
-    """Return ``obs`` with the nodes that are about to leave subtracted from the NodePool's resource usage.
+    """Recompute the NodePool's resource usage, leaving out nodes that are being deleted or replaced.
 
-    A node is about to leave if it is being deleted or its replacement already exists.
+    Return ``obs``, the NodePool and its related objects, with the new usage. A node counts as being replaced
+    once its replacement exists.
     """
     with_successor = {
         rotation.claim.name

@@ -185,7 +185,7 @@ class PoolSimulator:
     # --- Simulated syncs ---
 
     def schedule_sync(self, moment: datetime | None) -> None:
-        """Schedule an attempt to start the NodePool's queued rotations at the simulated time ``moment``.
+        """Schedule a sync of the NodePool at the simulated time ``moment``, to start any waiting rotations.
 
         Do nothing if ``moment`` is None.
         """
@@ -236,11 +236,11 @@ class PoolSimulator:
         return StartBlocker(Reason.BACKING_OFF if fails else Reason.DRAINING)
 
     def _start_next(self, lane: Pool) -> StartBlocker | None:
-        """Try to start rotating the next queued node, and return the reason if no rotation can start.
+        """Try to start rotating the next queued node in ``lane``, a free slot for a concurrent rotation.
 
-        Return None if a rotation started or the queue changed.
+        Return the reason if no rotation can start, or None if the caller should continue with the next node.
         """
-        # `lane` is a free slot for a concurrent rotation. After a result of None, the caller tries again.
+        # The result is None if a rotation started, or if a node left the queue because it is no longer due.
         situation = self._situation(lane)
         blocker = pool_blocker(situation, POOL_CHECKS)
         if blocker is not None:
@@ -282,7 +282,7 @@ class PoolSimulator:
     ) -> SimulatedNode | StartBlocker | None:
         """Return the next queued node to rotate, or the reason why no node can be rotated now.
 
-        None means that this call changed the queue, and the caller must call again.
+        Return None after removing a node that no longer needs rotation. The caller must then call again.
         """
         too_large: SimulatedNode | None = None
         skipped: StartBlocker | None = None
@@ -326,10 +326,12 @@ class PoolSimulator:
         self._start_attempt(node, lane, self._attempts.predict_in_progress(node, rotation))
 
     def _start_attempt(self, node: SimulatedNode, lane: Pool, attempt: Attempt) -> None:
-        """Start a rotation attempt: take the node out of the queue, and schedule the attempt's end."""
+        """Start a rotation attempt: take the node out of the queue, and schedule the attempt's end.
+
+        The attempt occupies ``lane``, one of the NodePool's slots for concurrent rotations.
+        """
         self._events.count_towards_limit()
         self._queue.leave(node)
-        # The attempt occupies one of the NodePool's slots for concurrent rotations.
         self.lanes.in_progress[node] = lane.lane
         node.attempts.append(attempt)
         if attempt.deleted is not None or attempt.end == node.deadline:
@@ -357,7 +359,7 @@ class PoolSimulator:
 
 
 def _cause_of_blocker(blocker: StartBlocker) -> Cause:
-    """Return the cause to show the user when ``blocker`` keeps a node from being rotated in time."""
+    """Convert the reason why a rotation cannot start into the reason that the forecast shows the user."""
     return _CAUSE_BY_REASON.get(blocker.reason) or Cause(blocker.reason, blocker.detail)
 
 

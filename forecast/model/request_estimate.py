@@ -45,9 +45,9 @@ class RequestEstimate:
 def estimate_request(
     fleet: Fleet, pool: Pool, asked: Collection[str], now: datetime
 ) -> RequestEstimate:
-    """Return what blocks the rotation of the NodeClaims named in ``asked``, and when they will be rotated.
+    """Predict when the NodeClaims named in ``asked`` will be rotated, and list anything that blocks them.
 
-    The snapshot ``fleet`` must already contain the annotations that request the rotations.
+    The cluster objects in ``fleet`` must already have the annotations that request these rotations.
     """
     governance = resolve_governance(fleet.policies, pool.labels)
     policy = governance.policy

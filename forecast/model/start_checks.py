@@ -121,11 +121,11 @@ def _limits_allow_a_new_node(sync: SimulatedSync, node: SimulatedNode) -> StartB
 
 
 def _fallback_from(policy: Policy, node: SimulatedNode) -> datetime | None:
-    """Return the time from which the node is too close to expiry to wait for a new node.
+    """Return when the node gets so close to expiry that a rotation would delete it before replacing it.
 
-    From then on, a rotation deletes the old node first. Return None if the policy does not allow such a
-    rotation, or if the node never expires.
+    Return None if the policy forbids deleting the old node first, or if the node never expires.
     """
+    # After this time, too little time is left to wait for a new node.
     if not policy.fallback or node.deadline is None:
         return None
     return add_clamped(
@@ -195,9 +195,9 @@ CAPACITY_MODELS: Final = _models(start.CAPACITY_CHECKS)
 def modelled_blocker(
     sync: SimulatedSync, node: SimulatedNode, models: Iterable[Model]
 ) -> StartBlocker | None:
-    """Return the first reason why the node cannot be rotated now, or None if all checks pass.
+    """Run the check functions in ``models``, and return the first reason not to rotate the node now.
 
-    ``models`` are the check functions to run.
+    Return None if all checks pass.
     """
     for model in models:
         if (blocker := model(sync, node)) is not None:

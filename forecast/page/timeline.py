@@ -85,8 +85,8 @@ class Timeline:
 
     @property
     def held(self) -> str:
-        """The SVG path data that shades the periods in which rotations are forbidden."""
-        # Rotations are forbidden during the policy's exclusions, and while a user has frozen the NodePool.
+        """The SVG path data that shades the periods in which the user has paused rotations."""
+        # Rotations are paused during the policy's exclusions, and while a user has frozen the NodePool.
         policy, freeze = self._pool.policy, self._pool.pool.freeze
         spans = (
             [(exclusion.start, exclusion.end) for exclusion in policy.exclusions] if policy else []
