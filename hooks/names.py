@@ -102,12 +102,12 @@ MAX_LANES: Final = 50
 
 
 def lane_key(lane: int, key: str) -> str:
-    """Return the NodePool annotation key under which rotation number ``lane`` stores ``key``.
+    """Return the annotation key to use for one of a NodePool's concurrent node rotations.
 
-    A NodePool can run several rotations at once. Each runs in a numbered slot, called a lane, and has
-    its own annotations. From lane 2 on, the key gets the prefix ``lane-N.``. The key is unchanged for
-    lane 1, and for annotations that all lanes share.
+    Each rotation runs in a numbered slot, called a lane, and has its own NodePool annotations. From lane 2
+    on, the result is ``key`` with the prefix ``lane-N.``.
     """
+    # The key is unchanged for lane 1, and for annotations that all lanes share.
     return f"lane-{lane}.{key}" if lane > 1 and key in PER_LANE_KEYS else key
 
 

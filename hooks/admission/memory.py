@@ -51,8 +51,9 @@ class DenialMemory:
         self._lock = Lock()
 
     def recall(self, case: EvictionCase) -> EvictionCase:
-        """Return a copy of the eviction request with the earlier denials for the same Pod added.
+        """Look up the webhook's earlier denials of a Pod's eviction.
 
+        Return a copy of ``case`` (the eviction being decided) that includes those denials.
         Call this after trying to read the Pod from the API server.
         """
         key, now = _key(case), case.terms.now
@@ -69,8 +70,8 @@ class DenialMemory:
     def forget_withdrawn(self, case: EvictionCase) -> EvictionCase:
         """Forget a Pod's denied evictions if the rollout to replace the Pod was cancelled before starting.
 
-        Return the eviction request without the forgotten denials. Call this after reading the
-        Deployment.
+        Return ``case`` (the eviction being decided), with its record of earlier denials cleared if they
+        were forgotten. Call this after reading the Deployment.
         """
         # The Deployment's `withdrawn-at` annotation records a cancellation. The annotation only counts if
         # its time is between the first denial and now.

@@ -37,10 +37,10 @@ class EvictionReader:
     deployment: Json = field(default_factory=dict)
 
     def read_into(self, case: EvictionCase, wanted: Read) -> EvictionCase:
-        """Read one object from the API server, and return the eviction request with the result added.
+        """Read the Pod, ReplicaSet, Deployment or Node that ``wanted`` names from the API server.
 
-        Raise OutOfTime if the request's deadline has passed, and MalformedObject if a Pod cannot be
-        parsed.
+        Return a copy of ``case`` (the eviction being decided) that includes the result of the read. Raise
+        OutOfTime if the request's deadline has passed, and MalformedObject if a Pod cannot be parsed.
         """
         namespaced_name = (wanted.namespace, wanted.name)
         match wanted.kind:

@@ -180,7 +180,7 @@ def already_rolled(facts: Facts) -> Consequences:
 
 
 def no_successor_first(facts: Facts) -> Consequences:
-    """Return a warning and an Event that the Pod is evicted without waiting for a replacement.
+    """Return a warning and an Event for an eviction that is allowed before a replacement Pod is ready.
 
     The warning and the Event name the Deployment field that prevents a zero-downtime rollout.
     """
@@ -317,9 +317,8 @@ def _new_request_stamp(facts: Facts) -> str:
 
 
 def _new_request_time(facts: Facts) -> datetime:
-    """Return the timestamp with which the webhook requests a new rollout of the Deployment."""
-    # The timestamp goes into the `restarted-at` annotation, and later into the Pod template. Use whole
-    # seconds, as `kubectl rollout restart` does.
+    """Return the time to write to the Deployment's ``restarted-at`` annotation to request a rollout."""
+    # The timestamp later goes into the Pod template. Use whole seconds, as `kubectl rollout restart` does.
     start, deployment = facts.terms.now.replace(microsecond=0), facts.deployment
     # If the previous request or a manual restart used the same second, use the next second. An equal
     # timestamp would leave the Pod template unchanged, so no rollout would start.

@@ -58,7 +58,7 @@ class Facts:
 
     @property
     def terms(self) -> DrainContext:
-        """The current time and the graceful drain's settings."""
+        """The current time and the settings of the eviction webhook."""
         return self.case.terms
 
     @property
@@ -77,10 +77,10 @@ class Facts:
         return _require(self.case.deployment)
 
     def next_read(self, after: Kind | None) -> Read | None:
-        """Return a request to read the Pod, or its ReplicaSet, Deployment or Node, from the API server.
+        """Return the kind, namespace and name of an object that must still be read from the API server.
 
-        ``after`` is the kind of object. Return None if no read is needed, for example because the
-        object has already been read.
+        ``after`` selects the object: the Pod to be evicted, or its ReplicaSet, Deployment or Node.
+        Return None if no read is needed, for example because that object has already been read.
         """
         if after is Kind.POD and self.case.pod is Unread.UNREAD:
             return Read(Kind.POD, self.review.namespace, self.review.pod)
@@ -155,7 +155,7 @@ class Facts:
     # --- The Deployment. ---
     @property
     def is_opted_out(self) -> bool:
-        """Whether the graceful drain skips this Deployment because the Deployment has not opted in."""
+        """Whether the eviction webhook requires an opt-in annotation that this Deployment has not enabled."""
         # Opting in is only required if the `enabledAnnotation` setting names an opt-in annotation.
         return is_opted_out(self.deployment, self.terms.enabled_annotation)
 
@@ -190,13 +190,13 @@ class Facts:
 
     @property
     def is_of_older_revision(self) -> bool:
-        """Whether a rollout is replacing the Pod, as shown by a revision older than the Deployment's."""
-        # It does not matter who started the rollout.
+        """Whether the Pod's ReplicaSet has an older revision and Pod template than the Deployment."""
+        # If so, a rollout is replacing the Pod. It does not matter who started the rollout.
         return owner.is_older(self.replica_set, self.deployment)
 
     @property
     def is_being_replaced(self) -> bool:
-        """Whether a rollout is replacing the Pod, even if the rollout has only just been triggered."""
+        """Whether a rollout of the Deployment is replacing the Pod or is about to replace the Pod."""
         # Normally the revisions of the Pod's ReplicaSet and the Deployment show a rollout. The revision
         # only changes once the Deployment controller observes the new spec. Until then, compare the Pod
         # templates.
@@ -267,7 +267,7 @@ class Facts:
 
 
 def is_opted_out(deployment: Deployment, key: str) -> bool:
-    """Return whether the graceful drain skips the Deployment because it has not opted in.
+    """Return whether the eviction webhook skips the Deployment because it has not opted in.
 
     ``key`` is the name of the opt-in annotation. A Deployment is skipped if that annotation is missing
     or is "false". If ``key`` is empty, no Deployment is skipped.

@@ -36,7 +36,7 @@ IntOrPercent: TypeAlias = int | str | None
 
 @dataclass(frozen=True, slots=True)
 class DrainContext:
-    """The inputs to a graceful drain decision that are not cluster objects: the time and the settings."""
+    """The current time and the settings that are used to decide on evictions and Deployment rollouts."""
 
     now: datetime
     """The current time, timezone-aware and in UTC. The clock is read once for each request."""
@@ -272,7 +272,7 @@ class EvictionCase:
 
 @dataclass(frozen=True, slots=True)
 class RemainingPod:
-    """The only Pod of a Deployment after a rollout, together with the Pod's Node."""
+    """The Pod that is left after the rollout of a single-replica Deployment, and the Pod's Node."""
 
     # The sync hook checks that the old Pod was replaced, and that the new Pod is not on a draining Node.
     pod: Pod

@@ -27,7 +27,7 @@ _INTERRUPTION_TAINT_KEYS: Final = frozenset(
 
 
 def may_be_interrupted(node: Node) -> bool:
-    """Return whether the Node is a spot Node that is being drained or deleted."""
+    """Return whether a spot interruption is plausible: the Node is spot and is being drained or deleted."""
     # Only for such a Node is it worth listing Events to look for a spot interruption.
     return node.spot and (node.deleting or _is_draining(node))
 

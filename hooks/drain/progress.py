@@ -128,7 +128,10 @@ def _time_left(view: View) -> timedelta:
 
 
 def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
-    """Return a function that builds the actions to cancel a requested rollout with the given outcome."""
+    """Return a function that builds the actions to cancel a requested rollout.
+
+    ``outcome`` is the reason for the cancellation, as reported in logs and metrics.
+    """
 
     def build_step(view: View) -> Step:
         key = f"{view.deployment.uid} {_since(view) or _invalid_value_id(view)} {outcome}"
@@ -279,8 +282,8 @@ def next_step(
 ) -> Step:
     """Return what a sync should do about a rollout that the eviction webhook requested: start, wait or end.
 
-    ``begun`` is true if this process has already started the rollout. If the result has the stage
-    COMPLETED, read the Deployment's remaining Pod and call again with that Pod as ``survivor``.
+    ``begun`` is true if this process has already started the rollout. If the result says that the rollout
+    is complete (``Stage.COMPLETED``), read the Deployment's Pod and call again with it as ``survivor``.
     """
     # `begun` prevents a second start if the `rolled-for` annotation, which records the first, was
     # removed. `survivor` shows if the old Pod was never replaced, or if the new Pod runs on a draining
@@ -294,10 +297,10 @@ def next_step(
 
 
 def confirm_step(live: Deployment | None, terms: DrainContext, *, begun: bool = False) -> Step:
-    """Return the actions for a sync, decided again from a freshly read Deployment (None if deleted).
+    """Check whether a rollout still needs to be started or ended, and return the actions to take.
 
-    Call this before starting or ending a rollout, because Metacontroller's cached Deployment may be
-    stale.
+    ``live`` is the Deployment as just read from the API server, or None if it was deleted. Call this
+    before starting or ending a rollout, because Metacontroller's cached Deployment may be stale.
     """
     step = next_step(live, terms, begun=begun) if live is not None else Step()
     if step.patch is not None or step.ending is not None:

@@ -169,8 +169,8 @@ no rollout is replacing yet.
 def decide_eviction(case: EvictionCase) -> Verdict | Read:
     """Return the decision to allow or deny an eviction, or the next object that the decision needs.
 
-    If the result is a :class:`Read`, read that object from the API server, add the object to ``case``
-    and call again.
+    ``case`` contains the eviction request and the Kubernetes objects read so far. If the result is a
+    :class:`Read`, fetch the object that it names and call again with that object included in ``case``.
     """
     facts = Facts(case)
     # The last row always matches, and no row has side effects. Starting from a case without objects, at

@@ -56,7 +56,7 @@ class Code(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """An invalid annotation on a Deployment, with a message that says how the graceful drain handles it."""
+    """A report that a Deployment annotation is invalid, with a message that explains the consequence."""
 
     code: Code
     message: str

@@ -74,7 +74,7 @@ class DeploymentSync:
     ) -> Step:
         """Read the Deployment from the API server, then start its rollout or report the result, as needed.
 
-        Return the decision from which to build the hook response.
+        Return what Metacontroller should do next: which annotations to change, and when to sync again.
         """
         namespace, name = deployment.namespace, deployment.name
         # Metacontroller's copy of the Deployment may be stale, so decide again from a fresh copy.
@@ -117,13 +117,14 @@ class DeploymentSync:
                 recorder.create(event_body(event))
 
     def _is_first_ending(self, request_key: str, ending: Ending) -> bool:
-        """Return whether this result of a rollout is the first one seen, or a repeat of the first one.
+        """Return whether to report how a rollout ended.
 
-        Only completions and timeouts are remembered for later calls.
+        Return False if this process has already seen the same rollout end in a different way.
         """
         # A request can end twice, because `kubectl rollout undo` restores the `restarted-at` annotation
         # of an old request.
         first_key = self.ended.get(request_key) or ending.key
+        # Only completions and timeouts are remembered for later calls.
         if ending.took is not None:
             self.ended.put(request_key, first_key)
         return first_key == ending.key
@@ -145,10 +146,9 @@ class DeploymentSync:
 
 
 def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod | None:
-    """Return the Pod that the Deployment has after a rollout, with the Pod's Node.
+    """Return a ready Pod of the Deployment and the Pod's Node, or None if no such Pod is found.
 
-    The result shows whether the workload has left the draining Node. None means that no ready Pod was
-    found.
+    The caller uses the Pod to check that a finished rollout moved the workload off the draining Node.
     """
     own_pods = []
     for raw in api.list_labelled_pods(deployment.namespace, deployment.pod_labels):

@@ -124,7 +124,7 @@ class NodePoolSync:
         return render(*decisions)
 
     def _sync_lane(self, lane_obs: Observation, api: Api, request_id: str) -> Decision:
-        """Advance one of the NodePool's rotations, and return the decision for the hook response."""
+        """Advance one node rotation, and return that rotation's part of the response to Metacontroller."""
         lane_key = (lane_obs.pool.uid, lane_obs.pool.lane)
         obs = replace(lane_obs, none_missing_at=self.placeholder_not_missing_at.get(lane_key))
         decision = self.decide_and_apply(obs, api, request_id)
@@ -136,9 +136,9 @@ class NodePoolSync:
         return decision
 
     def decide_and_apply(self, obs: Observation, api: Api, request_id: str) -> Decision:
-        """Decide what one rotation does next, make those changes in the cluster, and report them.
+        """Make the next changes in the cluster for one node rotation, and record Events, logs and metrics.
 
-        Return the decision from which to build the hook response. Raise ClusterError if an API call
+        Return the rotation's part of the response to Metacontroller. Raise ClusterError if an API call
         fails.
         """
         pool = obs.pool.name
@@ -171,9 +171,10 @@ def to_seconds(span: timedelta) -> float | int:
 
 
 def render(*decisions: Decision) -> bytes:
-    """Return one NodePool sync response, as JSON, that combines the decisions of all concurrent rotations.
+    """Return the JSON response to a NodePool sync: annotations to change, child Pods and the resync delay.
 
-    Equal decisions give identical bytes.
+    Each argument is the result of syncing one of the NodePool's concurrent node rotations. Equal
+    arguments give identical bytes.
     """
     response: dict[str, object] = {}
     annotations = merge_lane_changes(decision.annotations for decision in decisions)

@@ -25,8 +25,8 @@ def observe(
 ) -> Observation:
     """Collect the objects of a NodePool sync request, the time and the settings into one ``Observation``.
 
-    ``namespace`` and ``image`` are those of the placeholder Pods. ``examined`` says why NodeClaims were
-    recently skipped for rotation, by UID.
+    ``namespace`` and ``image`` configure the placeholder Pods, which make Karpenter provision new nodes.
+    ``examined`` maps the UID of each NodeClaim that was recently skipped for rotation to the reason.
     """
     by_name = attrgetter("name")
     return Observation(
