@@ -86,10 +86,10 @@ class AdminClient:
             self._annotate(NODECLAIMS.object_path(name), wanted)
 
     def sweep(self, namespace: str, *, dry_run: bool = False) -> SweepResult:
-        """Remove noderotation's annotations, labels and placeholder Pods, in order to uninstall it.
+        """Remove the annotations, labels and Pods that noderotation created, in order to uninstall it.
 
-        ``namespace`` is the namespace of the placeholder Pods. See
-        :func:`hooks.cluster.sweep.sweep_all` for the errors.
+        ``namespace`` is where noderotation creates placeholder Pods, which reserve capacity during
+        a rotation. See :func:`hooks.cluster.sweep.sweep_all` for the errors.
         """
         return sweep_all(self.connection, namespace, dry_run=dry_run)
 

@@ -1,7 +1,7 @@
 """Sends the writes (patches, deletes and Events) of a NodePool sync to the API server, in order.
 
-Before each patch or delete, this module reads the affected objects again. If the write is no longer
-valid, the sync ends. A patch that conflicts with another update is retried.
+Before each patch or delete, this module reads the affected objects again. If they have changed so
+that the write is no longer safe, the sync ends. A patch that conflicts with another update is retried.
 
 :mod:`hooks.rotation` decides what to write, and :mod:`hooks.cluster.events` creates the Events.
 """
@@ -52,11 +52,13 @@ class Applier:
     def apply(self, writes: Sequence[Write]) -> Reason | None:
         """Send the patches, deletes and Events in order, and return None if all of them succeed.
 
-        If a write is no longer valid or conflicts with another update, stop and return the reason.
-        Raise ClusterError if an API call fails.
+        If a change in the cluster prevents a write (for example, the NodeClaim being rotated is
+        gone), skip the remaining writes and return the reason. Raise ClusterError if an API call fails.
         """
         for write in writes:
             refusal = self._send(write)
+            # A write is refused if its preconditions no longer apply, or if it conflicts with
+            # another update.
             if refusal is not None:
                 # The writes that were already sent are never rolled back, not even after an error.
                 return refusal
@@ -162,8 +164,8 @@ class Applier:
 def _unprotect_change_for(node: Node, claim: str) -> NodeChange | None:
     """Return the change that removes a rotation's annotations, labels and cordon from a Node.
 
-    ``claim`` is the name of the NodeClaim being rotated. Return None if there is nothing to remove
-    for this rotation.
+    ``claim`` is the name of the NodeClaim being rotated. Return None if the Node is already clean,
+    or if the Node is part of another NodeClaim's rotation.
     """
     # Leave the Node unchanged if it is annotated for the rotation of another NodeClaim.
     if node.surge_for is not None and node.surge_for != claim:

@@ -100,8 +100,8 @@ class Connection:
     def patch(self, path: str, ops: Sequence[Json], *, ask: bool = True) -> Json:
         """Apply a JSON Patch and return the patched object. Raise Conflict if a ``test`` operation fails.
 
-        Confirming that a ``test`` failed costs one extra read. ``ask=False`` skips that read, so a
-        patch that refers to a missing path also raises Conflict.
+        A patch that refers to a missing field raises Refused by default. With ``ask=False`` such a
+        patch raises Conflict, which saves the extra API read that distinguishes the two failures.
         """
         try:
             return self._call("PATCH", path, body=list(ops), content_type=JSON_PATCH)

@@ -83,7 +83,7 @@ class DrainApi(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class DrainApiClient:
-    """Implements :class:`DrainApi`, the API calls of the graceful drain, on a real API server."""
+    """Implements :class:`DrainApi`: the API calls that are needed to replace a Pod before its eviction."""
 
     connection: Connection
 
@@ -154,11 +154,13 @@ class DrainApiClient:
 
 
 def send_deployment_patch(api: DrainApi, write: PatchDeployment, observed: Json) -> None:
-    """Patch a Deployment with the annotations and the restart timestamp that ``write`` specifies.
+    """Set the annotations in ``write`` on a Deployment, and optionally start a rolling restart.
 
-    The patch is computed from ``observed``, the Deployment as it was last read. A patch that would
-    change nothing is not sent. See :meth:`DrainApi.patch_deployment` for the errors.
+    The restart works like ``kubectl rollout restart``, with ``write.restarted_at`` as the timestamp.
+    ``observed`` is the Deployment as it was last read. See :meth:`DrainApi.patch_deployment` for
+    the errors.
     """
+    # The patch is computed from `observed`. A patch that would change nothing is not sent.
     operations = build_patch(
         observed, annotations=dict(write.annotations), restarted_at=write.restarted_at
     )

@@ -48,7 +48,8 @@ class EventApi(Protocol):
 class EventCache:
     """Remembers Kubernetes Events by name, so that no Event is created twice or counted twice in metrics.
 
-    ``pause`` is the number of attempts to skip after creating an Event has failed temporarily.
+    The cache also delays retries. After a temporary failure to create an Event,
+    :meth:`should_create` returns False for that Event the next ``pause`` times.
     """
 
     def __init__(self, pause: int = 0) -> None:
@@ -86,20 +87,20 @@ class EventCache:
         self._done.put(name, name)
 
     def fail(self, name: str) -> None:
-        """Record a temporary failure to create the named Event, so that the next attempts are skipped."""
+        """Record that creating the named Event failed temporarily, in order to delay its retry."""
         # `should_create` now returns False for this name `pause` times.
         self._remaining_skips.put(name, self._pause)
 
     def count(self, name: str) -> bool:
-        """Return True only the first time that an Event name is passed, so that metrics count it once."""
+        """Mark the named Event as counted in the metrics. Return False if it was already marked."""
         return self._counted.put(name, name) is None
 
 
 class EventRecorder:
     """Creates the Kubernetes Events of one sync.
 
-    The attribute ``counted`` collects the names of the new Events. Callers use these names to
-    update Prometheus counters, such as the number of completed rotations.
+    The recorder adds the name of each new Event to the set ``counted``. The caller then increases
+    Prometheus counters, such as the number of completed rotations, for the Events in that set.
     """
 
     def __init__(self, api: EventApi, cache: EventCache) -> None:
@@ -138,7 +139,11 @@ class EventRecorder:
             return
 
     def _create(self, api: EventApi, body: Json) -> bool:
-        """Create the Event ``body`` if necessary. Return False if the API call failed, and True otherwise."""
+        """Create an Event from the manifest ``body``, skipping duplicates and Events that await a retry.
+
+        Return True if the Event was created, already existed or was skipped. Return False if the
+        API call failed.
+        """
         name = body["metadata"]["name"]
         # Skip an Event that is known to exist, was rejected, or is waiting for a retry.
         if not self._cache.should_create(name):

@@ -53,7 +53,8 @@ class ApiReader:
     """Reads the cluster objects that the rotation logic needs from the API server, and parses them.
 
     This class implements :class:`hooks.rotation.model.reader.Reader`. Every method raises
-    ClusterError if its API call fails. ``namespace`` is the namespace of the placeholder Pods.
+    ClusterError if its API call fails. ``namespace`` is where noderotation creates placeholder
+    Pods, which reserve capacity for the Pods of a node that is being replaced.
     """
 
     api: Api
@@ -89,7 +90,11 @@ class ApiReader:
         )
 
     def placeholder(self, name: str) -> Pod | None:
-        """Read the named placeholder Pod from noderotation's namespace. Return None if it does not exist."""
+        """Read the named Pod from noderotation's namespace. Return None if it does not exist.
+
+        Use this method for placeholder Pods, which reserve capacity for the Pods of a node that is
+        being replaced.
+        """
         return _parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
 
     def budgets(self) -> tuple[Budget, ...]:
@@ -122,7 +127,7 @@ class ApiReader:
         return _if_allowed(lambda: self._list(parse_daemon_set, "a DaemonSet", kind)) or ()
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
-        """Return a Pod's volume with the details from its PersistentVolume filled in.
+        """Return a copy of a Pod's volume with the CSI driver and node affinity of its PersistentVolume.
 
         Return ``volume`` unchanged if the PersistentVolume cannot be found.
         """
@@ -153,10 +158,9 @@ class ApiReader:
         )
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether evicting a Pod of this Deployment would first trigger a rollout to replace the Pod.
+        """Return whether the eviction webhook would restart this Deployment when asked to evict its Pod.
 
-        noderotation's eviction webhook starts such rollouts, so that a new Pod runs before the old
-        Pod stops.
+        The webhook uses a rolling restart, so that a new Pod runs before the old Pod stops.
         """
         # Without its DecoratorController, the graceful drain is not installed.
         if self._get_optional(resources.DECORATORCONTROLLERS, names.DRAIN_CONTROLLER) is None:

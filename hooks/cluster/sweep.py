@@ -84,9 +84,9 @@ class SweepResult:
 def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepResult:
     """Clean up after rotations that are no longer active. This runs when the hook server starts.
 
-    Delete leftover placeholder Pods, remove noderotation's annotations, labels and cordons from
-    Nodes, and mark abandoned NodeClaims as failed. Errors are returned in the result instead of
-    being raised.
+    Delete the Pods that reserved capacity for those rotations, and remove their annotations, labels
+    and cordons from Nodes. Mark a NodeClaim as failed if it is still annotated as being rotated.
+    Errors are returned in the result instead of being raised.
     """
     # Every patch tests the resourceVersion that it was computed from. A patch that conflicts is not
     # retried, because an object that has changed since the listing is in use.
@@ -117,10 +117,11 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
 
 
 def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) -> SweepResult:
-    """Remove all of noderotation's annotations, labels and placeholder Pods, in order to uninstall it.
+    """Remove all annotations, labels and Pods that noderotation created, in order to uninstall it.
 
-    ``namespace`` is the namespace of the placeholder Pods. Except in a dry run, raise
-    ControllerStillInstalled if noderotation's DecoratorController still exists.
+    ``namespace`` is where noderotation creates placeholder Pods, which reserve capacity during a
+    rotation. Except in a dry run, raise ControllerStillInstalled if noderotation's
+    DecoratorController still exists.
     """
     # An installed controller would undo the cleanup. If the DecoratorController cannot be looked
     # up, the ClusterError is passed on to the caller.
@@ -223,17 +224,17 @@ def _unprotect_patch(obj: Json, node: Node) -> list[Json]:
 
 
 def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
-    """Return the JSON Patch to apply to a Node at startup, or an empty list if none is needed.
+    """Return the JSON Patch that updates a Node when the hook server starts. The patch may be empty.
 
-    If the Node belongs to an active rotation, the patch adds the label by which Metacontroller
-    finds the Node. Otherwise the patch removes noderotation's annotations, labels and cordon.
+    If the Node is part of an active rotation, the patch adds a label that names the NodeClaim being
+    replaced. Otherwise the patch removes noderotation's annotations, labels and cordon.
     """
     node = _parse_node(obj)
     if is_stale(marker_of(node), pools):
         return _unprotect_patch(obj, node)
     if node.surge_for is None:
         return []
-    # The `surge-for` label identifies the NodeClaim being replaced. noderotation's predecessor (a
+    # Metacontroller uses the `surge-for` label to find the Node. noderotation's predecessor (a
     # Go controller) does not set this label, so the label is added when a rotation is taken over.
     return build_patch(obj, labels={names.SURGE_FOR: label_value(node.surge_for)})
 

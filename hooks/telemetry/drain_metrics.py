@@ -33,15 +33,13 @@ ROLLOUT_BOUNDS: Final = tuple(5.0 * 2**step for step in range(10))
 
 
 class EvictionMetrics(Collector):
-    """A Prometheus collector that counts the webhook's responses to evictions by decision and reason.
-
-    Every series starts at zero, because Prometheus would otherwise not see its first increase.
-    """
+    """A Prometheus collector that counts the evictions that the webhook allows and denies, by reason."""
 
     def __init__(self) -> None:
         decisions = {(row.answer, row.reason) for row in TABLE}
         error_reasons = set(Reason) - {reason for _, reason in decisions}
         self._lock = Lock()
+        # Every series starts at zero, because Prometheus would otherwise miss its first increase.
         self._responses: Counter[Labels] = Counter(
             dict.fromkeys(
                 sorted(decisions | {(Answer.ALLOW, reason) for reason in error_reasons}), 0

@@ -112,9 +112,10 @@ class DrainLog:
                 )
 
     def _has_changed(self, object_name: str, topic: str, value: Hashable) -> bool:
-        """Store ``value``, and return whether it differs from the previous value for this object and topic.
+        """Return whether a log message about a Pod or Deployment differs from the last one of its type.
 
-        ``object_name`` names a Pod or a Deployment, and ``topic`` is the kind of log message.
+        ``topic`` is the type of the message, and ``value`` is its content. This method also remembers
+        ``value`` for the next comparison.
         """
         # Only the hash is stored, so long messages use no extra memory.
         value_hash = hash(value)

@@ -66,8 +66,9 @@ class SyncLog:
     ) -> None:
         """Write the log lines of one NodePool sync, skipping repeated lines.
 
-        ``counted`` contains the names of the Kubernetes Events that are new in this sync.
-        ``landed`` is true if all API writes of the sync succeeded.
+        ``decision`` is the result of the sync, and includes the lines to log. Pass the names of the
+        sync's new Kubernetes Events as ``counted``, so that a line about an Event is logged only once.
+        Pass ``landed=False`` if an API write of the sync did not succeed.
         """
         log = structlog.get_logger()
         for report in decision.reports:

@@ -46,7 +46,7 @@ CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
 class _PoolMetrics:
     """The metrics of one NodePool: counters since its first sync, and gauges from its latest sync.
 
-    ``heard`` is the time of the latest request for the NodePool, on the monotonic clock.
+    ``heard`` is when Metacontroller last asked to sync the NodePool, on the monotonic clock.
     """
 
     heard: float
@@ -108,9 +108,10 @@ class Metrics(Collector):
     def count(self, pool: str, decision: Decision, counted: AbstractSet[str]) -> None:
         """Update a NodePool's rotation counters and duration histograms from the Events of a sync.
 
-        ``counted`` contains the names of the Kubernetes Events that are new in this sync. The other
-        Events in ``decision`` are ignored, so that no rotation is counted twice.
+        ``decision`` is the result of the sync, and includes its Kubernetes Events. ``counted`` names
+        the Events to add to the metrics.
         """
+        # The caller names only the Events that are new in this sync, so no rotation is counted twice.
         events = [write for write in decision.writes if isinstance(write, EmitEvent)]
         events += decision.events
         with self._lock:
