@@ -206,11 +206,11 @@ def _owner_nodeclaim(owners: Iterable[OwnerShape] | None) -> str | None:
 def _controller(owners: Iterable[OwnerShape] | None) -> OwnerShape:
     """Return the owner reference that noderotation treats as a Pod's controller.
 
-    The owner with ``controller: true`` is preferred. Without one, the first owner that omits
-    ``controller`` is used. Such an owner counts because Karpenter looks only at an owner's kind when it
-    simulates rescheduling a node's Pods. If neither owner exists, the result has an empty kind and
-    name.
+    Return the owner with ``controller: true``, or else the first owner that omits ``controller``. If
+    there is neither, return a reference with an empty kind and name.
     """
+    # An owner that omits the controller field is accepted because Karpenter looks only at an owner's kind
+    # when it simulates rescheduling a node's Pods.
     eligible = [owner for owner in owners or () if owner.get("controller") is not False]
     eligible.sort(key=lambda owner: not owner.get("controller"))
     return eligible[0] if eligible else {"kind": "", "name": ""}

@@ -9,9 +9,9 @@ from __future__ import annotations
 class ShapeError(Exception):
     """The error raised when a request or a Kubernetes object does not match its schema.
 
-    No decision may be based on such input. ``field`` is the path of the invalid field, such as
-    ``object.metadata.name``, or ``body`` if the input as a whole is invalid. ``message`` describes the
-    problem. Both are safe to send to the HTTP client.
+    ``field`` is the path of the invalid field, such as ``object.metadata.name``, or ``body`` if the
+    input as a whole is invalid. ``message`` describes the problem. Both are safe to send to the HTTP
+    client. Code that catches this error must not act on the invalid input.
     """
 
     field: str

@@ -4,8 +4,8 @@ The schemas are in :mod:`hooks.protocol.karpenter_shapes`, and :mod:`hooks.rotat
 decisions. A field that the API server would have rejected raises :class:`ShapeError`.
 
 An invalid annotation value raises no error: the result holds the raw text in a ``Malformed`` object.
-Some annotations hold the name of an object, and count as absent if they are empty. An empty timestamp,
-count or state is invalid.
+An empty annotation counts as absent if it should name an object, and as invalid if it should contain a
+timestamp, a count or a rotation state.
 """
 
 from __future__ import annotations
@@ -174,10 +174,8 @@ def defaults_of(spec: Mapping[str, Any]) -> Mapping[str, str]:
 
 
 def _with_annotations(claim: Claim, annotations: ClaimAnnotations) -> Claim:
-    """Return a copy of ``claim`` with the values of noderotation's annotations filled in.
-
-    This is a separate step because few NodeClaims have these annotations.
-    """
+    """Parse a NodeClaim's noderotation.io annotations, and return a copy of ``claim`` with their values."""
+    # Few NodeClaims have these annotations, so claim_from calls this function only when needed.
     other_failures = _parse_count(annotations.get("other_failures"))
     return replace(
         claim,
@@ -207,9 +205,9 @@ def _parse_count(text: str | None) -> int | Malformed:
 def pool_from(shape: PoolShape) -> Pool:
     """Convert a NodePool that has passed schema validation to the :class:`Pool` dataclass.
 
-    A NodePool can run several node rotations at once, and stores the state of each in annotations. Each
-    rotation uses a numbered slot, called a lane. The returned Pool has the state of lane 1. Its
-    ``siblings`` field has one more Pool for each other lane that has annotations.
+    A NodePool can rotate several nodes at once, and records each rotation in a numbered set of
+    annotations. The returned Pool has the rotation state from set 1. ``Pool.siblings`` holds a copy of
+    the Pool for each further set, with the rotation state from that set.
 
     Raises ShapeError if a resource quantity is invalid.
     """
@@ -250,6 +248,7 @@ def pool_from(shape: PoolShape) -> Pool:
         not_registering=_registration_problem(status),
         drift_is_held=any(map(_blocks_drift, (spec.get("disruption") or {}).get("budgets") or ())),
     )
+    # A lane is the numbered slot of one concurrent rotation. Each lane has its own set of annotations.
     extra_lanes = _extra_lane_annotations(meta.get("every_annotation") or {})
     return _with_lane_state(
         pool, 1, annotations, tuple(_with_lane_state(pool, *lane) for lane in extra_lanes)

@@ -85,18 +85,20 @@ class ClaimShape(TypedDict):
 
 
 class ClaimDetailSpec(TypedDict, total=False):
-    """The extra ``spec`` fields that are parsed for an individually fetched NodeClaim: its requirements.
+    """The ``spec`` of a NodeClaim, of which only ``requirements`` is read.
 
-    For speed, these fields are skipped for the NodeClaims in a Metacontroller sync request.
+    This schema is for a NodeClaim that is fetched from the API server. For speed, noderotation skips
+    ``requirements`` in the NodeClaims that Metacontroller sends.
     """
 
     requirements: list[RequirementShape] | None
 
 
 class ClaimDetailStatus(TypedDict, total=False):
-    """The extra ``status`` fields that are parsed for an individually fetched NodeClaim, such as capacity.
+    """The capacity, allocatable resources and detailed conditions in the ``status`` of a NodeClaim.
 
-    For speed, these fields are skipped for the NodeClaims in a Metacontroller sync request.
+    This schema is for a NodeClaim that is fetched from the API server. For speed, noderotation skips
+    these details in the NodeClaims that Metacontroller sends.
     """
 
     capacity: Quantities | None
@@ -105,10 +107,11 @@ class ClaimDetailStatus(TypedDict, total=False):
 
 
 class ClaimDetails(TypedDict):
-    """The schema of the extra fields that are parsed for an individually fetched NodeClaim.
+    """The schema of a NodeClaim's requirements, capacity, allocatable resources and detailed conditions.
 
-    A Metacontroller sync request can list a thousand NodeClaims, but a sync needs these fields for at
-    most one or two. The schema for that list, :class:`ClaimShape`, therefore omits them.
+    A sync needs these details for at most one or two NodeClaims, which it fetches from the API server.
+    The NodeClaims that Metacontroller sends can number a thousand, so they are parsed with the smaller
+    schema :class:`ClaimShape`.
     """
 
     spec: NotRequired[ClaimDetailSpec | None]

@@ -74,12 +74,12 @@ def validation_findings(
 ) -> list[tuple[Location, Finding]]:
     """Convert each error in a pydantic ValidationError to a problem report (Finding) for the user.
 
-    The result is a list of (location, Finding) pairs. Each Finding has the severity fatal and the code
-    ``code``. ``fields`` lists the valid field names, for suggestions about unknown fields.
-
-    ``root`` is the path of the validated part of the manifest, such as ``spec``. The location is
-    relative to ``root``, whereas the Finding names the field by its full path.
+    Return (field path, Finding) pairs, where each Finding has the severity fatal and the code ``code``.
+    ``root`` is the path of the part of the manifest that was validated, such as ``spec``, and the
+    returned paths are relative to ``root``. ``fields`` lists the valid field names, which are used to
+    suggest corrections.
     """
+    # Unlike the returned path, the text of a Finding names the field by its full path.
     return [
         (
             detail["loc"],

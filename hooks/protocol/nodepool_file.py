@@ -177,15 +177,16 @@ def _check_metadata(value: Json) -> Iterator[tuple[Location, Finding]]:
 def _check_durations(value: Json) -> Iterator[Finding]:
     """Yield a problem report for each duration in a NodePool's template that Karpenter's CRD would reject.
 
-    This function also modifies the manifest ``value``: it wraps each rejected duration in parentheses,
-    so that the later parsing step cannot accept it. Deleting the field instead would apply the default
-    duration, which the author may not intend.
+    This function also overwrites each rejected duration in the manifest ``value`` with text that cannot
+    be parsed as a duration.
     """
     spec = _dict_at(value, *_TEMPLATE_SPEC)
     for name, (pattern, message, suggest) in _DURATION_FIELDS.items():
         text = spec.get(name)
         if text is None or (isinstance(text, str) and pattern.fullmatch(text)):
             continue
+        # The parentheses stop hooks.protocol.karpenter from accepting the duration. Deleting the field
+        # instead would apply the default duration, which the author may not intend.
         spec[name] = f"({suggestions.format_value(text)})"
         advice = invalid_value_message(message, text, suggest(text))
         yield field_finding(_INVALID, (*_TEMPLATE_SPEC, name), advice)

@@ -50,8 +50,8 @@ class SyncRequest:
 class Attachments(TypedDict):
     """The ``attachments`` of a NodePool sync request: the Pods that noderotation created for the NodePool.
 
-    These placeholder Pods make Karpenter provision replacement nodes. The map must have an entry for
-    Pods, even if there are none. A request without that entry is invalid.
+    These placeholder Pods make Karpenter provision replacement nodes. ``attachments`` must have a key
+    for the kind Pod, even if no placeholder Pod exists.
     """
 
     pods: Annotated[dict[str, PodShape] | None, Field(alias=names.POD_GROUP)]
@@ -60,8 +60,8 @@ class Attachments(TypedDict):
 class Related(TypedDict):
     """The ``related`` objects of a NodePool sync request: RotationPolicies, NodeClaims and Nodes.
 
-    Metacontroller sends them because the customize hook asked for them. The map must have an entry for
-    each kind, even if there are no such objects. A request that lacks an entry is invalid.
+    Metacontroller sends these objects because the customize hook asked for them. ``related`` must have
+    a key for each of these kinds, even if no object of that kind exists.
     """
 
     policies: Annotated[dict[str, PolicyShape] | None, Field(alias=names.ROTATIONPOLICY_GROUP)]

@@ -3,8 +3,8 @@
 The same parser handles policies from hook requests, from files and from the API server. An invalid
 policy raises no exception, so other policies keep working.
 
-If several policies select a NodePool, the one with the most specific selector applies. An invalid
-policy can still be that one, as long as its selector is valid.
+An InvalidPolicy keeps its NodePool selector if the selector is valid. If that selector is the most
+specific match for a NodePool, the NodePool is not rotated, even if a valid policy also selects it.
 
 The schema is in :mod:`hooks.protocol.policy_shapes`, the error messages are in
 :mod:`hooks.protocol.manifest_errors`, and :mod:`hooks.rotation.policy` interprets valid policies.
@@ -88,9 +88,9 @@ class PolicyShape(TypedDict):
 def parse_policy(value: Mapping[str, Any]) -> Policy | InvalidPolicy:
     """Parse a RotationPolicy, or return an :class:`InvalidPolicy` with all its problems if it is invalid.
 
-    The policy can come from a hook request, a file or the API server. Some values that the API server
-    would reject, such as an empty list of maintenance windows, can still be parsed.
-    :func:`hooks.rotation.policy.findings.fatal_findings` reports those later.
+    The policy can come from a hook request, a file or the API server. This function accepts a few
+    values that the CRD forbids, such as an empty list of maintenance windows. To detect such values,
+    call :func:`hooks.rotation.policy.findings.fatal_findings`.
     """
     meta = value.get("metadata")
     metadata: Mapping[str, Any] = meta if isinstance(meta, dict) else {}
@@ -146,9 +146,8 @@ def _check_outside_spec(value: Mapping[str, Any], name: object) -> Iterator[Find
 def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Finding]]]:
     """Validate a RotationPolicy's ``spec``, and return the parsed spec and a list of its problems.
 
-    Each problem is a pair of a field path and a report for the user. A spec is returned even if there
-    are problems, so that the caller can still check the valid fields. An invalid top-level field gets
-    its default value. A required field has no default, and gets a valid dummy value.
+    Each problem is a pair of a field path and a report for the user. The returned spec has valid
+    substitutes for the invalid fields, so that the caller can still check the other fields.
     """
     if spec is None:
         missing = field_finding(_INVALID, ("spec",), "must be given")
@@ -157,6 +156,8 @@ def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Findi
         return PolicySpec.model_validate(spec), []
     except ValidationError as error:
         spec_problems = validation_findings(error, _INVALID, _FIELDS, "spec")
+    # Replace each direct field of spec that contains an error. An optional field gets its default value.
+    # A required field has no default, and gets a valid dummy value.
     invalid_keys = {place[0] for place, _ in spec_problems if place}
     items = spec.items() if isinstance(spec, dict) else ()
     valid_fields = {key: part for key, part in items if key not in invalid_keys}

@@ -1,9 +1,10 @@
 """Parsing of Metacontroller's sync and customize requests (hook API v2) for a RotationPolicy.
 
-The requests come from a CompositeController. Of the policy's current status, only the Ready condition
-is parsed, because the next status depends on nothing else in it. The request fields ``controller``,
-``children`` and ``finalizing`` are ignored. :mod:`hooks.protocol.policy` and
+The requests come from a CompositeController. :mod:`hooks.protocol.policy` and
 :mod:`hooks.protocol.karpenter` parse the objects, and :mod:`hooks.sync` builds the response.
+
+The parser ignores the request fields ``controller``, ``children`` and ``finalizing``. From the policy's
+``status`` it reads only the Ready condition, which is the only part needed to compute the new status.
 
 Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 """
@@ -59,8 +60,8 @@ class ParentShape(PolicyShape):
 class PolicyRelated(TypedDict):
     """The ``related`` objects of a RotationPolicy sync request: RotationPolicies and NodePools.
 
-    Metacontroller sends them because the customize hook asked for them. The map must have an entry for
-    each kind, even if there are no such objects. A request that lacks an entry is invalid.
+    Metacontroller sends these objects because the customize hook asked for them. ``related`` must have
+    a key for each of these kinds, even if no object of that kind exists.
     """
 
     policies: Annotated[dict[str, PolicyShape] | None, Field(alias=names.ROTATIONPOLICY_GROUP)]

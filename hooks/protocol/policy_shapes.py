@@ -222,18 +222,16 @@ class PrePull(PolicyModel):
 
 
 class PolicySpec(PolicyModel):
-    """The ``spec`` of a RotationPolicy.
+    """The ``spec`` of a RotationPolicy."""
 
-    This model accepts three values that the CRD rejects: an empty ``maintenanceWindows``, a
-    ``minRotationChances`` below 1 and an ``ageThreshold`` that is not positive. Their meaning is clear,
-    so :mod:`hooks.rotation.policy.feasibility` reports them later, which only prevents new rotations.
-    Rejecting them here would make the policy invalid, which also ends a rotation in progress.
-
-    Do not give a CRD default to a field that was added after release 0.1.0. The API server would write
-    the default into every policy. A hook server that still runs 0.1.0 rejects unknown fields, so it
-    would then reject every policy.
-    """
-
+    # This model accepts three values that the CRD rejects: an empty maintenanceWindows, a
+    # minRotationChances below 1 and an ageThreshold that is not positive. These values are unambiguous,
+    # and hooks.rotation.policy.feasibility reports them later. That report only prevents new rotations.
+    # Rejecting the values here would make the policy invalid, which also ends a rotation in progress.
+    #
+    # Do not give a CRD default to a field that was added after release 0.1.0. The API server would write
+    # the default into every policy. A hook server that still runs 0.1.0 rejects unknown fields, so it
+    # would then reject every policy.
     node_pool_selector: NodePoolSelector = Field(alias="nodePoolSelector")
     maintenance_windows: list[MaintenanceWindow] = Field(
         max_length=64, alias="maintenanceWindows", json_schema_extra={"minItems": 1}

@@ -238,14 +238,15 @@ def _closest_match(text: str, words: list[str]) -> list[str]:
 def _expand_days(text: str, words: list[str]) -> list[str]:
     """Expand a text such as ``fri-mon``, ``sat/sun`` or ``weekend`` to the list of days that it covers.
 
-    A hint can then suggest all of these days, not just the first. ``words`` are the allowed values of
-    the field. If they are not the days of the week, return an empty list.
+    ``words`` lists the values that the manifest field allows. Return an empty list unless ``words`` is
+    the seven days of the week.
     """
     if tuple(words) != _DAYS:
         return []
     normalized = (
         _RANGE_SEPARATOR.sub("-", text).replace("weekday", "mon-fri").replace("weekend", "sat-sun")
     )
+    # Collect every day, so that the hint can suggest all of the days and not just the first.
     matches: list[str] = []
     for part in re.findall("[a-z-]+", normalized):
         ends = [words.index(end[:3]) for end in part.split("-") if end[:3] in words]
@@ -266,9 +267,9 @@ def field_name_hint(value: str, names: Iterable[str]) -> str:
 
 
 def _normalize(value: object) -> str:
-    """Return a string or integer as normalised lowercase text, without surrounding quotes or spaces.
+    """Convert a string or integer to lowercase text, without surrounding quotes or spaces.
 
-    Long text is truncated. Return "" for any other type.
+    The text is Unicode-normalised (NFKC), and truncated if it is long. Return "" for any other type.
     """
     if isinstance(value, bool) or not isinstance(value, (str, int)):
         return ""

@@ -22,14 +22,14 @@ _MAX_PATH_LENGTH: Final = 512
 def from_bytes(adapter: TypeAdapter[T], body: bytes) -> T:
     """Parse a JSON body and validate it against a schema, skipping fields that the schema does not list.
 
-    Raises ShapeError if the body is not JSON or does not match the schema. A lone Unicode surrogate or
-    more than 200 levels of nesting also raises, even in a skipped field. If a key occurs twice, the
-    last value is used, as in Go's and Python's JSON parsers.
-
-    NaN and Infinity are not valid JSON, but the parser tolerates them. This is harmless, because no
-    schema has a floating-point field. Searching the whole body for them would add 7% to the time of a
-    sync request.
+    Raises ShapeError if the body is not JSON or does not match the schema.
     """
+    # The parser rejects a lone Unicode surrogate or more than 200 levels of nesting, even in a skipped
+    # field. If a key occurs twice, the last value is used, as in Go's and Python's JSON parsers.
+    #
+    # NaN and Infinity are not valid JSON, but the parser tolerates them. This is harmless, because no
+    # schema has a floating-point field. Searching the whole body for them would add 7% to the time of a
+    # sync request.
     try:
         return adapter.validate_json(body)
     except ValidationError as error:
