@@ -1,6 +1,7 @@
 """The noderotation package rotates Karpenter nodes in maintenance windows, as Metacontroller hooks.
 
-The package is layered. Each layer imports only the layers to its right, which import-linter enforces:
+The subpackages and modules form the layers below, listed from highest to lowest. A layer may import only
+lower layers, and import-linter enforces this rule.
 
 cli > server > wiring > app > sync | customize | admission > telemetry > cluster
 > protocol | settings > rotation | drain > lazy | lru | names

@@ -89,11 +89,11 @@ class Settings:
 
     @property
     def write_time(self) -> timedelta:
-        """How long a sync hook may keep writing to the API server, counted from the arrival of its request.
+        """How long a sync hook may keep writing to the API server after Metacontroller's request arrives.
 
-        This is the hook timeout minus a safety margin. A later write might take effect after the next sync
-        has started.
+        The value is Metacontroller's timeout for the hook, minus a safety margin.
         """
+        # A write that is sent after this time might take effect when the next sync has already started.
         return self.hook_timeout - WRITE_DEADLINE_MARGIN
 
 
@@ -150,10 +150,10 @@ def _parse_bind(text: str) -> tuple[str, ...]:
 
 
 def _parse_eviction_bind(text: str) -> tuple[str, ...]:
-    """Parse text such as ``:8443,:8080`` into the addresses of the eviction webhook and its metrics.
+    """Parse text such as ``:8443,:8080`` into the eviction webhook's address and the metrics address.
 
-    If the metrics address is omitted, it uses the webhook's host and the port :data:`METRICS_PORT`. Raise
-    ValueError if an address is invalid or both addresses have the same port.
+    The metrics address defaults to the webhook's host with the port :data:`METRICS_PORT`. Raise ValueError
+    if an address is invalid or both addresses have the same port.
     """
     webhook, _, plain = text.partition(",")
     _check_address(webhook)
@@ -311,9 +311,9 @@ _EVICTION_OVERRIDES: Final[Mapping[str, tuple[str | None, Callable[[str], object
 
 
 def options_of(only: Only | None) -> tuple[Option, ...]:
-    """Return the definitions of all settings, with the defaults and parsers of one of the two servers.
+    """Return the definition of every setting (name, default and parser) for the server that is to run.
 
-    ``only`` is ``Only.EVICTION`` for the eviction webhook, or None for the server of Metacontroller's hooks.
+    Pass ``Only.EVICTION`` for the eviction webhook, or None for the server that Metacontroller calls.
     """
     if only is None:
         return OPTIONS

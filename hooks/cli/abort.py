@@ -46,13 +46,11 @@ def command(
 
 
 def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> list[str]:
-    """Annotate the NodePool ``name`` to abort its rotations, and return the names of their old NodeClaims.
+    """Write annotations on the NodePool ``name`` that ask the hook server to abort its node rotations.
 
-    If ``only_claim`` is set, abort only the rotation that replaces that NodeClaim. Raise ClickException if
-    no rotation can be aborted.
-
-    The old NodeClaims are read again after the annotation is written. If one is gone or being deleted, the
-    abort came too late, and ClickException is raised as well.
+    If ``only_claim`` is set, abort only the rotation that replaces that NodeClaim. Return the names of the
+    NodeClaims that the aborted rotations were replacing. Raise ClickException if there is nothing to abort,
+    or if the request comes too late.
     """
     asked: dict[str, str] = {}
 
@@ -77,6 +75,7 @@ def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> l
 
     cluster.annotate_nodepool(name, abort_annotations)
     # A sync that was already running may have deleted a NodeClaim before it saw the annotation.
+    # So read the NodeClaims again: if one is gone or being deleted, the abort came too late.
     deleted = [
         requested
         for requested in asked.values()
@@ -91,12 +90,13 @@ def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> l
 
 
 def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
-    """Return the NodePool's rotations to abort, keyed by the name of each rotation's old NodeClaim.
+    """Return the NodePool's running rotations, keyed by the name of the NodeClaim that each one replaces.
 
-    A NodePool can run several rotations at once. Each value is a view of the NodePool with the state of one
-    rotation. If ``only_claim`` is set, return only the rotation that replaces that NodeClaim. Raise
-    ClickException if there is nothing to abort.
+    If ``only_claim`` is set, return only the rotation that replaces that NodeClaim. Raise ClickException if
+    there is nothing to abort.
     """
+    # A NodePool can run several rotations at once. Each "lane" is a Pool object that describes the
+    # NodePool with the state of just one rotation.
     lanes = {lane.anchor: lane for lane in lanes_of(pool) if lane.anchor}
     if not lanes or pool.deleting:
         reason = "it is being deleted" if pool.deleting else "no rotation is in flight"
@@ -108,10 +108,10 @@ def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
 
 
 def _too_late_reason(claim: Claim | None, lane: Pool) -> str:
-    """Return why a rotation can no longer be aborted, or an empty string if it still can be.
+    """Return why a node rotation can no longer be aborted, or an empty string if an abort is still possible.
 
-    It is too late once the old NodeClaim is gone or being deleted. ``claim`` is that NodeClaim, or None if
-    it does not exist. ``lane`` is a view of the NodePool with the state of this one rotation.
+    An abort is too late once ``claim``, the NodeClaim being replaced, is being deleted or is gone (None).
+    ``lane`` contains what the NodePool records about this rotation.
     """
     if claim is None or not is_rotating_claim(lane, claim.name, claim.uid):
         return "is gone already"

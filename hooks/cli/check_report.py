@@ -115,15 +115,13 @@ def build_check_report(inputs: Inputs, now: datetime) -> Report:
 def _report_ungoverned_pool(
     result: Report, pool: Pool, governance: Governance, *, invalid_selector: bool
 ) -> None:
-    """Add an explanation to the report of why no RotationPolicy applies to a NodePool.
+    """Add an entry to the report that explains why no RotationPolicy applies to a NodePool.
 
-    A tie between equally specific policies is a fatal problem. An invalid policy, or no matching policy,
-    gets an informational note.
-
-    ``invalid_selector`` is true if some policy has a selector that cannot be parsed. That policy might
-    have been meant for this NodePool.
+    ``invalid_selector`` is true if the ``nodePoolSelector`` of any policy cannot be parsed.
     """
     policies = " and ".join(governance.names)
+    # The policy with the most specific selector normally wins, so a tie is a fatal problem. If the
+    # winning policy is invalid, or no policy matches, the report gets only an informational note.
     if governance.kind is GovernanceKind.CONFLICT:
         message = (
             f"policies {policies} select it with equally many constraints, so it isn't rotated: "
@@ -133,6 +131,7 @@ def _report_ungoverned_pool(
     elif governance.kind is GovernanceKind.INVALID:
         result.notes.append(f"NodePool {pool.name}: its policy {policies} is invalid")
     else:
+        # A policy whose selector cannot be parsed might have been meant for this NodePool.
         subject = "no selector that can be read" if invalid_selector else "no policy"
         result.notes.append(f"NodePool {pool.name}: {subject} selects it, so it isn't rotated")
 
@@ -167,16 +166,18 @@ def _timezone_notes(policy: Policy) -> Iterator[str]:
 def _short_lead_findings(
     policy: Policy, schedule: Schedule, claims: tuple[Claim, ...]
 ) -> Iterator[Finding]:
-    """Yield a warning if a NodeClaim's ``expireAfter`` leaves too few maintenance windows to rotate it.
+    """Yield one warning about the NodeClaims that risk expiring before noderotation can replace them.
 
-    One warning covers all affected NodeClaims, because a large NodePool could otherwise produce a
-    thousand lines. Yield nothing if no NodeClaim is affected.
+    A NodeClaim is at risk if its ``expireAfter`` is too short to include as many maintenance windows as the
+    policy requires. Yield nothing if no NodeClaim is at risk.
     """
     short = [
         (claim.name, finding)
         for claim in claims
         if (finding := short_lead(policy, schedule, claim)) is not None
     ]
+    # One warning covers all affected NodeClaims, because a large NodePool could otherwise produce a
+    # thousand lines.
     if len(short) == 1:
         yield short[0][1]
     elif short:

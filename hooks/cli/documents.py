@@ -77,10 +77,10 @@ def source_of(path: str) -> str:
 
 
 def read_documents(path: str, *, listed: bool = False, limited: bool = False) -> Iterator[Document]:
-    """Yield every Kubernetes object in a file or in standard input, unpacking List objects into items.
+    """Yield every Kubernetes object in a file or in standard input, including the items of List objects.
 
-    ``listed`` is copied to each result. It is true if the user named the file's folder rather than the file.
-    If ``limited`` is true, the file's size is limited to :data:`MAX_JSON_BYTES` or :data:`MAX_YAML_BYTES`.
+    Pass ``listed=True`` to record in each result that the file was found by listing a folder. Pass
+    ``limited=True`` to limit the file's size to :data:`MAX_JSON_BYTES` or :data:`MAX_YAML_BYTES`.
 
     Raise :class:`InputError` with the file's name if the file cannot be opened or parsed, or is too large.
     """

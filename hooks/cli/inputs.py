@@ -128,12 +128,13 @@ def read_inputs(
 
 
 def is_suspended(policies: Iterable[Json]) -> bool:
-    """Return whether all rotations are suspended by the server setting ``NODEROTATION_SUSPEND``.
+    """Return whether the setting ``NODEROTATION_SUSPEND`` stops the server from starting any node rotation.
 
-    A suspended server starts no rotation in any NodePool. The CLI detects this from any RotationPolicy's
-    ``status.heldBy``, which lists what blocks rotations. The result is also true if the variable is "true"
-    in the CLI's own environment.
+    The result is true if the status of any RotationPolicy reports the suspension, or if the variable is
+    "true" in the CLI's own environment.
     """
+    # A RotationPolicy's status.heldBy lists what blocks rotations. A suspended server names the setting
+    # there.
     statuses = (policy.get("status") for policy in policies)
     return os.environ.get(SUSPEND_SETTING) == names.TRUE or any(
         isinstance(status, dict) and SUSPEND_SETTING in str(status.get("heldBy"))
@@ -274,18 +275,15 @@ def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
 
 
 def _checked_kind(document: Document) -> str:
-    """Return an object's kind, and verify the ``apiVersion`` of a RotationPolicy, NodePool or NodeClaim.
+    """Return a Kubernetes object's kind, or a text such as "NodePool of example.com/v1" for one to ignore.
 
-    In two cases, return a description instead of a kind, so that the caller ignores the object:
-
-    - The object has no kind, and the user named its folder rather than its file.
-    - The object has one of the three kinds but belongs to another API group, such as another
-      project's NodePool.
-
-    Raise :class:`InputError` for any other missing kind or unsupported ``apiVersion``.
+    Raise :class:`InputError` if an object has no kind and the user named its file directly. Also raise that
+    error if a RotationPolicy, NodePool or NodeClaim has an unsupported ``apiVersion``.
     """
     kind, version = document.value.get("kind"), document.value.get("apiVersion")
     if not isinstance(kind, str) or not kind:
+        # The user named the folder rather than this file. Return a description, which matches no
+        # supported kind, so that the caller ignores the object.
         if document.listed:
             return f"object without a kind ({document.source})"
         raise InputError(f"{document.source}: holds an object without a kind")
@@ -294,6 +292,7 @@ def _checked_kind(document: Document) -> str:
     group, supported_version = _VERSIONS[kind]
     if version == f"{group}/{supported_version}":
         return kind
+    # The caller also ignores an object of another API group, such as another project's NodePool.
     if isinstance(version, str) and "/" in version and not version.startswith(f"{group}/"):
         return f"{kind} of {version}"
     raise InputError(

@@ -50,10 +50,11 @@ class KubectlLoader(yaml.CSafeLoader):
 
 
 def whole_if_possible(number: float) -> int | float:
-    """Return ``number`` as an int if it has no fractional part, as kubectl's conversion to JSON does.
+    """Convert a whole number such as 3.0 to an int, as kubectl does when it converts YAML to JSON.
 
-    Other numbers, and numbers so large that Go writes them with an exponent, are returned unchanged.
+    A number with a fractional part stays a float, and so does a very large number.
     """
+    # From _EXPONENT_THRESHOLD upwards, Go writes a number with an exponent instead of as an integer.
     return int(number) if number.is_integer() and abs(number) < _EXPONENT_THRESHOLD else number
 
 
@@ -71,7 +72,7 @@ def _construct_bool(_: KubectlLoader, node: yaml.ScalarNode) -> bool:
 
 
 def _construct_number(_: KubectlLoader, node: yaml.ScalarNode) -> int | float | str:
-    """Return the number in a YAML scalar, or the original string if Go's parser would not read a number."""
+    """Convert a YAML scalar to a number if kubectl treats it as a number, or else return its text."""
     text: str = node.value
     digits = text.replace("_", "")
     try:

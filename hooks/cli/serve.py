@@ -105,10 +105,10 @@ def _load_settings(flag_values: dict[str, str | None], only: Only | None) -> Set
 
 
 def _check_files(settings: Settings, only: Only | None) -> Certificates | None:
-    """Verify the bearer token file and the TLS files before the server starts, and return the certificates.
+    """Verify the files that the server needs to start, and return its TLS certificates (None without TLS).
 
-    Return None if the server does not use TLS. The token file is verified only when ``only`` is None, which
-    selects the server for Metacontroller's hooks.
+    The server that Metacontroller calls (``only`` is None) needs a readable bearer token file. Any server
+    that uses TLS needs valid certificate and key files.
     """
     if only is None:
         try:
@@ -120,11 +120,11 @@ def _check_files(settings: Settings, only: Only | None) -> Certificates | None:
 
 
 def _check_cluster(settings: Settings, only: Only | None) -> None:
-    """Raise ClickException if the server cannot work in this cluster.
+    """Prepare the cluster for the server's start, or raise ClickException if the server cannot work there.
 
-    If ``only`` is None (the server for Metacontroller's hooks), the check covers CRDs and permissions. The
-    function then also removes stale Pods, annotations and labels that earlier rotations left behind. For the
-    eviction webhook, it only checks that the API server responds.
+    For the eviction webhook, check only that the API server responds. For the server that Metacontroller
+    calls (``only`` is None), check the CRDs and permissions, then remove the stale Pods, annotations and
+    labels of earlier node rotations.
     """
     connection = connect(find_access())
     problem = (

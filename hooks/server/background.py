@@ -1,11 +1,7 @@
 """This module runs the jobs that remain after a response is sent, such as emitting Events.
 
-The jobs run on a separate thread, so that they do not delay the client's next request. A keep-alive
-client, such as Go's HTTP client, reuses its most recent connection. The server reads the next request
-from that connection only after the thread that handled the previous request has finished.
-
-The jobs are also rate-limited, and their queue is bounded. After a burst of responses, the jobs must
-not take CPU time and API server capacity away from the next requests.
+One background thread takes the jobs from a bounded queue and runs them at a limited rate, so that they do
+not delay later requests.
 """
 
 from __future__ import annotations
@@ -36,7 +32,12 @@ class BackgroundTasks:
 
     def __init__(self, log: Logger, *, pause: float = PAUSE, most: int = MAX_QUEUED_JOBS) -> None:
         self._log = log
+        # A job on the request's own thread would delay the client's next request. A keep-alive client,
+        # such as Go's, reuses its most recent connection, and the server reads from that connection
+        # again only after the thread of the previous request has finished.
         self._executor = ThreadPoolExecutor(1, "background")
+        # The pause and the queue limit keep a burst of jobs from taking CPU time and API server capacity
+        # away from the next requests.
         self._pause = pause
         self._queue_slots = threading.BoundedSemaphore(most)
         self._shutting_down = threading.Event()

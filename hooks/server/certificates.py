@@ -127,7 +127,7 @@ def certificate_files(settings: Settings) -> CertificateFiles | None:
 
 
 class Certificates:
-    """A provider of the server's TLS context, which reloads the certificate files whenever they change.
+    """This class provides the server's TLS context and rebuilds it when the certificate files change.
 
     If the changed files are unusable, the previous context stays in use. This happens, for example,
     when the new certificate has been written but its key has not. Established connections keep the

@@ -44,18 +44,15 @@ class Progress(Enum):
 class IncomingRequest:
     """A buffer that collects the bytes of one HTTP request and detects when the request is complete.
 
-    ``due`` is the deadline for the complete request, in seconds of the monotonic clock. ``expects_continue``
-    is true if the client waits for ``100 Continue`` before it sends the body.
-
-    ``admits`` is a function that returns whether the request's bearer token is accepted. Its argument is
-    None if the request has no token.
-
-    If the token is rejected, or the body is larger than ``body_limit`` bytes, the server does not wait for
-    the body or buffer it. The client gets an error response without having to send the body.
+    The caller supplies a token check, ``admits``, which takes the request's bearer token (or None) and
+    returns whether the token is valid. If the check fails, or the declared body size exceeds ``body_limit``
+    bytes, the request counts as complete as soon as its headers have arrived.
     """
 
+    # The deadline for the complete request, in seconds of the monotonic clock.
     due: float
     data: bytearray
+    # Whether the client waits for "100 Continue" before it sends the body.
     expects_continue: bool
 
     def __init__(self, due: float, body_limit: int, admits: Callable[[bytes | None], bool]) -> None:
@@ -97,6 +94,8 @@ class IncomingRequest:
         self._position = end + len(_END_OF_HEAD)
         head = bytes(self.data[:end])
         token = _BEARER.search(head)
+        # If the token is rejected or the body is too large, the server neither waits for the body nor
+        # buffers it. The client gets an error response without having to send the body.
         if self._admits(token and token[1]):
             self._read_body_headers(head.lower())
         return True

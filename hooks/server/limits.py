@@ -48,15 +48,16 @@ class WaitingConnection:
 def select_excess_connections(
     waiting: list[WaitingConnection], first: object | None
 ) -> list[TConn]:
-    """Return the connections to close when the server waits for too many idle or slow clients.
+    """Return the longest-waiting connections to close when the server has too many idle or slow clients.
 
-    The connections that have waited longest are selected. ``first`` is the listening address that uses
-    TLS. That address has one connection limit, and all other addresses share a second limit. If ``first``
-    is None, the server does not use TLS, and all addresses share one limit.
+    ``first`` is the server's TLS listening address, or None if the server uses only plain HTTP. TLS
+    connections and plain HTTP connections are limited separately.
     """
     if len(waiting) <= MAX_WAITING_ON_OTHER_ADDRESSES:
         return []
     oldest_first = sorted(waiting, key=attrgetter("since"))
+    # MAX_WAITING_ON_MAIN_ADDRESS limits the TLS address, and all other addresses together share
+    # MAX_WAITING_ON_OTHER_ADDRESSES. Without TLS, all addresses share MAX_WAITING_ON_MAIN_ADDRESS.
     on_first = [entry.conn for entry in oldest_first if first is None or entry.conn.server == first]
     on_others = [
         entry.conn for entry in oldest_first if first is not None and entry.conn.server != first

@@ -55,12 +55,10 @@ class BufferedRequest:
         return self
 
     def __next__(self) -> bytes:
-        """Return the next piece of the request, or raise ConnectionResetError if no bytes are left.
-
-        gunicorn's HTTP parser may ask for more bytes than the server has buffered. This method does not
-        wait for the client to send more, because any client could then block a thread. It does not raise
-        StopIteration, because the parser would treat that as the regular end of the body.
-        """
+        """Return the next piece of the buffered request, or raise ConnectionResetError if none is left."""
+        # gunicorn's HTTP parser may ask for more bytes than the server has buffered. Waiting for them
+        # would let any client block a thread. StopIteration would look to the parser like the regular
+        # end of the body.
         if not self._data:
             raise ConnectionResetError(ECONNRESET, "the rest of the request isn't waited for")
         piece = bytes(self._data[:PARSER_READ_BYTES])

@@ -46,22 +46,19 @@ READ_TIME: Final = 5.0
 class WholeRequestWorker(BufferedThreadWorker):
     """A gunicorn worker that receives requests in its event loop and gives only complete ones to threads.
 
-    Each server defines a subclass that sets these attributes:
-
-    - ``body_limit``: the maximum size of a request body, in bytes.
-    - ``buffer_limit``: the maximum number of bytes buffered for all incomplete request bodies together. The
-      same limit applies separately to the complete requests that wait for a thread.
-    - ``token``: the bearer token. Over plain HTTP, the worker reads a request's body only if the request
-      carries this token, so that unauthenticated clients cannot fill the buffers.
-    - ``certificates``: the TLS certificates if the first listener uses TLS, otherwise None.
-
-    Over TLS, the worker reads the body without checking a token. A TLS client has either presented a
-    certificate already or does not need to authenticate.
+    Each server configures the worker by defining a subclass that sets the public attributes below.
     """
 
+    # The maximum size of a request body, in bytes.
     body_limit: int
+    # The maximum number of bytes buffered for all incomplete request bodies together. The complete
+    # requests that wait for a thread have their own allowance of the same size.
     buffer_limit: int
+    # The bearer token. Over plain HTTP, the worker reads a request's body only if the request carries
+    # this token, so that unauthenticated clients cannot fill the buffers. Over TLS, the worker skips
+    # the check: a TLS client has either presented a certificate or does not need to authenticate.
     token: HookToken
+    # The TLS certificates for the server's first listening address, or None if the server has no TLS.
     certificates: Certificates | None
 
     _handshakes: Handshakes | None
@@ -283,24 +280,21 @@ class WholeRequestWorker(BufferedThreadWorker):
 
     @override
     def set_accept_enabled(self, enabled: bool | None) -> None:
-        """Start or stop accepting connections, and close the listeners if the worker is shutting down.
-
-        On shutdown, the worker accepts the connections in the listen backlog and then closes the listeners.
-        An open listener would keep collecting connections, which would be reset when the process exits.
-
-        To exit sooner, the worker also shortens the timeouts of TLS handshakes and of new connections that
-        have sent nothing. Queued background jobs then run without the usual pause between them.
-        """
+        """Start or stop accepting connections, and prepare to exit quickly if the worker is shutting down."""
         super().set_accept_enabled(enabled)
         if enabled or self.alive:
             return
+        # To exit sooner, run the queued background jobs without the usual pause between them.
         self.background.stop_pausing()
+        # Accept the connections that are already in the listen backlog, then close the listener. An open
+        # listener would keep collecting connections, which would be reset when the process exits.
         for listener in self.sockets:
             previous_count = -1
             while previous_count != self.nr_conns:
                 previous_count = self.nr_conns
                 self.accept(listener)
             listener.close()
+        # Shorten the timeouts of new connections that have sent nothing, and of TLS handshakes.
         for incoming in self._reading.values():
             if not incoming.data:
                 incoming.due = min(incoming.due, time.monotonic() + LINGER)
