@@ -58,9 +58,9 @@ A timestamp that lies further in the future is treated as invalid.
 
 
 class View:
-    """The input of a rotation step: a NodePool and its related objects, as the sync request shows them.
+    """What one sync knows about a NodePool: its NodeClaims, Nodes, RotationPolicies and placeholder Pod.
 
-    Each concurrent rotation of the NodePool gets its own view.
+    If the NodePool rotates several nodes at once, the sync builds one ``View`` for each rotation.
     """
 
     def __init__(self, obs: Observation, reader: Reader) -> None:
@@ -116,7 +116,7 @@ class View:
         return is_frozen(self.pool, self.now)
 
     def stop(self, reason: Reason) -> Decision:
-        """Return a result that tells the sync to change nothing and to run again soon."""
+        """Return a ``Decision`` that changes nothing, reports ``reason`` and asks for another sync soon."""
         return stop(self.obs, reason)
 
     def node_named(self, name: str) -> Node | None:
@@ -141,7 +141,10 @@ class View:
 
     @lazy
     def strays(self) -> OrphanCleanup:
-        """The plan for removing the annotations and labels that past rotations left in this NodePool."""
+        """The API requests that clean up Nodes and NodeClaims after rotations that no longer exist.
+
+        For example, a request uncordons a Node that an interrupted rotation left cordoned.
+        """
         return plan_orphan_cleanup(self.obs, self.reader)
 
 
@@ -159,7 +162,7 @@ class Governed:
 
     @lazy
     def situation(self) -> Situation:
-        """The facts that determine whether a rotation may start, such as the time and the policy."""
+        """The time, NodePool, policy and other inputs for checking whether a rotation may start."""
         obs = self.obs
         return Situation(
             obs.now,
@@ -175,9 +178,10 @@ class Governed:
         return pool_blocker(self.situation)
 
     def candidate(self, reader: Reader, claim: Claim, mode: Mode) -> Candidate:
-        """Return the NodeClaim bundled with the data needed to check whether its rotation may start.
+        """Return a ``Candidate``, the input for checking whether the rotation of ``claim`` may start.
 
-        ``mode`` is how the node would be replaced, for example by provisioning the new node first.
+        A ``Candidate`` gives access to the NodeClaim's Node and Pods. ``mode`` specifies whether the new
+        node would be provisioned before the old node is deleted.
         """
         reservations = Reservations(self.obs, reader)
         return Candidate(self.obs, self.situation, reader, reservations, claim, mode)
@@ -239,9 +243,10 @@ class Rotation:
         return None if owner is None else owner.name
 
     def patch(self, changes: Mapping[str, str | None]) -> PatchClaim:
-        """Return a patch that changes annotations of the old NodeClaim.
+        """Return a patch that sets annotations on the old NodeClaim. A value of None removes one.
 
-        The patch fails if the NodeClaim's rotation state has changed since this sync read it.
+        The patch fails if, for example, the ``state`` annotation changed after this sync read the
+        NodeClaim.
         """
         return PatchClaim.of(self.pool, self.claim, changes)
 
@@ -278,7 +283,10 @@ class GovernedRotation(Rotation):
 
     @lazy
     def not_ready_reason(self) -> Reason | None:
-        """The reason why the old node's Pods cannot move to the new node yet, or None if they can."""
+        """The reason why the old node cannot be drained yet, or None if the new node can take its Pods.
+
+        For example, the new node is not Ready, or a Pod of the old node does not fit on the new node.
+        """
         # Both checks read from the API server.
         return self.not_up_reason or (
             self._pre_delete_objection.reason if self._pre_delete_objection else None
@@ -300,9 +308,9 @@ class GovernedRotation(Rotation):
 
     @property
     def awaits_handover(self) -> bool:
-        """Whether the drain is blocked only by a Pod that must first hand its role to another Pod.
+        """Whether the only obstacle to draining the old node is a Pod that needs a failover first.
 
-        An example is a database primary that a PodDisruptionBudget protects.
+        An example is a database primary whose PodDisruptionBudget forbids its eviction.
         """
         # A PodDisruptionBudget protects the Pod. Cordoning the old node may make the database's operator
         # promote another Pod, which unblocks the drain. See Objection.awaits_handover.
@@ -320,14 +328,20 @@ class GovernedRotation(Rotation):
 
     @property
     def awaits_cordon(self) -> bool:
-        """Whether the old node still needs a cordon that the policy delays until the new node is ready."""
+        """Whether the policy has ``cordon: WhenReady`` and the old node is not cordoned yet.
+
+        With that setting, noderotation delays cordoning the old node until the new node is ready.
+        """
         node = self.view.node_named(self.claim.node_name)
         # The policy delays the cordon if it has `cordon: WhenReady`.
         return not self.policy.cordon_at_once and (node is None or not node.unschedulable)
 
     @lazy
     def conflicting_reservations(self) -> tuple[WorkloadReservation, ...]:
-        """The other rotations that are moving, or have just moved, Pods of the same workloads as this one."""
+        """A record for each other rotation that shares a workload, such as a Deployment, with this one.
+
+        The records cover rotations in progress, and finished rotations whose cooldown has not ended.
+        """
         # The other NodePools are read from the API server.
         reservations = reservations_of_others(
             self.reader, self.pool, self.view.obs.policies, self.now
@@ -335,7 +349,7 @@ class GovernedRotation(Rotation):
         return tuple(other for other in reservations if other.workloads & self.pool.workloads)
 
     def deletion(self) -> DeleteRotatedClaim:
-        """Return a description of the old NodeClaim's deletion, which the sync performs later."""
+        """Return the request to delete the old NodeClaim. The sync sends it to the API server later."""
         situation = self.governed.situation
         # delete_guard uses these values to check the deletion just before it is sent.
         return DeleteRotatedClaim(
@@ -361,7 +375,10 @@ class GovernedRotation(Rotation):
 
     @lazy
     def retry_blocker(self) -> StartBlocker | None:
-        """The reason why the failed rotation cannot be retried now, or None if a retry is allowed."""
+        """The reason why noderotation cannot retry this failed rotation now, or None if it can.
+
+        For example, the backoff after the failure has not ended.
+        """
         return start_blocker(self.governed.candidate(self.reader, self.claim, self.pool.mode))
 
 
@@ -373,9 +390,9 @@ def placeholder_of(obs: Observation) -> Pod | None:
 
 
 def manifest_to_keep(pod: Pod | None) -> Manifest | None:
-    """Return the manifest that makes Metacontroller keep an existing placeholder Pod.
+    """Return the manifest to list in the hook response so that Metacontroller does not delete ``pod``.
 
-    Return None if there is no Pod or the Pod is being deleted.
+    Return None if ``pod`` is None or is already being deleted.
     """
     if pod is None or pod.deleting:
         return None
@@ -385,7 +402,7 @@ def manifest_to_keep(pod: Pod | None) -> Manifest | None:
 
 
 def stop(obs: Observation, reason: Reason) -> Decision:
-    """Return a result that tells the sync to change nothing and to run again soon."""
+    """Return a ``Decision`` that changes nothing, reports ``reason`` and asks for another sync soon."""
     # List an existing placeholder Pod, because Metacontroller deletes a Pod that the hook response omits.
     manifest = manifest_to_keep(placeholder_of(obs))
     return Decision(

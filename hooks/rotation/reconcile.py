@@ -36,7 +36,10 @@ ContextT = TypeVar("ContextT")
 
 @dataclass(frozen=True, slots=True)
 class Row(Generic[ContextT]):
-    """One rule of the rotation state machine: a step, and the conditions under which a sync takes it."""
+    """One rule of the rotation state machine: if its conditions are true, the sync calls ``action``.
+
+    For example: if the new node was not ready in time, roll back the rotation.
+    """
 
     step: Step
     request_condition: Callable[[ContextT], bool]
@@ -47,7 +50,7 @@ class Row(Generic[ContextT]):
     """An optional second condition, which may read from the API server. It runs only if the first is true."""
 
     def matches(self, context: ContextT) -> bool:
-        """Return whether the conditions of this row are true, so that the sync should take its step."""
+        """Return whether the rotation in ``context`` meets all the conditions of this rule."""
         return self.request_condition(context) and (
             self.api_condition is None or self.api_condition(context)
         )
@@ -55,7 +58,7 @@ class Row(Generic[ContextT]):
 
 @dataclass(frozen=True, slots=True)
 class Section(Generic[ContextT]):
-    """A group of state machine rows that apply in the same situation, such as "the NodeClaim is gone"."""
+    """A group of state machine rules with a shared precondition, such as "the old NodeClaim is gone"."""
 
     description: str
     """A description of the situation, for readers of the table."""
@@ -64,7 +67,10 @@ class Section(Generic[ContextT]):
     rows: tuple[Row[ContextT], ...]
 
     def decide(self, view: View) -> Decision | None:
-        """Return the decision of the first matching row, or None if no row of this section applies."""
+        """Call the action of the first rule that matches ``view``, and return the changes to make.
+
+        Return None if the precondition of this group of rules is false, or if no rule matches.
+        """
         context = self.build_context(view)
         if context is None:
             return None
@@ -109,7 +115,7 @@ def _is_marked_draining(rotation: Rotation) -> bool:
 
 
 def _has_not_begun(rotation: GovernedRotation) -> bool:
-    """Return whether the rotation is recorded on the NodePool but has not touched the old node yet."""
+    """Return whether the NodePool's annotations name a node to rotate that is still untouched."""
     backoff = backoff_is_over(rotation.governed.situation, rotation.claim)
     # A failed NodeClaim whose retry delay is over counts like one that has no `state` annotation.
     may_retry = rotation.is_state(ClaimState.FAILED) and backoff is None
@@ -171,7 +177,10 @@ def _may_resume_delete(rotation: GovernedRotation) -> bool:
 
 
 def _may_cancel_delete(rotation: GovernedRotation) -> bool:
-    """Return whether the planned deletion of the old NodeClaim can still be cancelled."""
+    """Return whether noderotation may drop its plan to delete the old NodeClaim.
+
+    Once the NodeClaim is annotated as ``draining``, this requires a failed safety check of the deletion.
+    """
     # Once the NodeClaim is marked `draining`, the deletion can be cancelled only if delete_guard refuses it
     # for one of the STEP_BACK_REASONS.
     return not _is_marked_draining(rotation) or rotation.delete_refusal in STEP_BACK_REASONS

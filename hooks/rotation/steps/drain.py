@@ -63,7 +63,8 @@ def delete(rotation: GovernedRotation) -> Decision:
 def delete_without_successor(rotation: GovernedRotation) -> Decision:
     """Delete the old NodeClaim without waiting for a new node.
 
-    The RotationPolicy can allow this for nodes that are about to expire, or for all nodes.
+    The RotationPolicy allows this for nodes that are about to expire (``forcefulFallback``), or for all
+    nodes (``strategy: Recreate``).
     """
     claim = rotation.claim
     selected_line = candidate_selected_line(rotation, claim, rotation.pool.mode)
@@ -109,9 +110,9 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 
 
 def step_back(rotation: GovernedRotation) -> Decision:
-    """Go back to waiting for the new node, because deleting the old NodeClaim is no longer allowed.
+    """Go back to waiting for the new node, because the last check before deleting the old NodeClaim failed.
 
-    The step resets the old NodeClaim's ``state`` annotation from ``draining`` to ``pending``.
+    This resets the old NodeClaim's ``state`` annotation from ``draining`` to ``pending``.
     """
     # delete_guard has refused the deletion. The NodeClaim has not been deleted, so no Pod has been evicted
     # and the rotation can safely wait again.
@@ -127,9 +128,9 @@ def step_back(rotation: GovernedRotation) -> Decision:
 
 
 def withdraw_fallback(rotation: GovernedRotation) -> Decision:
-    """Cancel the rotation, because deleting the old node without a new node is no longer allowed.
+    """Cancel a rotation that would delete the old node first, because that deletion is no longer allowed.
 
-    This happens, for example, when the maintenance window closes before the old NodeClaim is deleted.
+    For example, the maintenance window closed before noderotation deleted the old NodeClaim.
     """
     marked_draining = rotation.is_state(ClaimState.DRAINING)
     reset: Write = (
@@ -173,9 +174,9 @@ def draining(rotation: Rotation) -> Decision:
 
 
 def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
-    """Return the write that protects the new node from disruption and labels it as part of this rotation.
+    """Return the update that sets ``do-not-disrupt`` and this rotation's label on the new Node.
 
-    The result is empty if no change is needed.
+    Return ``()`` if the Node already has both, or if the new Node is unknown.
     """
     # The Go controller that preceded noderotation may have started the rotation, and it set no `surge-for`
     # label. Once the old NodeClaim is gone, that label is the only way to find the new node and remove its
@@ -185,7 +186,7 @@ def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
 
 
 def _drain_started_lines(rotation: GovernedRotation) -> tuple[LogLine, ...]:
-    """Return the log lines to write after the old NodeClaim has been deleted."""
+    """Return the "drain started" log line, preceded by "surge node ready" if the new node came first."""
     mode: tuple[str, LogValue] = ("mode", rotation.pool.mode.value)
     node: tuple[str, LogValue] = ("node", rotation.claim.node_name)
     started = LogLine("drain started", (node, mode))

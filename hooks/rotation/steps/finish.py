@@ -88,7 +88,10 @@ def deleted_by_others(rotation: Rotation) -> Decision:
 
 
 def expired(rotation: Rotation) -> Decision:
-    """Finish cleaning up a rotation whose old NodeClaim was deleted by a user or another controller."""
+    """Finish cleaning up after a user or another controller deleted the old NodeClaim during the rotation.
+
+    This removes noderotation's ``do-not-disrupt`` and cordon from the Nodes, and ends the rotation.
+    """
     # An earlier sync (deleted_by_others) marked the NodeClaim `expired` and emitted the Event. This step
     # only releases the Nodes and ends the rotation.
     return Decision(
@@ -148,9 +151,10 @@ def governance_lost(rotation: Rotation) -> Decision:
 
 
 def _outcome_changed(view: View) -> Reason | None:
-    """Return a reason to stop the sync if the NodePool is gone or its rotation state has changed.
+    """Return a reason to stop the sync if the request's NodePool is out of date, or None if it is current.
 
-    Return None if the sync request and the API server show the same rotation state.
+    The request is out of date if the API server shows that the NodePool is gone, or that rotation
+    annotations such as ``active-rotation`` have changed.
     """
     # Compare the request with the API server, so that a stale request cannot count a rotation as completed
     # or expired.
@@ -169,9 +173,9 @@ def _rotation_state(pool: Pool) -> tuple[str | None, str | None, bool, Mode]:
 
 
 def _fallback_events(view: View) -> tuple[EmitEvent, ...]:
-    """Return the Event that reports that the old node was deleted without waiting for a new node.
+    """Return the Event that reports that noderotation deleted the old node without waiting for a new node.
 
-    The result is empty if the rotation did wait for a new node, or if the deletion is not recent.
+    Return ``()`` if the rotation did wait, or if the deletion is older than ``EVENT_REPEAT_PERIOD``.
     """
     # The sync that deleted the old NodeClaim may have crashed before it emitted this Event, and the
     # NodeClaim may be gone by the next sync. The Event is therefore attempted again when the rotation

@@ -35,9 +35,9 @@ from hooks.rotation.successor.scheduling_warnings import pending_pod_warning
 
 @dataclass(frozen=True, slots=True)
 class DesiredPlaceholder:
-    """The result of deciding whether a rotation's placeholder Pod should exist.
+    """The placeholder Pod to list in the hook response, if any, with the reason, logs and Events to report.
 
-    The result contains the Pod's manifest, if any, and the reason, log lines and Events to report.
+    The placeholder Pod requests capacity for the old node's Pods, so that Karpenter provisions a new node.
     """
 
     placeholder: Manifest | None
@@ -51,10 +51,10 @@ class DesiredPlaceholder:
 
 
 def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> DesiredPlaceholder:
-    """Decide whether to create, keep or delete the placeholder Pod while the rotation waits for a new node.
+    """Decide whether to create, keep or delete the placeholder Pod, which makes Karpenter add a new node.
 
-    A new Pod is created only if ``settled`` is true, which means that the sync has no other changes to
-    make.
+    ``settled`` means that this sync has no Node or NodeClaim left to update. Creating the Pod requires
+    that.
     """
     pod = rotation.view.pod
     if pod is None:
@@ -71,9 +71,9 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
 
 
 def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
-    """Return the time by which the placeholder Pod should have been created.
+    """Return the time by which Metacontroller should have created the rotation's placeholder Pod.
 
-    If the Pod is still missing after that time, the API server is assumed to have rejected it.
+    If the Pod is still missing after that time, noderotation assumes that the API server rejected the Pod.
     """
     # Metacontroller creates the Pod, so the hook can detect a rejection only by a timeout.
     view = rotation.view
@@ -93,9 +93,10 @@ def _is_unschedulable(pod: Pod) -> bool:
 
 
 def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredPlaceholder:
-    """Return a new placeholder Pod for a rotation that has none, or the reason not to create one now.
+    """Return the manifest for the rotation's missing placeholder Pod, or the reason not to create it now.
 
-    The Pod is created only if ``settled`` is true, which means that the sync has no other changes to make.
+    ``settled`` means that this sync has no Node or NodeClaim left to update. Creating the Pod requires
+    that.
     """
     if rotation.view.frozen:
         return DesiredPlaceholder(None, Reason.FROZEN)
@@ -125,9 +126,9 @@ def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredP
 def _new_placeholder(
     rotation: GovernedRotation, pool: Pool, claim: Claim, node: Node
 ) -> DesiredPlaceholder:
-    """Build the placeholder Pod that requests capacity for the Pods of the old node.
+    """Build the manifest of the placeholder Pod, which requests capacity for the Pods of the old node.
 
-    If no new node could replace the old node, the result has an explanation instead of a Pod.
+    If no new node could replace the old node, the result has no manifest and its ``detail`` explains why.
     """
     obs = rotation.view.obs
     old_hostname = claim.hostname or claim.node_name
@@ -161,7 +162,7 @@ def _new_placeholder(
 
 
 def _created_line(built: Placeholder, attempt: str, none_missing_at: datetime | None) -> LogLine:
-    """Return the "placeholder created" log line, which describes the size of the placeholder Pod."""
+    """Return the "placeholder created" log line, which lists the placeholder Pod's resource requests."""
     requests = ",".join(f"{k}={format_quantity(v)}" for k, v in sorted(built.requests.items()))
     fields: list[tuple[str, LogValue]] = [("requests", requests)]
     fields.append(("pods", built.census.counted))

@@ -45,10 +45,10 @@ def unprotect(view: View) -> tuple[Write, ...]:
 def protect(
     rotation: Rotation, node: str, *, cordon: bool = False, avoid: str | None = None
 ) -> tuple[Write, ...]:
-    """Return the Node update that keeps Karpenter from disrupting ``node``, or ``()`` if none is needed.
+    """Return the update that sets ``do-not-disrupt`` on the Node ``node``, or ``()`` if none is needed.
 
-    If ``cordon`` is true, the update also cordons the Node. If ``avoid`` is given, the update sets a label
-    with that value, which keeps placeholder Pods off the Node.
+    If ``cordon`` is true, the update also cordons the Node. ``avoid`` is a reason to keep placeholder Pods
+    off the Node, which the update stores in the Node's ``avoid`` label.
     """
     claim = rotation.claim.name
     related = rotation.view.node_named(node)
@@ -95,10 +95,10 @@ def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
 
 
 def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | None:
-    """Return a write that labels an unsuitable new node so that placeholder Pods avoid it.
+    """Return an update that labels the new Node as unusable, or None if the rotation keeps that Node.
 
-    A new node is unsuitable if it is due for rotation itself, or if the old node's Pods do not fit on it.
-    Return None to keep the node.
+    For example, the new Node is unusable if it is due for rotation itself, or if the old node's Pods do not
+    fit on it. The label keeps placeholder Pods off the Node.
     """
     view, claim, host = rotation.view, rotation.claim, successor_node(rotation)
     owner = None if host is None else view.claim_of(host)
@@ -136,9 +136,10 @@ def record_successor(rotation: Rotation) -> dict[str, str | None]:
 
 
 def record_freeze(rotation: Rotation) -> Changes:
-    """Return the NodeClaim annotation that records that the user paused this rotation attempt.
+    """Return an annotation for the old NodeClaim that records that the user paused this rotation attempt.
 
-    The result is empty if there is nothing new to record.
+    Return an empty dict if the NodePool's ``freeze`` annotation is not in effect, or if the pause is
+    already recorded.
     """
     # If a paused attempt times out, the timeout is not a failure. The record is needed because the user may
     # remove the NodePool's `freeze` annotation, which leaves no other trace.

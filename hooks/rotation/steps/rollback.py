@@ -81,7 +81,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
 
 
 def abort_fallback(rotation: GovernedRotation) -> Decision:
-    """Record a failure, because the user aborted a rotation that does not wait for a new node."""
+    """Record a failed attempt, because the user aborted a rotation that would delete the old node first."""
     # The recorded failure delays the next attempt for the old NodeClaim, as a timeout does. Without that
     # delay, the next sync would start the same rotation again.
     return _fail_attempt(rotation, Step.ABORT_FALLBACK, Reason.ABORTED, ABORTED)
@@ -112,7 +112,7 @@ def retry(rotation: GovernedRotation) -> Decision:
 
 
 def rest(rotation: GovernedRotation) -> Decision:
-    """End a failed rotation that cannot be retried yet, so that another node can be rotated."""
+    """End a failed rotation that cannot be retried yet, so that the NodePool can rotate another node."""
     claim, last = rotation.claim, rotation.pool.last_failure_at
     unreported = _unreported_failure(rotation) or ()
     annotations = clear_rotation(rotation.pool)
@@ -177,7 +177,8 @@ def _fail_attempt(
 def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> Decision:
     """Return the changes that end the rotation attempt without counting the attempt as a failure.
 
-    A new node that was already provisioned is normally kept for the next attempt.
+    If the attempt already has a new node, that node stays for the next attempt, unless the node uses up the
+    NodePool's ``spec.limits``.
     """
     claim = rotation.claim
     event = attempt_event(rotation.pool, claim, names.ROTATION_POSTPONED, text, rotation.now)
@@ -207,9 +208,9 @@ def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> 
 
 
 def _blocking_reservation(rotation: GovernedRotation) -> WorkloadReservation | None:
-    """Return a record of another rotation that ``rotation`` must wait for, or None.
+    """Return a record of another rotation that blocks ``rotation`` from deleting its old node, or None.
 
-    A rotation must wait while another rotation is moving Pods of the same workload.
+    The other rotation evicts Pods of the same workload, such as a Deployment, and the two must take turns.
     """
     reservation, policies = None, rotation.view.obs.policies
     # Return None if the API server does not respond quickly, so that the rollback is not delayed.

@@ -1,4 +1,4 @@
-"""The steps that start a rotation if the NodePool can run another one, or report why none starts."""
+"""Start rotating the next node that is due in a NodePool, or report why no rotation can start."""
 
 from __future__ import annotations
 
@@ -102,9 +102,10 @@ def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBloc
 def _select_within_limits(
     view: View, governed: Governed, first: Claim
 ) -> tuple[Claim, Selection] | None:
-    """Find another NodeClaim to rotate, because replacing ``first`` would exceed the NodePool's limits.
+    """Find another due NodeClaim whose replacement fits within the NodePool's ``spec.limits``.
 
-    Return that NodeClaim and the details of its selection, or None if none is found.
+    ``first`` is the preferred NodeClaim, whose replacement does not fit. Return the other NodeClaim and the
+    search result that contains it, or None if the search finds none.
     """
     tried = [first]
 
@@ -147,10 +148,10 @@ def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decisi
 
 
 def give_way(rotation: GovernedRotation) -> Decision:
-    """Cancel a rotation before it changes any Node, because of a pause or a conflicting rotation.
+    """Cancel a rotation before it changes any Node, because the user paused it or another one conflicts.
 
-    The user pauses rotations with the NodePool's ``freeze`` annotation. Two rotations conflict if they
-    would move Pods of the same workload.
+    The user pauses rotations with the NodePool's ``freeze`` annotation. Two rotations conflict if both
+    would evict Pods of the same workload, such as a Deployment.
     """
     rivals = () if rotation.view.frozen else rotation.conflicting_reservations
     # Two NodePools can start conflicting rotations at the same moment. Neither rotation is allowed to
@@ -180,7 +181,7 @@ def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bo
 
 
 def _selection_blocker(selection: Selection) -> StartBlocker:
-    """Return the reason to report when no NodeClaim was selected for rotation."""
+    """Return why the search for a NodeClaim to rotate found none, for example because none is due."""
     if not selection.blocked:
         return StartBlocker(Reason.NO_CANDIDATE)
     # Report the first blocked NodeClaim in rotation order, and the earliest time at which any block ends.
@@ -226,10 +227,10 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
 
 
 def _awaited_annotation(view: View, selection: Selection) -> str | None:
-    """Return the value of the NodePool's ``awaited`` annotation, or None if no node needs priority.
+    """Return the value for the NodePool's ``awaited`` annotation, which claims the next turn for one node.
 
-    A node has to wait while another NodePool is moving Pods of a workload that also runs on the node. The
-    annotation asks other NodePools to let the waiting node be rotated next.
+    That node is waiting because another NodePool is evicting Pods of a workload that also runs on the node.
+    Other NodePools read the annotation and let the node rotate next. Return None if no node needs a turn.
     """
     if selection.awaited is None or view.governed is None:
         return None
@@ -245,9 +246,10 @@ def _awaited_annotation(view: View, selection: Selection) -> str | None:
 
 
 def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
-    """Return the warning Event for a deleted node whose replacement node or Pods are not ready in time.
+    """Return the Event that warns that a node deleted by an earlier rotation has not been replaced in time.
 
-    The time limit is the policy's ``readyTimeout``.
+    The new node, or the Pods that replace the evicted Pods, have taken longer than the policy's
+    ``readyTimeout`` to become ready.
     """
     pool, day = view.pool, view.now.date().isoformat()
     # The name makes the Event appear once a day for each such rotation.
@@ -259,9 +261,9 @@ def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
 
 
 def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
-    """Return the result of a sync that starts no rotation: a report of why, and when to sync again.
+    """Return a ``Decision`` that starts no rotation, reports why, and sets the time of the next sync.
 
-    ``blocker`` is the reason why no rotation can start.
+    ``blocker`` is the reason to report, such as a closed maintenance window.
     """
     resync_times: list[datetime | None] = [selection.next_change, blocker.until]
     missing, replaced = None, False

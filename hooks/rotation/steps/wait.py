@@ -48,7 +48,11 @@ from hooks.rotation.successor.node_fit import AvoidReason
 
 
 def await_successor(rotation: GovernedRotation) -> Decision:
-    """Protect and cordon the old node, create or keep the placeholder Pod, and wait for the new node."""
+    """Wait for the new node, keeping the placeholder Pod in place and ``do-not-disrupt`` on both nodes.
+
+    This also cordons the old node. The placeholder Pod requests capacity for the old node's Pods, which
+    makes Karpenter provision the new node.
+    """
     claim, now, view = rotation.claim, rotation.now, rotation.view
     started_at = rotation.started_at or now
     rejection = reject_unsuitable_successor(rotation)
@@ -94,7 +98,10 @@ def await_successor(rotation: GovernedRotation) -> Decision:
 
 
 def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
-    """Return the write that protects the old node from disruption and keeps the placeholder Pod off it."""
+    """Return the update that sets ``do-not-disrupt`` on the old Node and keeps the placeholder Pod off it.
+
+    The update cordons or labels the Node to keep the Pod off. Return ``()`` if the Node needs no change.
+    """
     claim = rotation.claim
     if rotation.policy.cordon_at_once:
         return protect(rotation, claim.node_name, cordon=True)
@@ -145,7 +152,7 @@ def wait_again(rotation: GovernedRotation) -> Decision:
 
 
 def begin_again(rotation: GovernedRotation) -> Decision:
-    """Cancel the planned deletion and start over, because the old NodeClaim lost its ``state`` annotation."""
+    """Start over instead of deleting the old NodeClaim, because it lost its ``state`` annotation."""
     # If the RotationPolicy stops applying to the NodePool, a rollback removes the annotation from the old
     # NodeClaim. If the policy applies again before that rollback is complete, the NodePool still records
     # the decision to delete. Removing that record makes the rotation start over.
@@ -153,7 +160,7 @@ def begin_again(rotation: GovernedRotation) -> Decision:
 
 
 def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reason) -> Decision:
-    """Return the changes that cancel the planned deletion of the old NodeClaim."""
+    """Return a ``Decision`` that removes the plan to delete the old NodeClaim from the NodePool."""
     claim = rotation.claim
     current = rotation.reader.claim(claim.name)
     # Change nothing if the API server shows that the old NodeClaim is gone or is being deleted, or that its
@@ -183,9 +190,10 @@ def _cancel_reason(rotation: GovernedRotation) -> Reason:
 
 
 def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...]:
-    """Return the patch that updates the old NodeClaim's annotations while the rotation waits for a new node.
+    """Return the patch that records the rotation's progress in the old NodeClaim's annotations.
 
-    The result is empty if the annotations are up to date.
+    Examples are the start time and the name of the new NodeClaim. Return ``()`` if the annotations are up
+    to date.
     """
     claim = rotation.claim
     # A freeze delays the attempt only if there is no placeholder Pod. Karpenter provisions a node for an
@@ -226,9 +234,9 @@ def candidate_selected_line(
 def _report_start(
     rotation: GovernedRotation, at: datetime
 ) -> tuple[tuple[EmitEvent, ...], tuple[LogLine, ...]]:
-    """Return the Event and the log line that report that a rotation attempt started at the time ``at``.
+    """Return the Event and the log line that announce that a rotation attempt started at the time ``at``.
 
-    Both tuples are empty if the start no longer needs to be reported.
+    Both tuples are empty once the attempt is well under way, for example when the new node is known.
     """
     claim = rotation.claim
     started_earlier = rotation.started_at is None and rotation.view.pod is not None
