@@ -187,14 +187,12 @@ def why_drain_cannot_finish(
 
 
 def pdbs_after_cordon(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
-    """Return the PodDisruptionBudgets, except those expected to stop blocking once a Node is cordoned.
+    """Return the PodDisruptionBudgets that still matter for a drain once the Node with ``pods`` is cordoned.
 
-    ``pods`` are the Pods on that Node. For example, the budget of a database's primary Pod stops blocking
-    if the cordon triggers a failover.
+    The list leaves out a budget that protects only a Pod with a special role on that Node, such as a
+    database's primary. The database's operator is expected to fail over when the Node is cordoned.
     """
-    # Some PDBs never allow an eviction and select only the Pod that has a special role, such as a
-    # database's primary. Such a PDB is left out if its Pod is on this Node, because the database's operator
-    # moves the role to another Pod when the Node is cordoned.
+    # Such a PDB is left out only if it never allows an eviction.
     return [
         budget
         for budget in reader.budgets()
@@ -203,7 +201,7 @@ def pdbs_after_cordon(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
 
 
 def _is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
-    """Return whether the PodDisruptionBudget selects only ``pod`` out of several Pods of one controller.
+    """Return whether the PodDisruptionBudget selects ``pod`` but none of the other Pods of its controller.
 
     Such a budget usually protects a Pod with a special role, such as a database's primary.
     """
@@ -229,10 +227,11 @@ def describe_unevictable_pods(
     is_rolled: Callable[[str, str], bool],
     expiry: datetime | None = None,
 ) -> list[str]:
-    """Return a description of each Pod that would block a drain forever, or until the node's ``expiry``.
+    """Return the name and cause for each Pod that Karpenter could not evict before the node expires.
 
-    ``is_rolled(namespace, deployment)`` returns whether noderotation would move the Deployment's only Pod
-    with a rolling restart, which needs no eviction.
+    ``expiry`` is when the node expires, or None to report only Pods that block forever. The callback
+    ``is_rolled(namespace, deployment)`` returns whether noderotation would restart that Deployment instead
+    of evicting its only Pod.
     """
     to_evict = (pod for pod in pods_to_drain(pods) if not pod.deleting and pod.surge_for is None)
     checked = (
@@ -243,7 +242,7 @@ def describe_unevictable_pods(
 
 
 def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:
-    """Return a message if the Pod's ``do-not-disrupt`` annotation lasts until the node expires, else ""."""
+    """Return a message if the Pod's ``do-not-disrupt`` blocks eviction until its node expires, else ""."""
     # The annotation's value can be a duration. If the duration outlasts the node, a drain would achieve
     # nothing and would block the NodePool's other rotations. Nothing is reported if the node's expiry or
     # the Pod's start time is unknown.
@@ -278,7 +277,10 @@ def _permanent_blocker(
 
 
 def _may_be_rolled(pod: Pod) -> bool:
-    """Return whether the Pod belongs to a Deployment that noderotation's eviction webhook could restart."""
+    """Return whether the Pod appears to belong to a Deployment and is outside ``kube-system``.
+
+    noderotation's eviction webhook can move only such a Pod, by a rolling restart of the Deployment.
+    """
     # Pods of an Argo Rollout also belong to a ReplicaSet, but have no Deployment to restart.
     in_deployment = (
         pod.controller_kind == "ReplicaSet" and "rollouts-pod-template-hash" not in pod.labels

@@ -1,4 +1,4 @@
-"""Checks that read the API server again just before a dangerous write, such as deleting a NodeClaim.
+"""Reads the API server again to confirm that a dangerous write, such as a NodeClaim deletion, is still safe.
 
 The checks are needed because Metacontroller's request can be stale, repeated or forged.
 
@@ -114,10 +114,10 @@ def may_delete_without_successor(situation: Situation, claim: Claim) -> bool:
 
 
 def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | None, Claim | None]:
-    """Check whether the old NodeClaim may be deleted now, using fresh data from the API server.
+    """Read the API server again and return the reason not to delete the old NodeClaim, and the NodeClaim.
 
-    Return ``(None, NodeClaim)`` if the deletion is allowed. Otherwise return ``(reason, NodeClaim or
-    None)``.
+    The reason is None if the deletion is allowed. The NodeClaim is None if the request ``write`` is out of
+    date, for example because the NodeClaim is already gone.
     """
     reader = CachingReader(reader)
     pool = lane_of(reader.pool(write.pool), write.claim)
@@ -178,10 +178,10 @@ def _readiness_refusal(
 def claim_guard(
     guard: ClaimGuard, name: str, uid: str, pool: Pool | None, claim: Claim | None
 ) -> Reason | None:
-    """Return why a planned patch of the NodeClaim is out of date, or None if the patch is safe to send.
+    """Return a reason to skip a NodeClaim patch if the NodeClaim or its NodePool has changed, else None.
 
-    ``guard`` is the state that the patch expects. ``pool`` and ``claim`` are the current objects from the
-    API server, or None if not found.
+    ``guard`` holds the values that noderotation saw when it planned the patch, such as the ``state``
+    annotation. ``pool`` and ``claim`` are the current objects from the API server, or None if not found.
     """
     pool = lane_of(pool, name)
     if pool is None:
@@ -198,9 +198,10 @@ def claim_guard(
 
 
 def create_guard(pool: Pool | None, claim: Claim | None, name: str, uid: str) -> Reason | None:
-    """Return why no placeholder Pod is allowed for the NodeClaim ``name``, or None if one is allowed.
+    """Return a reason not to create the placeholder Pod for the old NodeClaim ``name``, or else None.
 
-    ``pool`` and ``claim`` are the current objects from the API server, or None if not found.
+    The placeholder Pod makes Karpenter provision the new node, so the NodePool must still be rotating the
+    NodeClaim. ``pool`` and ``claim`` are the current objects from the API server, or None if not found.
     """
     pool = lane_of(pool, name)
     if pool is None or pool.deleting:

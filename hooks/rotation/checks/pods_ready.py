@@ -1,7 +1,6 @@
-"""Checks that delay a rotation until the previous rotation's node and Pods have been replaced.
+"""Delays the next rotation until the previous rotation's new node is Ready and the evicted Pods run again.
 
-The checks apply to rotations that delete the old node without waiting for a new one. Such a rotation starts
-only after the cluster has recovered from the previous rotation.
+The delay applies only to rotations that delete the old node without waiting for a new node.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ _MAX_NODES_TO_READ: Final = 10
 
 @dataclass(frozen=True, slots=True)
 class PendingReplacement:
-    """A replacement node or Pod that is not ready yet, and that the next rotation waits for.
+    """A node or Pod that must start up before the next rotation begins, such as a recreated Pending Pod.
 
     ``what`` describes the problem to the user, and ``since`` is when the wait began.
     """
@@ -40,9 +39,9 @@ class PendingReplacement:
 
 
 def replacement_blocker(obs: Observation, policy: Policy, reader: Reader) -> StartBlocker | None:
-    """Return a reason to wait until the NodePool's last rotated nodes and their Pods have been replaced.
+    """Return why the NodePool has not yet recovered from its latest rotations, or None if it has recovered.
 
-    Return None if there is nothing to wait for.
+    The NodePool has recovered when the new nodes are Ready and the evicted Pods run again.
     """
     lanes = lanes_of(obs.pool)
     return _to_start_blocker(
@@ -55,9 +54,10 @@ def replacement_blocker(obs: Observation, policy: Policy, reader: Reader) -> Sta
 def unscheduled_pod_blocker(
     policy: Policy, reader: Reader, workloads: frozenset[str], now: datetime
 ) -> StartBlocker | None:
-    """Return a reason to delay the rotation if one of ``workloads`` has an unscheduled Pod, else None.
+    """Return a reason not to rotate a node while one of its workloads has an unscheduled Pod, else None.
 
-    Only policies with the Recreate strategy, which deletes the old node first, are delayed.
+    ``workloads`` holds the IDs of the workloads, such as Deployments, with Pods on that node. The result is
+    always None unless the policy uses the Recreate strategy, which deletes the old node first.
     """
     # Recreate deletes a node before a new node exists. A workload with an unscheduled Pod must not lose
     # another Pod, whatever made the first Pod unschedulable.
@@ -71,9 +71,10 @@ def unscheduled_pod_blocker(
 
 
 def should_verify_replacement(pool: Pool, policy: Policy, now: datetime) -> bool:
-    """Return whether it is time to verify that the last rotation's node and Pods have been replaced.
+    """Return whether to check now that the last rotation's new node is Ready and the evicted Pods run again.
 
-    Only policies with the Recreate strategy need this verification.
+    The result is always False unless the policy uses the Recreate strategy, which deletes the old node
+    first.
     """
     ended = pool.last_rotation_at
     # The `last-workloads` annotation lists the workloads that were moved. The caller verifies them even if
@@ -145,9 +146,8 @@ def _unready_pods(
 ) -> list[Pod]:
     """Return the Pods of ``workloads`` that are Running but not Ready on the Nodes of ``new_claims``.
 
-    ``ended`` is the time at which the previous rotation ended.
+    The function reads at most ten Nodes: those created closest to ``ended``, the end of the last rotation.
     """
-    # Read only the nodes that were created closest to the end of the rotation.
     nearest = sorted(new_claims, key=lambda claim: (abs(claim.created - ended), claim.name))[
         :_MAX_NODES_TO_READ
     ]
@@ -159,7 +159,7 @@ def _unready_pods(
 
 
 def _pending_pods(reader: Reader, workloads: frozenset[str]) -> list[Pod]:
-    """Return the Pending Pods of ``workloads`` that could be scheduled on a new node."""
+    """Return the Pending Pods of ``workloads``, leaving out Pods tied to one node, such as DaemonSet Pods."""
     return _pods_of_workloads(workloads, reader.pending_pods()) if workloads else []
 
 

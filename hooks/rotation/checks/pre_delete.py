@@ -1,6 +1,7 @@
-"""Checks that the old node's Pods can be evicted and can run elsewhere, before the node is deleted.
+"""Verifies that the old node's Pods can be evicted and can run elsewhere, before the node is deleted.
 
-:func:`find_delete_objection` runs the checks while a rotation waits, and again just before the deletion.
+:func:`find_delete_objection` runs the checks while a rotation waits to delete the old node, and again just
+before the deletion.
 
 To add a check:
 
@@ -40,8 +41,8 @@ from hooks.rotation.successor.pod_requests import reschedulable_pods
 class Objection:
     """A reason why the old NodeClaim must not be deleted yet.
 
-    ``detail`` explains the reason to the user. ``cause`` is set if choosing a different new node might
-    solve the problem.
+    ``detail`` explains the reason to the user. If a different new node might solve the problem, ``cause``
+    says what is wrong with the current new node, for example that it is due for rotation itself.
     """
 
     reason: Reason
@@ -90,9 +91,9 @@ def blocking_reservation(
     policies: tuple[Policy | InvalidPolicy, ...],
     now: datetime,
 ) -> WorkloadReservation | None:
-    """Return a record of another rotation that must finish before ``claim`` is drained, or None.
+    """Return the NodePool and workloads of another rotation that blocks the drain of ``claim``, or None.
 
-    Two rotations are not allowed to evict Pods of the same workload at the same time.
+    Two rotations must take turns if their old nodes run Pods of the same workload, such as a Deployment.
     """
     reservations = reservations_of_others(reader, pool, policies, now)
     # Another rotation blocks if it is evicting Pods of a workload on this Node, is about to evict them, or
@@ -171,8 +172,8 @@ def is_successor_due(
 def read_claim_of_node(reader: Reader, host: Node, successor: str | None) -> Claim | None:
     """Read the NodeClaim of the Node ``host`` from the API server, or return None if none is found.
 
-    The function first follows the Node's owner reference. If that finds no NodeClaim, the function checks
-    whether the NodeClaim named ``successor`` belongs to the Node.
+    The function first follows the Node's owner reference. ``successor`` is a NodeClaim name to try next.
+    That NodeClaim is returned only if its Node is ``host``.
     """
     owner = reader.claim(host.owner_claim) if host.owner_claim else None
     if owner is not None or successor is None:

@@ -74,7 +74,7 @@ from hooks.rotation.successor.template_checks import find_template_problem, find
 
 @dataclass(frozen=True)
 class Situation:
-    """The input of the checks that decide whether a NodePool may start a rotation at the time ``now``.
+    """The NodePool, policy and current time from which noderotation decides whether a rotation may start.
 
     ``still_drains`` is the name of a deleted NodeClaim that Karpenter is still draining, or None.
     """
@@ -93,14 +93,14 @@ class Situation:
 
     @lazy
     def claims_of_other_lanes(self) -> frozenset[str]:
-        """The names of the old NodeClaims in the NodePool's other concurrent rotations."""
+        """The names of the NodeClaims that the NodePool's other rotations in progress are replacing."""
         return other_rotating_claims(self.pool)
 
 
 class Reservations:
-    """A cache, for one sync, of the workloads whose Pods other rotations are moving or have just moved.
+    """A cache of the workloads, such as Deployments, whose Pods other rotations are evicting or just evicted.
 
-    A node that runs Pods of such a workload has to wait before it is rotated.
+    A node that runs Pods of such a workload has to wait before it is rotated. The cache lasts for one sync.
     """
 
     def __init__(self, obs: Observation, reader: Reader) -> None:
@@ -109,13 +109,13 @@ class Reservations:
 
     @lazy
     def in_pool(self) -> tuple[WorkloadReservation, ...]:
-        """The workloads that each other rotation of this NodePool is moving or has just moved."""
+        """One entry per other running or recent rotation in this NodePool, with the workloads it disrupts."""
         obs = self._obs
         return reservations_of(self.reader, obs.pool.siblings, obs.policies, obs.now)
 
     @lazy
     def in_cluster(self) -> tuple[WorkloadReservation, ...]:
-        """The workloads that each other rotation in the cluster is moving or has just moved.
+        """One entry per other running or recent rotation in any NodePool, with the workloads it disrupts.
 
         The first access lists the NodePools from the API server.
         """
@@ -203,7 +203,7 @@ class WorkloadCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
 # `NoHeadroom` (the NodePool's limits would be exceeded). A few more NodeClaims are then tried, because a
 # smaller node may fit.
 class CapacityCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
-    """A check of whether a new node can be provisioned now to replace the node selected for rotation."""
+    """A check of whether the NodePool can get a new node now, for example within its ``spec.limits``."""
 
 
 StartCheck: TypeAlias = PoolCheck | ClaimCheck | NodeCheck | WorkloadCheck | CapacityCheck
@@ -289,15 +289,16 @@ def _paused(
 
 
 def pool_is_ready(situation: Situation) -> StartBlocker | None:
-    """Return a blocker if Karpenter is unlikely to provision a new node in the NodePool, else None."""
+    """Return a blocker if Karpenter cannot add a node, such as when the NodePool is not Ready, else None."""
     problem = provisioning_problem(situation.pool, recreate=situation.policy.recreate)
     return None if problem is None else StartBlocker(Reason.NODE_POOL_NOT_READY, detail=problem)
 
 
 def provisioning_problem(pool: Pool, *, recreate: bool) -> str | None:
-    """Return why the NodePool is unlikely to get a new node, or None if no problem is known.
+    """Return a message if the NodePool's status shows that Karpenter cannot add a node, else None.
 
-    ``recreate`` is whether the policy uses the Recreate strategy, which deletes the old node first.
+    A NodePool that is not Ready always gets a message. Nodes that fail to register count only if
+    ``recreate`` is True, which means that the policy deletes the old node first.
     """
     # Nodes that fail to register are a problem only with Recreate. A rotation that waits for the new node
     # first may still try, because no Pod is evicted if the node never registers.
@@ -319,7 +320,7 @@ _SKIP: Final = {why: StartBlocker(Reason.NO_CANDIDATE, skip=why) for why in Skip
 
 
 def not_in_another_lane(situation: Situation, claim: Claim) -> StartBlocker | None:
-    """Return a blocker if a concurrent rotation of the NodePool is already rotating ``claim``, else None."""
+    """Return a blocker if another rotation in the NodePool is already replacing ``claim``, else None."""
     return _SKIP[SkipReason.IN_FLIGHT] if claim.name in situation.claims_of_other_lanes else None
 
 
@@ -436,11 +437,13 @@ def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
 
 
 def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker if a more urgent node of another NodePool must be rotated first, else None."""
+    """Return a blocker if a waiting node of another NodePool has priority over this Node, else None.
+
+    The waiting node has priority if it expires earlier and both nodes run Pods of the same workload.
+    """
     obs, wanted = candidate.obs, candidate.workloads
     others = other_pools(candidate.reader, obs.pool) if wanted else ()
-    # The other node goes first if it expires earlier and is already waiting for its turn to move Pods of a
-    # workload that also runs on this Node.
+    # The other node must already be waiting for its turn to move Pods of the shared workload.
     ahead = find_pool_with_priority(others, candidate.claim, wanted, obs.now)
     if ahead is None:
         return None
@@ -485,8 +488,10 @@ def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
 
 
 def last_replacement_is_ready(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker until the previously rotated node and its Pods have been replaced, else None."""
-    # Only rotations that delete the old node before a new node exists have to wait.
+    """Return a blocker until the last rotation's new node is Ready and its evicted Pods run again, else None.
+
+    Only a rotation that deletes the old node before a new node exists is blocked.
+    """
     if candidate.mode is Mode.SURGE:
         return None
     return replacement_blocker(candidate.obs, candidate.situation.policy, candidate.reader)
@@ -511,10 +516,10 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
 
 
 def _with_pending_successors(obs: Observation, reader: Reader) -> Observation:
-    """Return a copy of ``obs`` with the nodes that other rotations wait for added to the NodePool's usage.
+    """Return a copy of ``obs`` in which the NodePool's resource usage includes the nodes about to be added.
 
-    ``obs`` holds the objects of the sync request. Usage means the resources that count against
-    ``spec.limits``.
+    ``obs`` holds the objects that Metacontroller sent. For each other rotation that is waiting for a new
+    node, the function adds one node of the same size as that rotation's old node.
     """
     pool = obs.pool
     claims = (
@@ -615,10 +620,10 @@ def start_blocker(candidate: Candidate) -> StartBlocker | None:
 def still_draining(claims: tuple[Claim, ...], tracked: Container[str] = ()) -> str | None:
     """Return the name of a NodeClaim that noderotation deleted and Karpenter is still draining, or None.
 
-    NodeClaims named in ``tracked`` are ignored.
+    ``tracked`` names the NodeClaims to ignore, because a rotation in progress already waits for their
+    drain.
     """
     for claim in claims:
-        # Other rotations in progress already wait for the `tracked` NodeClaims.
         if claim.deleting and claim.state is ClaimState.DRAINING and claim.name not in tracked:
             return claim.name
     return None

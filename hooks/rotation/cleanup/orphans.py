@@ -31,14 +31,17 @@ def is_orphaned_claim(claim: Claim, pools: Sequence[Pool]) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class OrphanCleanup:
-    """The writes that clean up after rotations that no longer exist, and the log lines that report them."""
+    """The Node and NodeClaim patches that clean up after rotations that no longer exist, and lines to log."""
 
     writes: tuple[Write, ...] = ()
     reports: tuple[LogLine, ...] = ()
 
 
 def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
-    """Return the writes that clean up Nodes and NodeClaims after rotations that no longer exist."""
+    """Return the patches and log lines that clean up after rotations that the NodePool no longer records.
+
+    The patches remove noderotation's annotations and labels from Nodes, and mark NodeClaims as failed.
+    """
     nodes = [node for node in obs.nodes if _has_orphaned_markers(obs.pool, node)]
     claims = [
         claim

@@ -1,6 +1,7 @@
-"""Decides which of noderotation's annotations, labels and placeholder Pods a cluster-wide cleanup may remove.
+"""Identifies the annotations, labels and Pods that noderotation created and no longer needs.
 
-This cleanup, called a sweep, runs when the hook server starts and when noderotation is uninstalled.
+A cluster-wide cleanup, called a sweep, removes them when the hook server starts and when noderotation is
+uninstalled.
 """
 
 from __future__ import annotations
@@ -43,10 +44,9 @@ CLAIM_KEYS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class RotationMarker:
-    """The annotation and label values that show which rotation a Node or a placeholder Pod belongs to.
+    """The old NodeClaim's name and the NodePool's name, as recorded on a Node or Pod used by a rotation.
 
-    A placeholder Pod reserves capacity on the new node for the old node's Pods. A field is None if the Node
-    or Pod does not have that value.
+    A field is None if the Node or Pod lacks the corresponding annotation or label.
     """
 
     # The full name of the NodeClaim being rotated, from the `surge-for` annotation.
@@ -58,7 +58,10 @@ class RotationMarker:
 
 
 def marker_of(node: Node) -> RotationMarker:
-    """Return the annotation and label values that identify which rotation a Node belongs to."""
+    """Return the names of the old NodeClaim and the NodePool from the Node's annotations and labels.
+
+    The names identify the rotation that uses the Node.
+    """
     return RotationMarker(
         node.surge_for, node.surge_for_label, node.labels.get(names.NODEPOOL_LABEL)
     )

@@ -45,9 +45,10 @@ def unused_node_deletions(
 
 
 def is_new_node_ambiguous(obs: Observation, claim: Claim) -> bool:
-    """Return whether it is unclear which rotation a node that is still starting up was provisioned for.
+    """Return whether a node is starting up that may or may not be the replacement for ``claim``.
 
-    The node could be the replacement for ``claim``, or for another NodeClaim that is being rotated.
+    While the rotation of ``claim`` has not recorded its new node, Karpenter could have provisioned the
+    starting node for another rotation.
     """
     # An unscheduled placeholder Pod makes Karpenter provision a node.
     unscheduled = any(not pod.node_name and not pod.deleting for pod in obs.placeholders)
@@ -121,9 +122,10 @@ def _find_unused_claim(
 def _infer_unused_claim(
     reader: Reader, write: DeleteUnusedClaim, pool: Pool, new_claims: list[Claim]
 ) -> Claim | None:
-    """Return the NodeClaim in ``new_claims`` that a failed rotation most likely left unused.
+    """Guess which of ``new_claims`` Karpenter provisioned for the failed rotation, and return that NodeClaim.
 
-    Return None if there is no such NodeClaim, or if the evidence is unclear.
+    The guess is the oldest NodeClaim whose node is still starting or is unusable. Return None if there is
+    none, if there are too many, or if another rotation may need one of the nodes.
     """
     waiting = (lane.anchor for lane in pool.siblings if lane.anchor and not lane.delete_decided)
     pods = [reader.placeholder(placeholder.placeholder_name_for(name)) for name in waiting]
@@ -158,8 +160,8 @@ def _is_opted_out_or_cordoned(reader: Reader, claim: Claim) -> bool:
 def _is_unusable(reader: Reader, write: DeleteUnusedClaim, pool: Pool, claim: Claim) -> bool:
     """Return whether the new NodeClaim ``claim`` is useless as a replacement for the old node.
 
-    A new node is useless if the failed rotation labelled the node as one to avoid, or if the node has
-    stayed uninitialized or unexpectedly tainted for too long.
+    A new node is useless if the failed rotation rejected it. It is also useless if, after half of
+    ``readyTimeout``, it is uninitialized or has a taint that the NodePool's template lacks.
     """
     node = reader.node(claim.node_name)
     if node is None or _is_opted_out_or_cordoned(reader, claim):

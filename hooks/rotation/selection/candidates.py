@@ -12,17 +12,21 @@ from hooks.rotation.policy.due import due_at, is_due, is_due_only_to_drift, orde
 
 
 def is_eligible(obs: Observation, situation: Situation, claim: Claim) -> bool:
-    """Return whether the NodeClaim is due for rotation and passes the checks that need no API call."""
+    """Return whether the NodeClaim is due for rotation and passes basic checks, such as being Ready.
+
+    The function makes no API call.
+    """
     return _blocker(obs, situation, claim) is None
 
 
 def rotation_queue(
     obs: Observation, situation: Situation
 ) -> tuple[list[Claim], Counter[str], datetime | None]:
-    """Return the NodeClaims to rotate, most urgent first, with a summary of the skipped NodeClaims.
+    """Return the NodeClaims that are due for rotation, counts of the others, and when to look again.
 
-    The second value counts the skipped NodeClaims by reason. The third value is the earliest time at which
-    a skipped NodeClaim can join the queue, or None if unknown.
+    The list starts with the most urgent NodeClaim. The counts are by the reason for skipping, such as being
+    too young. The time is when the next skipped NodeClaim becomes due or may be retried, or None if
+    unknown.
     """
     policy, pool, schedule, now = situation.policy, obs.pool, situation.schedule, obs.now
     skipped: Counter[str] = Counter()
@@ -52,9 +56,10 @@ def _blocker(obs: Observation, situation: Situation, claim: Claim) -> StartBlock
 
 
 def near_deadline_hosts(obs: Observation, situation: Situation, candidate: str) -> tuple[str, ...]:
-    """Return the hostnames of all nodes that are due for rotation, except the NodeClaim ``candidate``.
+    """Return the hostnames of the NodePool's other nodes that are also due for rotation.
 
-    The caller keeps the placeholder Pod off these nodes while ``candidate`` is being rotated.
+    ``candidate`` names the NodeClaim being rotated. The caller avoids the returned nodes when it reserves
+    capacity for the Pods of ``candidate``.
     """
     # Pods that moved to one of these nodes would soon have to move again.
     due = (

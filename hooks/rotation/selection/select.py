@@ -126,9 +126,10 @@ class _Search:
         return self._reader.briefly()
 
     def examine(self, claim: Claim) -> NodeCheckResult | None:
-        """Return the result of checking whether the NodeClaim's Node can be rotated.
+        """Check the NodeClaim's Node, and return either a reason to skip the Node or the workloads on it.
 
-        Return None if reading the Node failed, or if this sync has already read too many Nodes.
+        Return None if this sync runs out of time or Node reads, or if a read other than the first one
+        fails.
         """
         known = self._obs.examined.get(claim.uid)
         still_blocked = known is not None and self.blocker(claim, known) is not None
@@ -162,9 +163,10 @@ class _Search:
         return Candidate(obs, situation, reader, self._reservations, claim, mode, workloads)
 
     def reserve(self, claim: Claim, examined: NodeCheckResult) -> None:
-        """Give the waiting NodeClaim ``claim`` priority over less urgent NodeClaims that share its workloads.
+        """Keep less urgent NodeClaims from overtaking ``claim`` while it waits for another rotation.
 
-        In each search, only the first NodeClaim passed to this method gets priority.
+        This affects only NodeClaims whose Nodes run Pods of the same workloads as the Node of ``claim``.
+        Only the first call in a search has an effect.
         """
         # `claim` waits for another rotation, and without priority it could be overtaken forever. Only the
         # first waiting NodeClaim gets priority, because otherwise few rotations could run concurrently.
