@@ -14,9 +14,9 @@ Severity: TypeAlias = Literal["fatal", "warning"]
 
 
 class ObjectCode(StrEnum):
-    """The codes for problems in a RotationPolicy or NodePool object, such as an unknown field."""
+    """The codes for configuration problems unrelated to timing, such as a RotationPolicy's unknown field."""
 
-    # These problems are not about timing, and are not reported as Events.
+    # These problems are not reported as Events.
     POLICY_INVALID = "PolicyInvalid"
     POLICY_CONFLICT = "PolicyConflict"
     POLICY_UNUSED = "PolicyUnused"
@@ -30,7 +30,7 @@ class ObjectCode(StrEnum):
 
 
 class Code(StrEnum):
-    """The codes for configuration problems that arise when a RotationPolicy is applied to a NodePool."""
+    """The codes for problems with a NodePool's rotation schedule, such as too few maintenance windows."""
 
     # Problems are reported in this order, with those that prevent rotation first. The others are warnings.
     # The code of a warning is also used as the reason of an Event.
@@ -84,5 +84,8 @@ _ORDER: Final = {code.value: place for place, code in enumerate(Code)}
 
 
 def finding_sort_key(finding: Finding) -> int:
-    """Return a key that sorts configuration problems in the order of :class:`Code`, fatal ones first."""
+    """Return the position of a configuration problem's code in the :class:`Code` enum, for sorting.
+
+    The enum lists the problems that prevent rotation before the warnings.
+    """
     return _ORDER[finding.code]

@@ -28,8 +28,9 @@ SHORT_RESYNC_DELAY: Final = timedelta(seconds=2)
 
 
 class Step(StrEnum):
-    """The actions that a NodePool sync can take, listed in the order in which a rotation reaches them."""
+    """The name of the action that a NodePool sync takes, such as starting a rotation or deleting a node."""
 
+    # The actions are listed in the order in which a rotation reaches them.
     IDLE = "idle"
     START = "start"
     START_FALLBACK = "start-fallback"

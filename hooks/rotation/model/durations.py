@@ -188,9 +188,10 @@ def _parse(text: str, units: Mapping[str, int]) -> timedelta:
 def _parse_component(
     text: str, body: str, position: int, units: Mapping[str, int]
 ) -> tuple[int, int]:
-    """Parse one component of a duration, such as ``17m``, that starts at ``position`` in ``body``.
+    """Parse the number and unit at ``position`` in ``body``, such as the ``17m`` in ``1h17m``.
 
-    Return the component's value in nanoseconds and the position of the next component.
+    Return their value in nanoseconds and the position after the unit. ``body`` is the duration without its
+    sign, and ``text`` is the original input, which error messages quote.
     """
     match = _COMPONENT.match(body, position)
     whole, fraction, unit = match.groups() if match else ("", "", "")

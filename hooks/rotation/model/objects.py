@@ -45,10 +45,10 @@ class ClaimState(StrEnum):
 
 
 class Mode(StrEnum):
-    """How a rotation replaces the old node.
+    """The order in which a rotation gets the new node and deletes the old node.
 
-    ``SURGE`` provisions the new node before the old node is deleted. ``FALLBACK`` and ``RECREATE`` delete
-    the old node without waiting for a new one.
+    With ``SURGE``, the new node is ready first. The other modes delete the old node first: ``RECREATE``
+    because the RotationPolicy chooses that strategy, and ``FALLBACK`` because the node is about to expire.
     """
 
     SURGE = "surge"
@@ -126,7 +126,7 @@ class Claim:
 
     @property
     def was_frozen(self) -> bool:
-        """Whether this rotation attempt was ever paused by the NodePool's ``freeze`` annotation."""
+        """Whether the NodePool's ``freeze`` annotation has paused the current attempt to replace the node."""
         # This stays true for the rest of the attempt, even after the pause has ended.
         return self.frozen_attempt is not None and self.frozen_attempt == self.started_at
 
@@ -166,7 +166,11 @@ class Node:
 
     @property
     def avoided(self) -> str | None:
-        """The reason why this Node is barred from being a replacement node, or None if it is not barred."""
+        """Why this Node must not receive the Pods of a node being replaced, or None if nothing is recorded.
+
+        The value comes from the ``noderotation.io/avoid`` label. For example, ``due`` means that this Node
+        is itself due for rotation.
+        """
         # The label keeps placeholder Pods off the Node.
         return self.labels.get(names.AVOID)
 
@@ -308,9 +312,10 @@ class Pod:
 
 @dataclass(frozen=True, slots=True)
 class Pool:
-    """A Karpenter NodePool, together with the progress of one of its node rotations.
+    """A Karpenter NodePool, including the annotations that record how far a node's rotation has got.
 
-    A NodePool can run several rotations at once. The other rotations are listed in ``siblings``.
+    If the NodePool rotates several nodes at once, this object describes one of the rotations, and
+    ``siblings`` contains a ``Pool`` object for each of the others.
     """
 
     name: str
@@ -423,13 +428,14 @@ class Budget:
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """A valid RotationPolicy, with defaults applied. An ``age_threshold`` of None means ``auto``."""
+    """A valid RotationPolicy, with defaults applied."""
 
     name: str
     selector: Selector
     windows: tuple[Window, ...]
     uid: str = ""
     generation: int = 0
+    # None stands for `ageThreshold: auto`.
     age_threshold: timedelta | None = None
     chances: int = 2
     exclusions: tuple[Exclusion, ...] = ()
@@ -474,7 +480,7 @@ class InvalidPolicy:
 
 @dataclass(frozen=True, slots=True)
 class StartBlocker:
-    """An obstacle that prevents a rotation from starting, with its reason and the time to check again."""
+    """A reason why noderotation cannot start a rotation now, such as a closed maintenance window."""
 
     reason: Reason
     until: datetime | None = None
@@ -488,7 +494,7 @@ class StartBlocker:
 
     @property
     def counted_as(self) -> str:
-        """The name under which the log counts this obstacle to starting a rotation, such as ``optedOut``."""
+        """The log field, such as ``optedOut``, that counts the NodeClaims skipped for this reason."""
         return self.reason[0].lower() + self.reason[1:] if self.skip is None else self.skip.value
 
 
@@ -505,7 +511,7 @@ class NodeCheckResult:
 
     @property
     def is_opted_out(self) -> bool:
-        """Whether the Node was skipped because of the user's ``karpenter.sh/do-not-disrupt``."""
+        """Whether the Node cannot be rotated because a user set ``karpenter.sh/do-not-disrupt``."""
         return self.blocker is not None and self.blocker.skip is SkipReason.OPTED_OUT
 
 

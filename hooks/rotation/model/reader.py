@@ -70,18 +70,22 @@ class Reader(Protocol):
         """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node."""
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
-        """Return a Pod's volume with the details from its PersistentVolume filled in, if available."""
+        """Return a copy of a Pod's volume with the CSI driver and node affinity of its PersistentVolume.
+
+        Return ``volume`` unchanged if the PersistentVolume cannot be found.
+        """
 
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
-        """Return the maximum number of volumes that each CSI driver can attach to the Node.
+        """Return the maximum number of volumes that each CSI driver can attach to the Node, by driver name.
 
-        Return None if that information is not available.
+        Return None if the Node's CSINode object is missing, or if RBAC forbids reading it.
         """
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether evicting a Pod of this Deployment would first trigger a rollout to replace the Pod.
+        """Return whether noderotation's eviction webhook would restart this Deployment to move its Pod.
 
-        noderotation's eviction webhook starts such rollouts. Return False if the webhook is not installed.
+        The webhook answers an eviction with a rolling restart, so that a new Pod runs before the old Pod
+        stops. Return False if the webhook is not installed.
         """
 
 
@@ -126,7 +130,10 @@ def _cached(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:
 
 
 def pods_with_volumes(reader: Reader, node: str) -> tuple[Pod, ...]:
-    """Return the Pods on a Node, sorted by namespace and name, with their PersistentVolume details."""
+    """Return the Pods on a Node, with the CSI driver and node affinity of each PersistentVolume added.
+
+    The Pods are sorted by namespace and name.
+    """
     return tuple(
         replace(pod, volumes=tuple(reader.volume(pod, volume) for volume in pod.volumes))
         if pod.volumes

@@ -9,9 +9,10 @@ from enum import StrEnum
 
 
 class Reason(StrEnum):
-    """The reason for the decision of a NodePool sync. The members are grouped by the stage of a rotation."""
+    """Why a NodePool sync acted or did nothing, such as ``OutsideWindow`` or ``RotationStarted``."""
 
-    # Why no rotation starts, in the order of the start checks.
+    # The members are grouped by the stage of a rotation.
+    # Why no rotation starts, in the order in which a sync checks these conditions.
     POOL_DELETING = "PoolDeleting"
     NO_POLICY = "NoPolicy"
     POLICY_CONFLICT = "PolicyConflict"

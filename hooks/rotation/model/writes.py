@@ -2,7 +2,7 @@
 
 Each class describes one write and its preconditions. :mod:`hooks.rotation.checks.guards` checks the
 preconditions, and :mod:`hooks.cluster.apply` sends the writes. If a precondition fails, the sync sends no
-further writes.
+further writes, unless the write was a :class:`DeleteUnusedClaim`.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ from hooks.rotation.model.objects import (
 
 @dataclass(frozen=True, slots=True)
 class ClaimGuard:
-    """The preconditions of a NodeClaim patch, which keep a sync from acting on stale data.
+    """The values that a sync expects a NodeClaim and its NodePool to have, such as the ``state`` annotation.
 
-    The patch is sent only if the objects in the API server still match these values.
+    noderotation patches the NodeClaim only if the API server still has these values.
     """
 
     pool: str
@@ -55,9 +55,10 @@ class PatchClaim:
     def of(
         cls, pool: Pool, claim: Claim, changes: Mapping[str, str | None], *, anchored: bool = True
     ) -> PatchClaim:
-        """Return a request to change a NodeClaim's annotations.
+        """Return a request to change a NodeClaim's annotations, unless ``claim`` turns out to be stale.
 
-        The request applies only if the NodeClaim's rotation state has not changed since ``claim`` was read.
+        noderotation skips the patch if the NodeClaim's ``state`` or ``started-at`` annotation has changed
+        in the API server, or if the NodeClaim's deletion has since begun.
         """
         # `anchored` is whether the NodePool must be rotating the NodeClaim (true) or must not be (false).
         guard = ClaimGuard(pool.name, anchored, claim.state, claim.started_at, claim.deleting)
@@ -93,9 +94,9 @@ class UnprotectNode:
 
 @dataclass(frozen=True, slots=True)
 class DeleteRotatedClaim:
-    """A request to delete the old NodeClaim of a rotation.
+    """A request to delete the NodeClaim that a rotation replaces, which makes Karpenter drain the node.
 
-    The NodeClaim is deleted only if current data from the API server shows that deleting is still allowed.
+    noderotation first checks the API server again, for example that no user has aborted the rotation.
     """
 
     pool: str
@@ -116,12 +117,12 @@ class DeleteRotatedClaim:
 
 @dataclass(frozen=True, slots=True)
 class DeleteUnusedClaim:
-    """A request to delete a new node that a failed rotation provisioned but did not use.
+    """A request to delete a replacement NodeClaim that is left over from a failed rotation.
 
-    The node is kept if there is any doubt that deleting the node is safe.
+    noderotation deletes the NodeClaim only after verifying that the node is unused.
     """
 
-    # This write never stops the sync.
+    # The node is kept if there is any doubt that deleting it is safe. This write never stops the sync.
     pool: str
     # The name of the old NodeClaim, which is kept.
     claim: str
@@ -139,7 +140,7 @@ class DeleteUnusedClaim:
 
 @dataclass(frozen=True, slots=True)
 class EmitEvent:
-    """A request to create a Kubernetes Event, and to update the metrics for what the Event reports."""
+    """A request to create a Kubernetes Event and update related metrics, such as the count of rotations."""
 
     # Repeated syncs use the same name, and only the sync that creates the Event updates the metrics.
     name: str

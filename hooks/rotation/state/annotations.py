@@ -21,7 +21,7 @@ _DELETE_DECISION_KEYS: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, 
 
 
 def record_rotation_start(pool: Pool, claim: Claim, mode: Mode, now: datetime) -> Changes:
-    """Return the NodePool annotations that record the start of the rotation of ``claim``."""
+    """Return the NodePool annotation changes that record ``claim`` as the NodeClaim being replaced."""
     changes = clear_rotation(pool) | {
         names.ACTIVE_ROTATION: claim.name,
         names.ACTIVE_ROTATION_UID: claim.uid,
@@ -38,13 +38,13 @@ def record_rotation_start(pool: Pool, claim: Claim, mode: Mode, now: datetime) -
 
 
 def reserve_workloads(pool: Pool, workloads: frozenset[str]) -> Changes:
-    """Return the NodePool annotation that records which workloads have Pods on the node being rotated.
+    """Return the NodePool annotation change that lists the workloads with Pods on the node being replaced.
 
-    Other rotations read the annotation to avoid disrupting the same workloads.
+    ``workloads`` are hashes of those Pods' controllers and PodDisruptionBudgets. Other rotations read the
+    annotation and wait before they evict Pods of the same workloads.
     """
-    # `workloads` are hashes of the controllers and PodDisruptionBudgets of the old node's Pods. They are
-    # added to the hashes that this rotation has already recorded. If no hash is new, nothing needs to
-    # change.
+    # The hashes are added to those that this rotation has already recorded. If no hash is new, nothing needs
+    # to change.
     recorded = pool.workloads if pool.anchor is not None else frozenset()
     return (
         {} if workloads <= recorded else {names.WORKLOADS: ",".join(sorted(workloads | recorded))}
@@ -52,7 +52,7 @@ def reserve_workloads(pool: Pool, workloads: frozenset[str]) -> Changes:
 
 
 def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) -> Changes:
-    """Return the NodePool annotations to write after a successful rotation."""
+    """Return the NodePool annotation changes that end a successful rotation and record ``now`` as its end."""
     # Recording the time starts the cooldown, which is the pause before the next rotation.
     changes = clear_rotation(pool) | {names.LAST_ROTATION_AT: format_timestamp(now)}
     # The `last-workloads` annotation remembers which workloads had Pods on the old node, so that later
@@ -68,7 +68,11 @@ def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) ->
 
 
 def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime) -> Changes:
-    """Return the changes that remove a NodePool's obsolete annotations about finished rotations."""
+    """Return the changes that remove obsolete NodePool annotations, such as a past rotation's end time.
+
+    A NodePool has one set of annotations for each rotation that runs in parallel. ``lanes`` contains one
+    ``Pool`` object for each set.
+    """
     changes: Changes = {}
     end_times = []
     for lane in (other for other in lanes if other.anchor is None):
@@ -95,28 +99,32 @@ def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime
 
 
 def with_lane_keys(lane: Pool, changes: Mapping[str, str | None]) -> Changes:
-    """Return ``changes`` with each annotation key renamed to the key that the rotation ``lane`` uses.
+    """Return ``changes`` with the rotation's number added to each key, as in ``lane-2.noderotation.io/...``.
 
-    Concurrent rotations of a NodePool use separate keys, so that they keep each other's annotations intact.
+    A NodePool numbers its parallel rotations so that each has its own annotations. The number is
+    ``lane.lane``. Rotation 1 uses the keys unchanged.
     """
-    # Lane 1 uses the plain keys. Any other lane N uses the prefix `lane-N.noderotation.io/`.
     return {names.lane_key(lane.lane, key): value for key, value in changes.items()}
 
 
 def merge_lane_changes(updates: Iterable[Mapping[str, str | None]]) -> Changes:
-    """Combine the annotation changes of a NodePool's concurrent rotations into one mapping."""
+    """Merge the annotation changes that parallel rotations request for one NodePool into a single mapping.
+
+    If two rotations set the same timestamp annotation, the later timestamp is kept.
+    """
     changes: Changes = {}
     for update in updates:
         for key, value in update.items():
-            # The only keys that the rotations share are timestamps. The latest timestamp wins.
+            # The only keys that the rotations share are timestamps.
             changes[key] = max(filter(None, (changes.get(key), value)), default=None)
     return changes
 
 
 def record_delete_decision(pool: Pool, started: datetime | None, now: datetime) -> Changes:
-    """Return the NodePool annotations that record the decision to delete the NodeClaim being rotated.
+    """Return the NodePool annotation changes that record that noderotation will now delete the old node.
 
-    ``started`` is when the rotation began to wait for the new node.
+    ``started`` is when the rotation began to wait for the new node. It is used to record how long the wait
+    took.
     """
     changes: Changes = {names.ACTIVE_ROTATION_STATE: names.DRAINING}
     # Callers also use this function to restore lost annotations, so times that are already recorded are
@@ -130,9 +138,9 @@ def record_delete_decision(pool: Pool, started: datetime | None, now: datetime) 
 
 
 def clear_delete_decision(pool: Pool) -> Changes:
-    """Return the NodePool annotation changes that cancel the decision to delete the old NodeClaim.
+    """Return the changes that remove the NodePool annotations saying that the old node is to be deleted.
 
-    The rotation itself continues.
+    The NodePool's other annotations stay, so the rotation of that node remains in progress.
     """
     return {key: None for key in _DELETE_DECISION_KEYS if key in pool.leftovers}
 
@@ -143,9 +151,10 @@ def clear_rotation(pool: Pool) -> Changes:
 
 
 def record_attempt_end(state: ClaimState | None, now: datetime) -> Changes:
-    """Return the annotation changes that end a rotation attempt on the old NodeClaim.
+    """Return the annotation changes for the old NodeClaim after an attempt to replace its node has ended.
 
-    The NodeClaim's ``state`` annotation is set to ``state``, or removed if ``state`` is None.
+    The changes set the ``state`` annotation to ``state``, such as ``failed``, or remove it if ``state`` is
+    None. They also remove the attempt's own annotations, such as its start time.
     """
     changes: Changes = {names.STATE: state}
     if state is ClaimState.FAILED:

@@ -39,9 +39,10 @@ _EMPTY_LANE: Final = {field_name: getattr(Pool(""), field_name) for field_name i
 
 
 def lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Return one ``Pool`` object for each running or finished rotation in the NodePool's annotations.
+    """Split a NodePool into one ``Pool`` object for each rotation that the NodePool's annotations record.
 
-    A NodePool that has never been rotated yields a single object with no rotation state.
+    Each object describes the same NodePool and one rotation, either running or finished. If the annotations
+    record no rotation, the result contains only ``pool``.
     """
     # The result is in lane order. Lane 1 is always included, and other lanes only if they have stored
     # state.
@@ -51,14 +52,15 @@ def lanes_of(pool: Pool) -> tuple[Pool, ...]:
 
 
 def active_lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Return one ``Pool`` object for each rotation that is in progress in the NodePool."""
+    """Return one copy of the NodePool for each node that it is rotating, with that rotation's progress."""
     return tuple(lane for lane in lanes_of(pool) if lane.anchor is not None)
 
 
 def in_lane(pool: Pool, number: int) -> Pool:
-    """Return ``pool`` with its rotation fields set to those of the rotation numbered ``number``.
+    """Return the NodePool with the progress of rotation ``number`` loaded, such as the old NodeClaim's name.
 
-    A NodePool can run several rotations at once, but these fields describe one rotation at a time.
+    A NodePool numbers its parallel rotations from 1. A ``Pool`` object shows the progress of one rotation
+    at a time.
     """
     if number == pool.lane:
         return pool
@@ -69,9 +71,10 @@ def in_lane(pool: Pool, number: int) -> Pool:
 
 
 def lane_of(pool: Pool | None, claim: str) -> Pool | None:
-    """Return ``pool`` with its rotation fields set to those of the rotation of NodeClaim ``claim``.
+    """Return the NodePool with its progress fields describing the rotation that replaces ``claim``.
 
-    Return ``pool`` unchanged if the NodePool is not rotating that NodeClaim.
+    A NodePool can rotate several NodeClaims at once, and a ``Pool`` object describes one of those
+    rotations. Return ``pool`` unchanged if it is None or is not rotating the NodeClaim named ``claim``.
     """
     if pool is None:
         return None
@@ -91,16 +94,19 @@ def belongs_to_other_lane(pool: Pool, node: Node) -> bool:
 
 
 def other_claims_awaiting_successor(obs: Observation) -> list[Claim]:
-    """Return the old NodeClaims of the NodePool's other rotations that still need a replacement node."""
+    """Return the NodeClaims that this NodePool is rotating and that still wait for a replacement node.
+
+    The result omits the NodeClaim of the rotation that the sync is currently processing (``obs.pool``).
+    """
     waiting = {lane.anchor for lane in obs.pool.siblings if lane.anchor and not lane.delete_decided}
     return [c for c in obs.claims if c.name in waiting and not c.surge_claim] if waiting else []
 
 
 def lanes_to_sync(obs: Observation) -> list[Observation]:
-    """Return a copy of the sync's inputs for each rotation that the sync must process, in order.
+    """Return one copy of ``obs`` for each node rotation that this NodePool sync processes, in order.
 
-    Rotations in progress come first. If the policy allows another concurrent rotation, one more copy
-    follows, which the sync can use to start that rotation.
+    In each copy, ``pool`` shows the progress of one rotation. If the RotationPolicy allows more parallel
+    rotations than are running, the list ends with an extra copy for starting a new rotation.
     """
     pool = obs.pool
     policy = resolve_governance(obs.policies, pool.labels).policy
@@ -121,7 +127,7 @@ def lanes_to_sync(obs: Observation) -> list[Observation]:
 
 
 def _is_ready_to_delete(obs: Observation, lane: Pool) -> bool:
-    """Return whether the old node's deletion is decided and the rotation's placeholder Pod still exists.
+    """Return whether the rotation has committed to deleting the old node and still has a placeholder Pod.
 
     A placeholder Pod reserves capacity on the new node for the old node's Pods.
     """
@@ -130,10 +136,10 @@ def _is_ready_to_delete(obs: Observation, lane: Pool) -> bool:
 
 
 def must_end_sync(turn: Observation, decision: Decision) -> bool:
-    """Return whether the sync must respond to Metacontroller now, leaving other rotations to the next sync.
+    """Return whether the sync must respond to Metacontroller before it processes any further rotation.
 
-    The sync must respond when it deletes an old node while a placeholder Pod still reserves capacity on the
-    new node. The response removes that Pod, which frees the capacity for the evicted Pods.
+    This is true if ``decision`` deletes the old node while a placeholder Pod still occupies the new node.
+    The response makes Metacontroller delete the placeholder Pod, which frees capacity for the evicted Pods.
     """
     # Metacontroller deletes the placeholder Pod only after it receives the hook response, so the response
     # must not be delayed. Otherwise the evicted Pods would find no capacity on the new node. They would
@@ -144,9 +150,9 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
 
 
 def idle_lane_sort_key(since: object) -> float:
-    """Return a sort key for ``since``, the time at which a rotation ended.
+    """Return a number for sorting rotations by their end time, ``since``, from oldest to newest.
 
-    The order is None (no rotation has ended), then valid times from oldest to newest, then invalid values.
+    None sorts first, and a timestamp that could not be parsed sorts last.
     """
     if isinstance(since, datetime):
         return since.timestamp()

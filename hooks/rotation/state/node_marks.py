@@ -38,9 +38,10 @@ def marked_for(node: Node, claim: str) -> bool:
 def protect_change(
     node: Node, claim: str, *, cordon: bool, avoid: str | None = None
 ) -> NodeChange | None:
-    """Return the changes that protect a Node from disruption while NodeClaim ``claim`` is rotated.
+    """Return the changes that set ``karpenter.sh/do-not-disrupt`` on a Node, and cordon it if requested.
 
-    Return None if the Node needs no change.
+    The changes also label the Node with ``claim``, the name of the NodeClaim being replaced. Return None if
+    the Node already has all of these settings.
     """
     annotations: dict[str, str | None] = {}
     labels: dict[str, str | None] = {}

@@ -43,9 +43,9 @@ class WorkloadReservation:
     until: datetime | None = None
 
     def blocks_deletion_by(self, other: Pool) -> bool:
-        """Return whether the rotation ``other`` must wait before deleting its old node.
+        """Return whether the rotation in ``other`` must wait for this rotation before deleting its old node.
 
-        ``other`` shares a workload with the rotation in ``self.pool``, so the two must evict Pods in turn.
+        Both rotations evict Pods of the same workload, such as one Deployment, so they must take turns.
         """
         # The caller has already checked that the two rotations move Pods of the same workload. If neither
         # rotation has decided to delete its node, the first by NodePool name and lane number has priority.
@@ -60,15 +60,16 @@ class WorkloadReservation:
 
     @property
     def message(self) -> str:
-        """A message that explains that a node must wait because it shares a workload with this rotation."""
+        """The reason to report for a waiting node, such as "it shares a workload with NodeClaim a in ..."."""
         whose = f"NodeClaim {self.pool.anchor}" if self.until is None else "the node last rotated"
         return f"it shares a workload with {whose} in NodePool {self.pool.name}"
 
 
 def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[str]:
-    """Return short hashes that identify the workloads that would lose a Pod if ``pods`` were evicted.
+    """Return a short hash for each controller and each PodDisruptionBudget of the given Pods.
 
-    A workload is a Pod's controller, or a PodDisruptionBudget in ``budgets`` that selects the Pod.
+    Two nodes with a hash in common run Pods of the same workload, such as one Deployment. Pods that need no
+    replacement after a drain, such as DaemonSet Pods and finished Pods, are ignored.
     """
     workloads: set[str] = set()
     for pod in pods:
@@ -108,9 +109,10 @@ def other_pools(reader: Reader, own: Pool) -> list[Pool]:
 def reservations_of_others(
     reader: Reader, own: Pool, policies: tuple[Policy | InvalidPolicy, ...], now: datetime
 ) -> tuple[WorkloadReservation, ...]:
-    """Return the workloads that each rotation other than ``own`` is disrupting or has just disrupted.
+    """Return a record for each rotation in the cluster except ``own``, listing the workloads that it evicts.
 
-    The result covers the rotations of all NodePools.
+    A workload is a Pod's controller or a PodDisruptionBudget. A finished rotation is included until the
+    RotationPolicy's ``cooldownAfter`` has passed.
     """
     # The other NodePools are read from the API server.
     lanes = (lane for pool in other_pools(reader, own) for lane in lanes_of(pool))
@@ -123,7 +125,11 @@ def reservations_of(
     policies: tuple[Policy | InvalidPolicy, ...],
     now: datetime,
 ) -> tuple[WorkloadReservation, ...]:
-    """Return, for each rotation in ``lanes``, the workloads that it is disrupting or has just disrupted."""
+    """Return a record for each rotation in ``lanes``, listing the workloads whose Pods the rotation evicts.
+
+    A workload is a Pod's controller or a PodDisruptionBudget. A finished rotation is included until the
+    RotationPolicy's ``cooldownAfter`` has passed.
+    """
     reservations = []
     for pool in lanes:
         if pool.anchor is not None:
@@ -135,7 +141,6 @@ def reservations_of(
                 )
             )
         elif pool.last_workloads:
-            # A finished rotation is included until its cooldown (the policy's pause after a rotation) ends.
             until = reserved_until(pool, resolve_governance(policies, pool.labels).policy, now)
             reservations += (
                 [] if until is None else [WorkloadReservation(pool, pool.last_workloads, until)]
@@ -144,16 +149,19 @@ def reservations_of(
 
 
 def _read_claim_workloads(reader: Reader, anchor: str) -> frozenset[str]:
-    """Return hashes of the workloads on the named NodeClaim's Node, read from the API server.
+    """Return hashes of the controllers and PodDisruptionBudgets of the Pods on a NodeClaim's Node.
 
-    Return an empty set if the NodeClaim does not exist.
+    ``anchor`` is the NodeClaim's name. Return an empty set if the API server has no such NodeClaim.
     """
     claim = reader.claim(anchor)
     return frozenset() if claim is None else workloads_on(reader, claim.node_name)
 
 
 def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime | None:
-    """Return when the pause after the NodePool's last rotation ends, or None if no pause is in effect."""
+    """Return the end time of the NodePool's last rotation plus the RotationPolicy's ``cooldownAfter``.
+
+    Return None if that time has passed, or if there is no policy or no valid end time.
+    """
     if policy is None or not isinstance(pool.last_rotation_at, datetime):
         return None
     # Until this time, other rotations must not disrupt the workloads that the rotation moved.
@@ -164,9 +172,10 @@ def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime
 def find_overlapping_reservation(
     reservations: Iterable[WorkloadReservation], workloads: frozenset[str]
 ) -> WorkloadReservation | None:
-    """Return the first item of ``reservations`` that shares a workload with ``workloads``, or None.
+    """Return the record of the first rotation that evicts Pods of any of ``workloads``, or None.
 
-    Each item lists the workloads that one rotation is disrupting or has just disrupted.
+    ``reservations`` has one record for each running or recently finished rotation. ``workloads`` are hashes
+    of Pod controllers and PodDisruptionBudgets.
     """
     return next(
         (reservation for reservation in reservations if reservation.workloads & workloads), None
@@ -174,10 +183,10 @@ def find_overlapping_reservation(
 
 
 def awaited_annotation_for(claim: Claim, workloads: frozenset[str]) -> str | None:
-    """Return an annotation value that tells other NodePools that ``claim`` is waiting to be rotated.
+    """Return the NodePool annotation value that asks other NodePools to let ``claim`` be rotated first.
 
-    The value contains the NodeClaim's expiry time and workloads. Return None if the NodeClaim never
-    expires.
+    The value is the NodeClaim's expiry time, followed by ``workloads``: hashes of the controllers and
+    PodDisruptionBudgets of the node's Pods. Return None if the NodeClaim never expires.
     """
     # A sync cannot see the NodeClaims of other NodePools, so a waiting NodePool publishes this value in its
     # `awaited` annotation. Other NodePools then postpone nodes that share a workload and expire later. A
@@ -189,9 +198,10 @@ def awaited_annotation_for(claim: Claim, workloads: frozenset[str]) -> str | Non
 def find_pool_with_priority(
     others: Iterable[Pool], claim: Claim, workloads: frozenset[str], now: datetime
 ) -> Pool | None:
-    """Return another NodePool whose node must be rotated before ``claim``, or None if there is none.
+    """Return the first NodePool in ``others`` that is waiting to rotate a node more urgent than ``claim``.
 
-    A node has priority if it shares a workload with ``claim`` and expires sooner.
+    A node is more urgent if it expires sooner and runs Pods of one of ``workloads``, such as the same
+    Deployment. Return None if no NodePool has such a node.
     """
     own_expiry = deadline(claim)
     for pool in others:
