@@ -38,7 +38,7 @@ MIN_OPEN_TIME: Final = timedelta(minutes=1)
 
 @dataclass(frozen=True, slots=True)
 class Chances:
-    """A timeline of the maintenance windows in which a rotation can start."""
+    """The times at which each maintenance window starts and stops allowing new rotations."""
 
     # Both tuples are sorted by time and have one entry for each window.
     usable_from: tuple[datetime, ...]
@@ -53,22 +53,22 @@ class Chances:
         return max(0, self.count_usable_by(until) - self.count_ended_by(after))
 
     def count_usable_by(self, until: datetime) -> int:
-        """Return how many maintenance windows become usable for starting a rotation before ``until``.
+        """Return how many maintenance windows open in time to start a rotation by ``until``.
 
-        A window becomes usable once it has allowed rotations for one minute.
+        A window counts once it has been open for one minute, outside the policy's no-rotation periods.
         """
         # The number also identifies the last of those windows. Callers use the number to group the
         # NodeClaims that have the same last window in which to start rotating.
         return bisect_right(self.usable_from, until)
 
     def count_ended_by(self, at: datetime) -> int:
-        """Return the number of windows that have ended by the given time."""
+        """Return how many maintenance windows have stopped allowing new rotations by the time ``at``."""
         return bisect_right(self.ends, at)
 
     def at_most_left_from(self, until: datetime, wanted: int) -> datetime | None:
-        """Return when the number of maintenance windows left before ``until`` drops to ``wanted``.
+        """Return the time from which only ``wanted`` maintenance windows remain before ``until``.
 
-        Return None if the number is ``wanted`` or lower from the start.
+        Return None if this timeline has at most ``wanted`` windows before ``until``.
         """
         # Find the window just before the last `wanted` windows. The result is that window's end.
         index = self.count_usable_by(until) - wanted - 1
@@ -89,7 +89,7 @@ def chances_between(
 def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
     """Return a timeline of the maintenance windows in which a rotation can start from ``after`` to ``until``.
 
-    The timeline is meaningful only for a policy whose maintenance windows close at some point.
+    For a policy whose windows are open all the time, use :func:`time_outside_exclusions` instead.
     """
     # The timeline covers more than was asked for: from the midnight before `after` to at least `until`.
     day = _midnight(after)
@@ -101,9 +101,9 @@ def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
 def last_chances_begin_at(
     policy: Policy, after: datetime, until: datetime, max_duration: timedelta
 ) -> datetime | None:
-    """Return when the number of maintenance windows left before ``until`` drops to ``minRotationChances``.
+    """Return the time from which only ``minRotationChances`` maintenance windows remain before ``until``.
 
-    Return None if the number is already that low at the time ``after``.
+    Return None if at most that many windows lie between ``after`` and ``until``.
     """
     # If the windows never close, divide the time outside exclusions into slots, and count each slot as
     # one window. A slot lasts `max_duration`, the longest that a rotation can take.
@@ -140,9 +140,10 @@ def merge_exclusions(exclusions: Exclusions) -> tuple[Occurrence, ...]:
 def _open_time_runs_short_at(
     exclusions: Exclusions, after: datetime, until: datetime, wanted: timedelta
 ) -> datetime | None:
-    """Return the moment at which the time left for rotations before ``until`` drops below ``wanted``.
+    """Return the first moment at which less than ``wanted`` time remains for rotations before ``until``.
 
-    The search starts at ``after``. Return None if the time left is below ``wanted`` from the start.
+    Rotations can use any time outside ``exclusions``, the policy's no-rotation periods. Return None if the
+    whole range from ``after`` to ``until`` offers less than ``wanted``.
     """
     # Time inside an exclusion is not available for rotations, so that time does not count.
     for part in reversed(
@@ -180,9 +181,10 @@ def _cached_chances(
 
 
 def _usable_from(parts: tuple[Occurrence, ...]) -> datetime | None:
-    """Return the time at which a maintenance window has allowed rotations for one minute in total.
+    """Return the time at which one maintenance window completes its first minute of allowing rotations.
 
-    ``parts`` are the periods in which the window allows rotations. Return None if they total under a minute.
+    ``parts`` are what remains of the window after removing the policy's no-rotation periods. Return None if
+    the parts add up to less than a minute.
     """
     # `parts` are the periods of one maintenance window that no exclusion blocks. The window is usable
     # once the parts have lasted for MIN_OPEN_TIME in total.

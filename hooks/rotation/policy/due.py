@@ -142,10 +142,10 @@ def _due_by_age_at(policy: Policy, claim: Claim, schedule: Schedule) -> datetime
 def _due_by_exclusions_at(
     policy: Policy, claim: Claim, schedule: Schedule, now: datetime
 ) -> datetime | None:
-    """Return when the NodeClaim becomes due early because a no-rotation period blocks its last windows.
+    """Return when the NodeClaim becomes due so that it can be rotated ahead of a no-rotation period.
 
-    A no-rotation period is an entry of the policy's ``exclusions``. Return None if the NodeClaim needs no
-    early rotation.
+    Such a period (an entry of the policy's ``exclusions``) can block the last maintenance windows before the
+    NodeClaim expires. Return None if the NodeClaim needs no early rotation.
     """
     # An exclusion can block the last maintenance windows before the NodeClaim expires.
     expiry = deadline(claim)

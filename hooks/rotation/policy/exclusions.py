@@ -42,7 +42,10 @@ class _Lifespan:
 def exclusion_findings(
     policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """Yield a warning if the policy's no-rotation periods leave a node too few maintenance windows."""
+    """Yield a warning if the policy's no-rotation periods (``exclusions``) leave a node too few windows.
+
+    Each existing or future node should get ``minRotationChances`` maintenance windows before it expires.
+    """
     upcoming = tuple(span for span in merge_exclusions(policy.exclusions) if span.end > now)
     # Check the existing NodeClaims, and hypothetical nodes that are created now or later.
     lifespans = [
@@ -73,7 +76,11 @@ def exclusion_findings(
 def _existing_lifespans(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule
 ) -> Iterator[_Lifespan]:
-    """Yield the period from creation to expiry of each NodeClaim that lives long enough to be rotated."""
+    """Yield the period from creation to expiry of each existing NodeClaim.
+
+    Skip NodeClaims that are being deleted, never expire, or expire too soon to be guaranteed
+    ``minRotationChances`` maintenance windows.
+    """
     for claim in claims:
         lifetime = duration_or_none(claim.expire_after)
         max_duration = max_rotation_time(policy, claim.termination_grace_period)
@@ -89,15 +96,15 @@ def _existing_lifespans(
 def _future_lifespans(
     policy: Policy, pool: Pool, upcoming: tuple[Occurrence, ...], now: datetime
 ) -> Iterator[_Lifespan]:
-    """Yield the period from creation to expiry of hypothetical nodes, to check nodes that do not exist yet.
+    """Yield the period from creation to expiry of sample nodes that the NodePool might create from now on.
 
-    Yield nothing if the NodePool's nodes never expire.
+    One sample is created now, and one at the start of each ``upcoming`` no-rotation period in the next 54
+    weeks. Yield nothing if the NodePool's nodes never expire.
     """
     lifetime = duration_or_none(pool.expire_after)
     if lifetime is None:
         return
     max_duration = max_rotation_time(policy, pool.termination_grace_period)
-    # Assume that one node is created now, and one at the start of each exclusion in the next 54 weeks.
     for begin in (now, *(span.start for span in upcoming)):
         if now <= begin <= now + HORIZON:
             yield _Lifespan(begin, add_clamped(begin, lifetime), max_duration)

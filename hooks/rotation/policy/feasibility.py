@@ -60,9 +60,10 @@ def _check_windows_open(policy: Policy) -> Iterator[Finding]:
 
 
 def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> Iterator[Finding]:
-    """Yield a fatal error if the NodePool's nodes expire too early to be rotated under the policy.
+    """Yield an error if the NodePool's ``expireAfter`` leaves too few maintenance windows to rotate a node.
 
-    Call this only if :func:`fatal_findings_of_policy` found no error.
+    The error blocks new rotations in the NodePool. Call this function only if the policy's own settings
+    passed :func:`fatal_findings_of_policy`.
     """
     lifetime, age = schedule.expire_after, schedule.age_threshold
     if lifetime is None or age is None:
@@ -167,9 +168,10 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
 
 
 def _recommended_expire_after(policy: Policy, schedule: Schedule) -> timedelta | None:
-    """Return the ``expireAfter`` to recommend when nodes are rotated too young.
+    """Return an ``expireAfter`` long enough for a new node to live through the time between two windows.
 
-    Return None if ``expireAfter`` does not need to change.
+    With that value, the node needs no rotation in the meantime. Return None if the policy has a fixed
+    ``ageThreshold`` and ``expireAfter`` is already long enough.
     """
     lifetime = schedule.expire_after
     # With this value, a node can live for the whole time between two maintenance windows before the node
@@ -207,10 +209,10 @@ def low_age_threshold_warning(
 
 
 def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | None:
-    """Return a warning if the NodeClaim's ``expireAfter`` is too short for the policy, or else None.
+    """Return a warning if the NodeClaim expires too soon to be guaranteed enough maintenance windows.
 
-    The NodeClaim must live long enough to get ``minRotationChances`` maintenance windows, and to get one
-    window after reaching ``ageThreshold``.
+    The NodeClaim needs ``minRotationChances`` windows in its lifetime, and one window after it reaches the
+    age ``ageThreshold``. Return None if there is nothing to warn about.
     """
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or not has_short_lead(policy, schedule, claim):
@@ -236,10 +238,10 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
 
 
 def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
-    """Return whether the NodeClaim's ``expireAfter`` is too short for the policy.
+    """Return whether the NodeClaim expires too soon to be guaranteed enough maintenance windows.
 
-    The NodeClaim must live long enough to get ``minRotationChances`` maintenance windows, and to get one
-    window after reaching ``ageThreshold``.
+    The NodeClaim needs ``minRotationChances`` windows in its lifetime, and one window after it reaches the
+    age ``ageThreshold``.
     """
     # This check is cheaper than short_lead(), which also builds a message.
     lifetime = duration_or_none(claim.expire_after)
@@ -252,16 +254,16 @@ def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
 
 
 def _required_lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta:
-    """Return the time needed between the first attempt to rotate the NodeClaim and the NodeClaim's expiry."""
-    # Allow time for minRotationChances maintenance windows to open, and for the longest possible
-    # rotation.
+    """Return the longest wait for ``minRotationChances`` windows plus the time to rotate the NodeClaim."""
+    # The first attempt to rotate the NodeClaim must come at least this long before the NodeClaim expires.
     return schedule.window_lead + max_rotation_time(policy, claim.termination_grace_period)
 
 
 def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
-    """Return the shortest ``expireAfter`` that leaves one maintenance window after the ``ageThreshold`` age.
+    """Return the shortest ``expireAfter`` that guarantees the NodeClaim one maintenance window for rotation.
 
-    Return None if the policy's ``ageThreshold`` is ``auto``.
+    The result adds up the policy's ``ageThreshold``, the longest wait for a window, and the longest
+    rotation. Return None if ``ageThreshold`` is ``auto``.
     """
     # An automatically derived threshold already allows for that window.
     if policy.age_threshold is None:
@@ -273,7 +275,10 @@ def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -
 def _non_positive_age_message(
     policy: Policy, pool: Pool, schedule: Schedule, lifetime: timedelta, age: timedelta
 ) -> str:
-    """Return the error message for a NodePool whose ``expireAfter`` is too short for the policy."""
+    """Return the error message for a NodePool whose nodes would be due for rotation as soon as they exist.
+
+    The message explains that ``expireAfter`` is too short for ``minRotationChances`` maintenance windows.
+    """
     # `age`, at which nodes are rotated, was computed back from `lifetime` (the expireAfter), and is zero
     # or negative.
     period, count = schedule.period, policy.chances
@@ -306,9 +311,10 @@ def _lower_age_advice(schedule: Schedule, lifetime: timedelta, count: int) -> st
 
 
 def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
-    """Return text that names the NodePool template or NodeClaims that exceed EKS Auto Mode's 21-day lifetime.
+    """Return the part of a warning that says where node lifetimes exceed EKS Auto Mode's limit of 21 days.
 
-    Return an empty string if there is nothing to report.
+    An example is "existing NodeClaims a, b". Return an empty string if all lifetimes are within the limit,
+    or if the NodePool does not use Auto Mode.
     """
     if not pool.auto_mode:
         return ""
@@ -334,7 +340,7 @@ def _lifetime_with_drain(expire_after: ParsedDuration, grace: ParsedDuration) ->
 
 
 def _exhausted_limits(pool: Pool) -> Iterator[str]:
-    """Yield the resources in the NodePool's ``spec.limits`` that leave no capacity for another node."""
+    """Yield the name of each resource, such as ``cpu``, whose NodePool limit does not allow another node."""
     for resource, limit in pool.limits.items():
         used = pool.used.get(resource, 0)
         # A zero limit on a resource that no node uses, such as GPUs, only rules out other instance

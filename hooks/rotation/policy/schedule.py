@@ -37,9 +37,9 @@ _MAX_DURATION: Final = timedelta(days=365_000)
 
 @dataclass(frozen=True, slots=True)
 class Schedule:
-    """The timing of rotations in one NodePool under its RotationPolicy.
+    """The rotation timing of one NodePool, such as the age at which nodes are rotated.
 
-    The values are computed from the NodePool's template, not from its existing NodeClaims.
+    The values come from the RotationPolicy and the NodePool's template, not from existing NodeClaims.
     """
 
     period: timedelta
@@ -76,7 +76,10 @@ class Schedule:
 
 
 def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
-    """Compute the timing of rotations for a NodePool under its RotationPolicy."""
+    """Compute the age at which the NodePool's nodes are rotated, and how many rotations fit in a window.
+
+    The result also has the durations behind those values, such as the time between maintenance windows.
+    """
     # The maintenance windows are evaluated from the UTC date of `now` onward.
     figures = window_figures(policy.windows, now)
     # The maximum duration makes sure that a rotation ends before the node expires. The expected duration
@@ -177,7 +180,10 @@ def backoff(policy: Policy, retry_count: int | Malformed) -> timedelta:
 
 
 def duration_or_none(span: ParsedDuration) -> timedelta | None:
-    """Return the value if it is a valid duration, or None if it is unset, ``Never`` or invalid."""
+    """Return a duration field, such as ``expireAfter``, as a timedelta.
+
+    Return None if the field is unset, ``Never`` or invalid.
+    """
     return span if isinstance(span, timedelta) else None
 
 
@@ -193,9 +199,10 @@ def _guaranteed_windows(
     max_duration: timedelta,
     period: timedelta,
 ) -> int | None:
-    """Return how many maintenance windows a node is sure to get between the age ``threshold`` and its expiry.
+    """Return the minimum number of maintenance windows between a node becoming due and the node expiring.
 
-    Return None if nodes never expire or no window ever opens.
+    ``threshold`` is the age at which the node becomes due for rotation. Return None if nodes never expire
+    or no window ever opens.
     """
     if expire_after is None or threshold is None or period <= ZERO:
         return None
@@ -208,9 +215,9 @@ def _guaranteed_windows(
 
 
 def is_overdue(policy: Policy, started: datetime | Malformed | None, now: datetime) -> bool:
-    """Return whether more than the policy's ``readyTimeout`` has passed since ``started``.
+    """Return whether a wait that began at ``started`` has lasted longer than the policy's ``readyTimeout``.
 
-    Return False if ``started`` is missing or invalid.
+    An example is the wait for the new node. Return False if ``started`` is missing or invalid.
     """
     return isinstance(started, datetime) and now - started > policy.ready_timeout
 

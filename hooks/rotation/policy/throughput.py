@@ -43,7 +43,7 @@ No real cluster has this many nodes.
 
 @dataclass(frozen=True, slots=True)
 class _ClaimTimes:
-    """The times at which a NodeClaim expires, becomes due, and must start rotating at the latest."""
+    """Three times of one NodeClaim: its expiry, when it becomes due, and the latest start of its rotation."""
 
     expiry: datetime
     due: datetime
@@ -172,9 +172,9 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
 def _upcoming_claim_times(
     policy: Policy, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> list[_ClaimTimes]:
-    """Return the due time, latest rotation start and expiry of the NodeClaims, sorted by expiry.
+    """Return when each NodeClaim becomes due for rotation, must start rotating at the latest, and expires.
 
-    Only NodeClaims whose rotation must start within about a year are included.
+    The list is sorted by expiry, and includes only NodeClaims whose latest start is in the next 54 weeks.
     """
     claim_times = []
     for claim in sorted(claims, key=order_key):

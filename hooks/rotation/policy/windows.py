@@ -86,15 +86,14 @@ class WindowFigures:
 
 
 def occurrences(windows: Windows, after: datetime, until: datetime) -> tuple[Occurrence, ...]:
-    """Return the periods in which a maintenance window is open between two times, sorted by time.
+    """Return the open periods of the maintenance windows that overlap the range from ``after`` to ``until``.
 
-    The first and last period can extend beyond the two times.
+    The periods are sorted by time. A period that is only partly in the range is not trimmed to the range.
     """
     horizons = max(1, -(-(until - after) // HORIZON))
     # Openings that overlap or touch are merged. An opening that extends more than a week outside the
     # range may come back shorter than it really is.
     timeline = _timeline(windows, after.toordinal(), horizons)
-    # The openings are not cut off at `after` and `until`.
     return tuple(
         occurrence for occurrence in timeline if occurrence.end > after and occurrence.start < until
     )
@@ -177,8 +176,7 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
 def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ...]:
     """Return the periods in which a maintenance window is open, sorted and with overlaps merged.
 
-    ``day`` is the first day to cover, as from ``date.toordinal()``. ``horizons`` is the number of 54-week
-    spans to cover.
+    The result covers ``horizons`` times 54 weeks, starting on ``day`` (a ``date.toordinal()`` number).
     """
     # Add extra days at each end, so that a window that is open at either end is seen in full.
     first = max(day - _MARGIN_DAYS, _FIRST_DAY)

@@ -52,7 +52,7 @@ def event_name(*parts: str) -> str:
 def _final_event_name(view: View) -> str:
     """Return the ``metadata.name`` for a rotation's final Event, RotationCompleted or RotationExpired.
 
-    The two Events share the name, so that only one of them can be created.
+    Both Events use this name, so the API server accepts only the first and a rotation has a single outcome.
     """
     # The name is made from the old NodeClaim's UID as recorded on the NodePool. The Go controller that
     # preceded noderotation records no UID, and the UID cannot be looked up once the NodeClaim is gone.
@@ -77,9 +77,10 @@ def completed_event(view: View) -> EmitEvent:
 
 
 def phase_durations(pool: Pool, now: datetime) -> tuple[tuple[str, timedelta], ...]:
-    """Return how long a finished rotation waited for its new node, and how long the drain took.
+    """Return how long a finished rotation waited for its new node, and how long the old node took to drain.
 
-    The result is a tuple of ``(phase name, duration)`` pairs.
+    The result is ``(("surge_wait", duration), ("drain", duration))``, without any pair whose duration is
+    unknown.
     """
     phases: list[tuple[str, timedelta]] = []
     # A phase is left out if the NodePool annotation that records its timing is missing or invalid.
@@ -119,7 +120,10 @@ def expired_event(view: View) -> EmitEvent:
 
 
 def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
-    """Return the RotationFailed Event for attempt number ``retry`` to rotate the NodeClaim."""
+    """Return the RotationFailed Event for a failed attempt to rotate the NodeClaim.
+
+    ``retry`` is the number of the attempt, and ``why`` describes the failure in the Event's message.
+    """
     return EmitEvent(
         # The name includes the attempt number. Several syncs can therefore report the same failure, and
         # the metrics still count the failure only once.
@@ -153,7 +157,10 @@ _CLAMP_MESSAGES: Final = {
 
 
 def pool_event(pool: Pool, name: str, reason: str, note: str, now: datetime) -> EmitEvent:
-    """Return a request to create an Event about the NodePool, without updating any rotation metric."""
+    """Return an Event about the NodePool, with ``name`` as its object name and ``note`` as its message.
+
+    The metrics do not count this Event as the outcome of a rotation.
+    """
     return EmitEvent(
         name=name,
         reason=reason,
@@ -168,7 +175,10 @@ def pool_event(pool: Pool, name: str, reason: str, note: str, now: datetime) -> 
 
 
 def claim_event(claim: Claim, name: str, reason: str, note: str, now: datetime) -> EmitEvent:
-    """Return a request to create an Event about the NodeClaim, without updating any rotation metric."""
+    """Return an Event about the NodeClaim, with ``name`` as its object name and ``note`` as its message.
+
+    The metrics do not count this Event as the outcome of a rotation.
+    """
     return EmitEvent(
         name=name,
         reason=reason,
@@ -217,9 +227,9 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
 
 
 def governance_lost_event(view: View, claim: Claim, why: Reason) -> EmitEvent | None:
-    """Return the Event for a rotation that is rolled back because no RotationPolicy applies any more.
+    """Return the Event that reports a rotation as rolled back because its NodePool lost its RotationPolicy.
 
-    Return None if the rotation had not begun.
+    Return None if the annotations of the old NodeClaim, ``claim``, show no rotation to roll back.
     """
     # The NodeClaim's annotations show whether the rotation had begun.
     since = claim.started_at or (claim.failed_at if claim.state is not None else None)
@@ -232,7 +242,11 @@ def governance_lost_event(view: View, claim: Claim, why: Reason) -> EmitEvent | 
 
 
 def attempt_event(pool: Pool, claim: Claim, reason: str, note: str, now: datetime) -> EmitEvent:
-    """Return an Event about the NodeClaim that is created only once per ``reason`` and rotation attempt."""
+    """Return an Event about the current attempt to rotate the NodeClaim, with ``note`` as its message.
+
+    Within one attempt, calls with the same ``reason`` give the same Event name, so the API server stores
+    only one Event.
+    """
     name = event_name(pool.uid, claim.uid, reason, _timestamp_key(claim.started_at))
     return claim_event(claim, name, reason, note, now)
 
@@ -240,9 +254,9 @@ def attempt_event(pool: Pool, claim: Claim, reason: str, note: str, now: datetim
 def clamp_events(
     pool: Pool, claim: Claim, clamp: ClampResult, now: datetime
 ) -> tuple[EmitEvent, ...]:
-    """Return an Event if the capacity to reserve for the old node's Pods exceeds what a new node offers.
+    """Return an Event if the old node's Pods request more resources than a new node of the same type offers.
 
-    Otherwise return an empty tuple.
+    The Event names each such resource, for example memory. Return an empty tuple if there is none.
     """
     # The placeholder Pod reserves capacity for the old node's Pods. `clamp` is the result of trying to
     # reduce the placeholder's requests to fit a new node of the same type. The Event's reason reports
@@ -262,9 +276,10 @@ def _format_clamped_resource(cut: ClampedResource) -> str:
 def drain_stuck_event(
     rotation: Rotation, since: datetime, blockers: str, progress: str
 ) -> EmitEvent:
-    """Return the DrainStuck Event for a drain that takes too long.
+    """Return the DrainStuck Event, which reports that the old node's drain is taking too long.
 
-    ``since`` is when the NodeClaim was deleted.
+    ``since`` is when the old NodeClaim was deleted. The Event's message includes ``blockers`` (what blocks
+    the drain, usually Pods) and ``progress`` (how far Karpenter has got in terminating the node).
     """
     claim = rotation.claim
     # Events expire after an hour. A new name every half hour keeps one visible while the drain is stuck.

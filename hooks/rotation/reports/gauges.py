@@ -23,8 +23,9 @@ from hooks.rotation.state.lanes import active_lanes_of
 
 
 def claims_with_short_lead(view: View) -> list[Claim]:
-    """Return the NodeClaims whose lifetime covers fewer maintenance windows than the policy requires.
+    """Return the NodeClaims that expire too soon to be guaranteed enough maintenance windows for rotation.
 
+    The RotationPolicy requires ``minRotationChances`` windows, and one window after the age ``ageThreshold``.
     The list is empty if no valid RotationPolicy applies to the NodePool.
     """
     governed = view.governed
@@ -35,7 +36,11 @@ def claims_with_short_lead(view: View) -> list[Claim]:
 
 
 def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim]) -> PoolGauges:
-    """Return the values of the NodePool's Prometheus gauges after this sync."""
+    """Return the values of the NodePool's Prometheus gauges, such as the number of rotations in progress.
+
+    ``decision`` is the result of this sync. ``short_lead_claims`` are the NodeClaims that expire too soon to
+    be guaranteed enough maintenance windows.
+    """
     pool, claims = view.pool, view.obs.claims
     deadlines = (deadline(claim) for claim in claims if not claim.deleting)
     nearest = min((end for end in deadlines if end is not None), default=None)
@@ -61,8 +66,11 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
 
 
 def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reason]:
-    """Combine the results of a NodePool's concurrent rotations into one set of gauges and one reason code."""
-    # `decisions` has one entry for each rotation. A stuck drain in any rotation takes precedence.
+    """Return the Prometheus gauge values and the sync's reason code for a NodePool as a whole.
+
+    ``decisions`` has this sync's result for each rotation that the NodePool runs in parallel. The reason code
+    reports a stuck drain if any rotation has one, and otherwise comes from the first result.
+    """
     stuck = any(decision.reason is Reason.DRAIN_STUCK for decision in decisions)
     reason = Reason.DRAIN_STUCK if stuck else decisions[0].reason
     # The gauge values are computed only once per sync, and are in the last decision.

@@ -206,7 +206,10 @@ def _policy_notes(policy: Policy, standing: SelectedPools, now: datetime) -> Ite
 
 
 def _external_blockers(standing: SelectedPools, now: datetime, *, suspended: bool) -> Iterator[str]:
-    """Yield a message about each obstacle to rotation outside the policy, such as a paused NodePool."""
+    """Yield messages about what blocks new rotations apart from the RotationPolicy's own settings.
+
+    The cause is a cluster-wide pause (``suspended``), or the state of a NodePool, such as not being Ready.
+    """
     if suspended:
         yield f"the hook server is suspended ({SUSPEND_SETTING}), so nothing starts"
     messages = tuple(

@@ -18,7 +18,11 @@ from hooks.rotation.state.lanes import lanes_of
 
 
 def with_request_completed_event(obs: Observation, decision: Decision) -> Decision:
-    """Return ``decision``, with an Event added if all nodes that a user asked to rotate are now replaced."""
+    """Add an Event to a sync's result (``decision``) once all nodes that a user asked to rotate are gone.
+
+    The user asks by setting the NodePool's ``due-before`` annotation. Return an updated copy of ``decision``,
+    or ``decision`` itself if there is nothing new to report.
+    """
     pool, due_before = obs.pool, obs.pool.due_before
     if not isinstance(due_before, datetime):
         return decision

@@ -34,9 +34,10 @@ _NOT_CREATED_HINT: Final = "see the SyncError Events of the NodePool (quota, Lim
 
 
 def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) -> datetime:
-    """Return when to start warning that a rotation is still waiting for its new node.
+    """Return the time from which a rotation's wait for its new node deserves a Warning Event.
 
-    ``why`` is the cause of the wait, and ``began`` is the start of the rotation attempt.
+    ``why`` is the cause of the wait. A cause that is normal at first, such as a node that is still starting,
+    gets a grace period. For any other cause the result is ``began``, the start of the rotation attempt.
     """
     awaits_handover = why is Reason.DRAIN_CANNOT_END and rotation.awaits_handover
     if why not in _NORMAL_AT_FIRST and not awaits_handover:

@@ -40,7 +40,11 @@ _MAX_NAME_LENGTH: Final = 253
 
 
 class Phase(StrEnum):
-    """The phase of a NodePool's rotation, according to the NodePool's annotations."""
+    """The phase of a rotation, as shown in a RotationPolicy's status.
+
+    Idle means that no rotation is in progress. Surging lasts until noderotation decides to delete the old
+    NodeClaim, normally when the new node is ready. Draining lasts from then until the rotation ends.
+    """
 
     IDLE = "Idle"
     SURGING = "Surging"
@@ -124,7 +128,10 @@ def status_of(
 
 
 def phase_of(pool: Pool) -> Phase:
-    """Return the phase of the NodePool's rotation."""
+    """Return the phase of the rotation that the NodePool's annotations record, or Idle if they record none.
+
+    The phase is Surging while the rotation waits for the new node, and Draining while it removes the old one.
+    """
     if pool.anchor is None:
         return Phase.IDLE
     # The phase is Draining as soon as the decision to delete the NodeClaim is recorded on the NodePool.
