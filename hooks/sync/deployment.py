@@ -72,7 +72,7 @@ class DeploymentSync:
     def _confirm_and_apply(
         self, deployment: Deployment, terms: DrainContext, api: DrainApi, request_id: str
     ) -> Step:
-        """Read the Deployment from the API server, then start its rollout or report the result, as needed.
+        """Restart the Deployment as the eviction webhook requested, or report how that restart ended.
 
         Return what Metacontroller should do next: which annotations to change, and when to sync again.
         """
@@ -117,9 +117,10 @@ class DeploymentSync:
                 recorder.create(event_body(event))
 
     def _is_first_ending(self, request_key: str, ending: Ending) -> bool:
-        """Return whether to report how a rollout ended.
+        """Return whether to report ``ending``, the result of a Deployment restart.
 
-        Return False if this process has already seen the same rollout end in a different way.
+        Return False if this process has already recorded another result for the same restart, for example a
+        timeout before a completion.
         """
         # A request can end twice, because `kubectl rollout undo` restores the `restarted-at` annotation
         # of an old request.
@@ -146,9 +147,10 @@ class DeploymentSync:
 
 
 def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod | None:
-    """Return a ready Pod of the Deployment and the Pod's Node, or None if no such Pod is found.
+    """Return the Deployment's first ready Pod and its Node, to check that a rollout left the draining Node.
 
-    The caller uses the Pod to check that a finished rollout moved the workload off the draining Node.
+    If all Pods are terminating, return the Pod whose eviction caused the rollout, if it still exists.
+    Otherwise return None.
     """
     own_pods = []
     for raw in api.list_labelled_pods(deployment.namespace, deployment.pod_labels):

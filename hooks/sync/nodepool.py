@@ -124,7 +124,10 @@ class NodePoolSync:
         return render(*decisions)
 
     def _sync_lane(self, lane_obs: Observation, api: Api, request_id: str) -> Decision:
-        """Advance one node rotation, and return that rotation's part of the response to Metacontroller."""
+        """Advance the rotation of one node, and cache what later syncs need, such as skipped NodeClaims.
+
+        The result contains the NodePool annotations and the placeholder Pod to send to Metacontroller.
+        """
         lane_key = (lane_obs.pool.uid, lane_obs.pool.lane)
         obs = replace(lane_obs, none_missing_at=self.placeholder_not_missing_at.get(lane_key))
         decision = self.decide_and_apply(obs, api, request_id)
@@ -136,10 +139,10 @@ class NodePoolSync:
         return decision
 
     def decide_and_apply(self, obs: Observation, api: Api, request_id: str) -> Decision:
-        """Make the next changes in the cluster for one node rotation, and record Events, logs and metrics.
+        """Decide what the rotation of one node needs next, such as deleting the old NodeClaim, and do it.
 
-        Return the rotation's part of the response to Metacontroller. Raise ClusterError if an API call
-        fails.
+        Also record Events, logs and metrics. The result contains the NodePool annotations and the placeholder
+        Pod to send to Metacontroller. Raise ClusterError if an API call fails.
         """
         pool = obs.pool.name
         self.metrics.mark_pool_seen(pool)
@@ -173,8 +176,8 @@ def to_seconds(span: timedelta) -> float | int:
 def render(*decisions: Decision) -> bytes:
     """Return the JSON response to a NodePool sync: annotations to change, child Pods and the resync delay.
 
-    Each argument is the result of syncing one of the NodePool's concurrent node rotations. Equal
-    arguments give identical bytes.
+    A NodePool can rotate several nodes at once. Each argument contains the annotations, the Pod and the
+    delay for one of those rotations. Equal arguments give identical bytes.
     """
     response: dict[str, object] = {}
     annotations = merge_lane_changes(decision.annotations for decision in decisions)

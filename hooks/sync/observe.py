@@ -1,4 +1,4 @@
-"""Builds the :class:`Observation`, the input from which :mod:`hooks.rotation` decides a NodePool sync.
+"""Builds the :class:`Observation`: a NodePool and its related objects, as input for the rotation logic.
 
 Metacontroller sends objects in any order, and decisions must not depend on that order, so this module
 sorts all objects by name. :mod:`hooks.protocol` has already parsed them.

@@ -20,9 +20,9 @@ from hooks.sync.nodepool import to_seconds
 
 
 def sync(body: bytes, now: datetime, *, suspended: bool = False) -> bytes:
-    """Return the sync response that contains the RotationPolicy's status at the timezone-aware time ``now``.
+    """Compute a RotationPolicy's status from Metacontroller's sync request, and return the JSON response.
 
-    Raise ShapeError if the request body is invalid.
+    ``now`` must be timezone-aware. Raise ShapeError if the request body is invalid.
     """
     request = parse_policy_sync(body)
     return render(

@@ -187,10 +187,10 @@ def choose_node_affinity(
 
 
 def _reservation_keys(policy: Policy, node: Node) -> list[str]:
-    """Return the labels in which the new node may differ from an old node in a capacity reservation.
+    """Return the label keys that the new node need not match if the old node uses a capacity reservation.
 
-    These are the capacity type and capacity reservation labels that the RotationPolicy normally requires
-    both nodes to share. The list is empty for any other old node.
+    These are the keys for capacity type and capacity reservation among the RotationPolicy's required
+    labels. Return an empty list if the old node's capacity type is not ``reserved``.
     """
     if node.labels.get(names.CAPACITY_TYPE_LABEL) != "reserved":
         return []
@@ -202,15 +202,15 @@ def _reservation_keys(policy: Policy, node: Node) -> list[str]:
 
 
 def count_capacity_failures(claim: Claim) -> int:
-    """Return the number of attempts to rotate the NodeClaim that failed because no new node was available."""
+    """Return how many attempts to rotate the NodeClaim failed because they got no replacement node."""
     return claim.retry_count - claim.other_failures if isinstance(claim.retry_count, int) else 0
 
 
 def _keys_to_relax(pool: Pool, keys: list[str], claim: Claim) -> list[str]:
-    """Return the labels in which the new node may differ from the old one, after failures to get a node.
+    """Return the labels, such as the zone, that the placeholder Pod should now prefer instead of require.
 
-    ``keys`` names the labels that the placeholder Pod would normally require to match the old node. The
-    result is a subset of ``keys``.
+    ``keys`` are the labels that the new node must normally share with the old node. Return some or all of
+    them if an earlier rotation attempt got no new node, and an empty list otherwise.
     """
     failures = count_capacity_failures(claim)
     if failures < 1:

@@ -81,9 +81,10 @@ class Host:
 def first_fit_failure(
     moving_pods: Sequence[Pod], old: Node, host: Host, shortfall: Resources | None = None
 ) -> FitFailure | None:
-    """Return the first Pod that would not fit on the new node ``host``, with the reason, or None if all fit.
+    """Return which of the old node's Pods is the first not to fit on the new node ``host``, and why.
 
-    The Pods' total requests may exceed the node's free resources by the amounts in ``shortfall``.
+    Return None if all ``moving_pods`` fit. ``shortfall`` is a tolerance: the Pods together may request that
+    much more than the new node has free.
     """
     host_pods = [
         pod for pod in host.pods if pod.phase not in FINISHED_PHASES and pod.surge_for is None
@@ -107,7 +108,7 @@ def first_fit_failure(
 def _check_taints_and_labels(
     moving_pods: Sequence[Pod], old: Node, host: Node, host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each moving Pod that the taints or labels of the new node, ``host``, rule out."""
+    """Yield a failure for each Pod from the old node that the new node's taints or labels keep out."""
     # A Pod that cannot be parsed is a failure too, even if it already runs on the new node.
     for pod in (*moving_pods, *host_pods):
         if pod.unreadable:
@@ -129,9 +130,9 @@ def _check_taints_and_labels(
 def _check_pod_slots(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: int
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each moving Pod that would exceed the maximum Pod count of the new node, ``host``.
+    """Yield a failure for each Pod from the old node that would exceed the new node's maximum Pod count.
 
-    The maximum is allowed to be exceeded by ``shortfall`` Pods.
+    ``host`` is the new node. ``shortfall`` is how many Pods above the maximum this check tolerates.
     """
     slots = (host.allocatable or {}).get(PODS_RESOURCE)
     free = len(moving_pods) if slots is None else max(int(slots) - len(host_pods), 0)
@@ -142,7 +143,7 @@ def _check_pod_slots(
 def _check_volumes(
     moving_pods: Sequence[Pod], limits: Mapping[str, int | None] | None, host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each volume of the moving Pods that the new node could not attach.
+    """Yield a failure for each volume of the old node's Pods that the new node could not attach.
 
     ``limits`` maps each CSI driver on the new node to its maximum number of volumes. If ``limits`` is
     None, nothing is checked.
@@ -165,7 +166,7 @@ def _check_volumes(
 
 
 def _check_host_ports(moving_pods: Sequence[Pod], host_pods: Sequence[Pod]) -> Iterator[FitFailure]:
-    """Yield a failure for each ``hostPort`` of a moving Pod that would already be taken on the new node."""
+    """Yield a failure for each ``hostPort`` of the old node's Pods that would be taken on the new node."""
     return (
         FitFailure(
             pod, AvoidReason.OCCUPIED, f"needs host port {port.port}, which Pod {other.key} has"
@@ -185,7 +186,7 @@ def _ports_conflict(one: HostPort, other: HostPort) -> bool:
 def _check_anti_affinity(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each anti-affinity conflict that a moving Pod would have on the new node."""
+    """Yield a failure for each anti-affinity conflict that the old node's Pods would have on the new node."""
     # Group the Pods by term, so that each distinct term is evaluated once.
     owners: dict[PodTerm, list[Pod]] = {}
     for pod in (*moving_pods, *host_pods):
@@ -255,7 +256,8 @@ def hostname_terms(terms: Sequence[PodTerm]) -> list[PodTerm]:
 def term_matches_pod(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
     """Return whether a Pod affinity or topology spread term matches the Pod's labels and namespace.
 
-    If the answer depends on namespace labels that are not known, return the value of ``doubt``.
+    This function knows only the namespace's name. If the term selects namespaces by another label, the
+    result can be uncertain, and the function then returns the caller's default, ``doubt``.
     """
     namespace_selector = term.namespace_selector
     if not matches(term.selector, pod.labels):
@@ -276,9 +278,10 @@ def term_matches_pod(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
 def _check_resources(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: Resources
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each resource request of a moving Pod that does not fit on the new node, ``host``.
+    """Yield a failure for each request of the old node's Pods, such as CPU, that the new node cannot meet.
 
-    The Pods' total requests are allowed to exceed the free resources by ``shortfall``.
+    ``host`` is the new node. ``shortfall`` is a tolerance: the Pods together may request that much more than
+    the new node has free.
     """
     zero, used = Fraction(0), total_requests(host_pods)
     free = {

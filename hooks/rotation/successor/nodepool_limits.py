@@ -1,4 +1,4 @@
-"""Checks whether a NodePool's ``spec.limits`` leave enough capacity for one more node."""
+"""Functions that check whether a NodePool's ``spec.limits`` leave enough capacity for one more node."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ _MAX_INSTANCE_TYPES: Final = 10
 
 
 def exceeded_limits(pool: Pool, requests: Resources) -> tuple[str, ...]:
-    """Return the sorted names of the NodePool limits that one more node of the given size would exceed."""
+    """Return the sorted names of the NodePool's limits, such as "cpu", that one more node would exceed.
+
+    ``requests`` is the capacity of that node.
+    """
     # The new node also counts as one toward a limit on `nodes`.
     added = {**requests, _NODES: Fraction(1)}
     return tuple(
@@ -43,7 +46,10 @@ def instance_capacity(claim: Claim) -> Resources:
 
 
 def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
-    """Return an instance's ``capacity``, raising a CPU count below the NodePool's minimum to that minimum."""
+    """Return a node's ``capacity`` with at least as many CPUs as the NodePool's template requires.
+
+    For example, 2 CPUs become 4 if the template allows only instances with 4 or more.
+    """
     min_cpus, _ = cpu_count_range(pool)
     below_minimum = min_cpus is not None and min_cpus > ceil(capacity.get("cpu", min_cpus))
     return {**capacity, "cpu": Fraction(min_cpus or 0)} if below_minimum else capacity
@@ -52,7 +58,7 @@ def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
 def limits_blocking_successor(
     obs: Observation, reader: Reader, claim: Claim, *, in_its_place: bool = False
 ) -> tuple[str, ...]:
-    """Return the names of the NodePool's ``spec.limits`` that leave no room to replace the given NodeClaim.
+    """Return the NodePool's limits, such as "cpu", that a replacement for ``claim`` would exceed.
 
     An empty result means that a new node fits. Set ``in_its_place`` if the old node is deleted before
     the new node is created.
@@ -95,9 +101,9 @@ def limits_blocking_successor(
 def _other_instance_sizes(
     obs: Observation, reader: Reader, old: Claim
 ) -> Iterator[tuple[Resources, Resources]]:
-    """Yield the capacity and the allocatable resources of other instance sizes that the NodePool could use.
+    """Yield (capacity, allocatable) for each other instance size that might replace the NodeClaim ``old``.
 
-    The sizes are alternatives to the size of ``old``, the NodeClaim to replace.
+    The sizes come from the CPU counts in the NodePool's template, and from the NodePool's other NodeClaims.
     """
     capacity, allocatable = instance_capacity(old), old.allocatable or {}
     cpu_requirements = (

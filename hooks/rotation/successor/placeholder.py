@@ -70,7 +70,10 @@ _PAUSE_USER_ID: Final = 65535
 
 @dataclass(frozen=True, slots=True)
 class Placeholder:
-    """The manifest of a placeholder Pod, with details for logs and Events."""
+    """The manifest of a placeholder Pod, and what logs and Events report about that Pod.
+
+    For example, ``clamped`` records which requests were reduced so that the Pod fits on a new node.
+    """
 
     manifest: Manifest
     requests: Resources
@@ -222,10 +225,10 @@ def _not_used_by_other_rotation(claim: Claim) -> tuple[Requirement, ...]:
 
 
 def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozenset[str]) -> bool:
-    """Return whether the placeholder Pod should get a new node instead of spare capacity on an existing node.
+    """Return whether to enlarge the placeholder Pod so that Karpenter must provision a new node for it.
 
-    ``avoided`` lists why this rotation attempt has rejected possible replacement nodes so far, for example
-    because a node was too small.
+    Otherwise the Pod may be scheduled on an existing node. ``avoided`` contains the reasons why this
+    rotation attempt has rejected nodes as replacements, such as "small".
     """
     # Force a new node only if this attempt has already rejected a node other than the old one, and a
     # node as large as the old one is likely to be available.
@@ -249,7 +252,10 @@ def _requests_forcing_new_node(claim: Claim, sizing: PlaceholderSize) -> Resourc
 
 
 def _is_limited_by_pod_count(claim: Claim, sizing: PlaceholderSize) -> bool:
-    """Return whether the old node is closer to its maximum Pod count than to its CPU or memory capacity."""
+    """Return whether the old node's Pods use a larger share of its Pod limit than of its CPU and memory.
+
+    An example is a node that runs 100 of at most 110 Pods, which request half of its CPU and memory.
+    """
     allocatable, count = claim.allocatable or {}, sizing.census.counted
     shares = (
         sizing.requests.get(name, 0) / allocatable[name]
@@ -261,9 +267,9 @@ def _is_limited_by_pod_count(claim: Claim, sizing: PlaceholderSize) -> bool:
 
 
 def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Iterator[PodTerm]:
-    """Yield anti-affinity terms that steer the placeholder Pod to a node where ``moving_pods`` can run.
+    """Yield anti-affinity terms that make the placeholder Pod avoid the same Pods as ``moving_pods`` do.
 
-    ``pods`` are all Pods on the old node, and ``moving_pods`` are those that need a place on the new node.
+    ``pods`` are all Pods on the old node, and ``moving_pods`` are those that must move to the new node.
     """
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
     # The placeholder Pod must follow the moving Pods' anti-affinity and topology spread rules on the

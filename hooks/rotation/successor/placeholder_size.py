@@ -32,7 +32,10 @@ from hooks.rotation.successor.taints import first_untolerated_taint
 
 @dataclass(frozen=True, slots=True)
 class PlaceholderSize:
-    """The resource requests of the placeholder Pod, with details of how they were computed."""
+    """The resource requests of the placeholder Pod, which reserves capacity for the old node's Pods.
+
+    The other fields explain the requests, for example how many Pods were counted.
+    """
 
     requests: Resources
     # The total that DaemonSet Pods will request on the new node.
@@ -81,7 +84,10 @@ def compute_placeholder_size(
 
 
 def unlisted_extended_resources(claim: Claim, requests: Resources) -> list[str]:
-    """Return the requested extended resources and huge pages missing from the NodeClaim's allocatable."""
+    """Return the names of the extended resources in ``requests`` that the NodeClaim does not list.
+
+    An example is ``nvidia.com/gpu`` if the NodeClaim's ``status.allocatable`` lacks it. Huge pages count too.
+    """
     allocatable = claim.allocatable
     # Karpenter does not know that the instance type has these resources. A NodeClaim that reports no
     # allocatable at all gives an empty result.
@@ -117,9 +123,9 @@ _ZERO = Fraction(0)
 
 
 class ClampOutcome(StrEnum):
-    """Whether the placeholder Pod's requests were reduced to fit on a new node.
+    """The result of trying to reduce the placeholder Pod's requests so that the Pod fits on a new node.
 
-    Every outcome except ``NONE`` is reported to the user.
+    ``NONE`` means that the requests already fit. noderotation reports every other result to the user.
     """
 
     NONE = "none"
@@ -155,9 +161,10 @@ class ClampedResource:
 
     @property
     def exceeds_band(self) -> bool:
-        """Whether the placeholder Pod's request was cut by more than Karpenter underestimated the old node.
+        """Whether the old node's Pods exceed a new node's estimated capacity by an unexpectedly large amount.
 
-        A cut up to that amount is expected, because real nodes can be larger than Karpenter's estimate.
+        An excess up to ``band`` is expected. ``band`` is how much more of the resource the old Node has
+        than Karpenter estimated.
         """
         # An unknown underestimate explains nothing.
         return self.band is None or self.shortfall > self.band
@@ -181,12 +188,13 @@ def clamp_requests(
     planned: Resources | None,
     actual: Resources | None,
 ) -> tuple[Resources, ClampResult]:
-    """Cap the ``wanted`` requests so that they fit next to the DaemonSets on a node of the old instance type.
+    """Reduce the placeholder Pod's ``wanted`` requests to what a new node has left after its DaemonSets.
 
     Return the capped requests and a record of what was reduced. ``planned`` is the allocatable capacity that
     Karpenter estimated in the old NodeClaim, and ``actual`` is the allocatable capacity of the old Node.
     """
-    # `daemons` is what the DaemonSets request. A resource missing from `planned` is not capped.
+    # The new node is assumed to have the old instance type. `daemons` is what the DaemonSets request. A
+    # resource missing from `planned` is not capped.
     cuts = tuple(
         cut
         for name in sorted(wanted)

@@ -161,18 +161,18 @@ def combine_pod_constraints(
 
 
 def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Term:
-    """Return the node selector term with agent-added labels replaced by the old node's instance type.
+    """Return a copy of ``term`` that asks for the old node's instance type instead of agent-added labels.
 
-    An agent-added label is one that software such as Node Feature Discovery sets on a running node.
+    An agent such as Node Feature Discovery adds those labels only once a node runs, so Karpenter cannot
+    provision a node for them.
     """
     rest = tuple(
         requirement
         for requirement in term
         if not _needs_agent_label(requirement, pool_requirements, old)
     )
-    # Karpenter cannot provision a node for such a label, but the same instance type should get the same
-    # labels. If the NodePool no longer allows the old instance type, the label requirements are removed
-    # without a replacement.
+    # The same instance type should get the same labels. If the NodePool no longer allows the old instance
+    # type, the label requirements are removed without a replacement.
     return (
         rest
         if rest == term
@@ -197,10 +197,10 @@ def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: N
 def _add_term(
     combined: LabelRequirements, term: Term, pool_requirements: Term, old: Node, *, implied: bool
 ) -> LabelRequirements | None:
-    """Return the label requirements in ``combined`` with one more node selector ``term`` added.
+    """Return ``combined``, the new node's label requirements so far, extended by a node selector ``term``.
 
-    Return None if no new node can meet the resulting requirements. If ``implied`` is true, labels unknown to
-    Karpenter are skipped instead of making the term impossible to meet.
+    Return None if no new node can meet the result, for example because the term needs a label that
+    Karpenter does not know. Set ``implied`` to ignore such labels, as for a volume's node affinity.
     """
     result = dict(combined)
     # Labels that Karpenter cannot provision a node for, such as most `karpenter.sh` labels, are left

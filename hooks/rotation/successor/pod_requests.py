@@ -36,9 +36,9 @@ class PodSkipReason(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class PodCounts:
-    """A tally of the old node's Pods: how many need capacity on the new node, and how many were skipped.
+    """The number of Pods on the old node that need capacity on the new node, and the number that need none.
 
-    ``skipped`` holds a count for each reason to skip a Pod, sorted by the reason's name.
+    ``skipped`` counts the Pods that need none by reason, such as "daemonSet", and is sorted by reason.
     """
 
     counted: int = 0
@@ -85,9 +85,10 @@ def _requests_of_container(pod: Pod, container: Container) -> Resources:
 
 
 def _requests_during_resize(pod: Pod, spec: Resources, granted: Resources | None) -> Resources:
-    """Return the requests that the scheduler counts for a Pod or container that may be resizing in place.
+    """Return the requests that the scheduler counts for a Pod or container during an in-place resize.
 
-    ``spec`` contains the desired requests, and ``granted`` the requests in the Pod's status, if any.
+    ``spec`` contains the desired requests, and ``granted`` the current requests from the Pod's status.
+    Return ``spec`` if the status reports none.
     """
     if granted is None:
         return spec

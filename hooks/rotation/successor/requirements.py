@@ -45,7 +45,10 @@ class _AllowedValues:
     high: int | None = None
 
     def narrowed(self, requirement: Requirement) -> _AllowedValues:
-        """Return the subset of values that also meet the requirement. An invalid requirement allows none."""
+        """Return a copy of this set that keeps only the label values that meet ``requirement``.
+
+        The copy is empty if the requirement is invalid, such as ``Gt`` without a number.
+        """
         match requirement.operator:
             case "Exists":
                 return self
@@ -70,7 +73,7 @@ class _AllowedValues:
         return replace(self, high=bound if self.high is None else min(self.high, bound))
 
     def admits(self, value: str) -> bool:
-        """Return whether a label value passes this set's checks for excluded values, minimum and maximum."""
+        """Return whether ``value`` is within this set's numeric bounds and is not an excluded value."""
         # `listed` is not checked here. The caller must check that list separately.
         if value in self.barred:
             return False
@@ -225,10 +228,10 @@ def unmatchable_keys(
     node_labels: Mapping[str, str],
     pool_requirements: Iterable[Requirement],
 ) -> tuple[str, ...]:
-    """Return those labels in ``keys`` for which a new node cannot be required to match the old node.
+    """Return the label keys in ``keys`` whose value noderotation cannot carry over to the new node.
 
-    This happens when the NodePool no longer allows the old node's value, or when Karpenter does not let a
-    Pod require the label.
+    For example, the NodePool no longer allows the old node's zone, or the label is the hostname, for which
+    Karpenter provisions no node.
     """
     pool = tuple(pool_requirements)
     return tuple(
@@ -242,9 +245,10 @@ def unmatchable_keys(
 def _requirements_for_key(
     key: str, claim: Claim, node_labels: Mapping[str, str], pool: tuple[Requirement, ...]
 ) -> tuple[Requirement, ...] | None:
-    """Return the requirements that make a new node match the old node in one label.
+    """Return node requirements that give a new node the old node's value for the label ``key``.
 
-    The result is empty if no new node can match, and None if the old node's value is unknown.
+    An example is ``zone In us-east-1a``. Return an empty tuple if Karpenter would provision no such node,
+    and None if the old node's value is unknown.
     """
     allowed = _old_node_values(key, claim, node_labels)
     if allowed is None:
@@ -260,7 +264,11 @@ def _requirements_for_key(
 def _old_node_values(
     key: str, claim: Claim, node_labels: Mapping[str, str]
 ) -> _AllowedValues | None:
-    """Return the old node's possible values for the label ``key``, or None if nothing is known about them."""
+    """Return the old Node's value for the label ``key``, as a set with one value.
+
+    If the Node lacks the label, return the values that its NodeClaim's requirements allow. Return None if
+    the NodeClaim has no ``In`` list or numeric bound for the label either.
+    """
     if key in node_labels:
         return _AllowedValues(listed=(node_labels[key],))
     # The Node lacks the label, so use the `In` values and numeric bounds of the old NodeClaim.

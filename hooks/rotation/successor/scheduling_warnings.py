@@ -68,7 +68,10 @@ def pinned_pod_warning(pods: Sequence[Pod]) -> str | None:
 
 
 def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
-    """Yield (Pod, reason) for Pods that may stay Pending because of affinity or spread by hostname."""
+    """Yield (Pod, reason) for each Pod of the old node that may stay Pending after the drain.
+
+    This function checks only Pod affinity and topology spread rules whose topology key is the hostname.
+    """
     moving_pods = reschedulable_pods(pods)
     daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
@@ -84,7 +87,10 @@ def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
 def _daemon_set_spread_risks(
     old: Node, pods: Sequence[Pod], cluster: TopologyReader
 ) -> Iterator[tuple[Pod, str]]:
-    """Yield (Pod, reason) for Pods that may stay Pending because DaemonSets skew their topology spread."""
+    """Yield (Pod, reason) for each Pod of the old node that may exceed its ``maxSkew`` on the new node.
+
+    This function checks the case where the Pod's spread across hostnames also counts DaemonSet Pods.
+    """
     moving_pods = reschedulable_pods(pods)
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
         # The selector of a spread across hostnames can also match a DaemonSet. If that DaemonSet runs

@@ -1,4 +1,4 @@
-"""Checks Pods' tolerations against taints, and chooses the tolerations of the placeholder Pod."""
+"""Functions that compare Pods' tolerations with taints, and choose the placeholder Pod's tolerations."""
 
 from __future__ import annotations
 
@@ -31,10 +31,9 @@ def first_untolerated_taint(pod: Pod, taints: Iterable[Taint]) -> str | None:
 
 
 def placeholder_tolerations(pool: Pool, node: Node, pods: Sequence[Pod]) -> tuple[Toleration, ...]:
-    """Return the tolerations for the placeholder Pod.
+    """Return the tolerations for the placeholder Pod, which reserves capacity for the old node's ``pods``.
 
-    The tolerations cover the NodePool's taints, and the taints that all of the old node's ``pods``
-    tolerate.
+    The placeholder Pod tolerates the NodePool's taints, and also taints that every Pod in ``pods`` tolerates.
     """
     template_keys = {taint.key for taint in pool.taints}
     candidates = [
@@ -58,7 +57,7 @@ def _toleration_for(taint: Taint) -> Toleration:
 
 
 def _tolerates(pod: Pod, wanted: Toleration) -> bool:
-    """Return whether the Pod tolerates, without a time limit, every taint that ``wanted`` matches."""
+    """Return whether the Pod has a toleration at least as broad as ``wanted``, with no time limit."""
     return any(
         own.key in {"", wanted.key}
         and own.effect in {"", wanted.effect}

@@ -1,4 +1,4 @@
-"""Checks that a new node from the NodePool's current template could run the old node's Pods.
+"""Functions that check whether a node from the NodePool's current template could run the old node's Pods.
 
 The template may have changed since the old node was created. The cloud provider's instance types cannot
 be listed, so all that is known about the new node's size is the CPU count that the template requires.
@@ -88,8 +88,11 @@ def find_template_problem(
 
 
 def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | None:
-    """Return a message if a Pod cannot move to a new node, or None if there is no such Pod."""
-    # A local volume can tie a Pod to the old node.
+    """Return a message that names a Pod of the old node that no new node could run, or None.
+
+    For example, a local volume can tie a Pod to the old node.
+    """
+    # A Pod that is pinned to the old node counts only if its volumes rule out every new node.
     for pod in (item for item in pods if pod_skip_reason(item) is PodSkipReason.NODE_PINNED):
         volumes_only = Pod(
             pod.name, pod.namespace, tolerations=(Toleration(),), volumes=pod.volumes
@@ -136,10 +139,10 @@ def _check_old_values_allowed(
 def _check_other_instance_types(
     pool: Pool, old: Node, label_requirements: LabelRequirements
 ) -> str | None:
-    """Return a message if a change of instance type could leave the new node without a label that Pods need.
+    """Return a message if the old node's Pods need a label that a new instance type might lack, or None.
 
-    The instance type changes when the NodePool no longer allows the old type. Return None if there is
-    no such risk.
+    For example, a Pod on the old node requires a certain instance family, and the NodePool no longer allows
+    the old instance type and specifies no family.
     """
     type_key, template_keys = names.INSTANCE_TYPE_LABEL, {rule.key for rule in pool.requirements}
     # This check is for rotations that delete the old node before the new node exists. In that order,
@@ -162,7 +165,7 @@ def _check_other_instance_types(
 
 
 def _is_restrictive(term: Sequence[Requirement]) -> bool:
-    """Return whether a node selector term demands a label value, which could rule out a new node."""
+    """Return whether a node selector term needs a label that a new node might lack, such as ``disk=ssd``."""
     any_arch = all(
         labels_satisfy(r, {names.ARCH_LABEL: arch}) for r in term for arch in ("amd64", "arm64")
     )
@@ -172,9 +175,10 @@ def _is_restrictive(term: Sequence[Requirement]) -> bool:
 
 
 def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str | None:
-    """Return a message if a Pod requests a device, such as a GPU, that Karpenter does not know about.
+    """Return a message if a Pod on the old node requests a device that the old NodeClaim does not list.
 
-    Return None if all devices are known. ``claim`` fetches the old NodeClaim.
+    Karpenter would provision no node for such a device, for example a GPU. Return None if there is no such
+    Pod. ``claim`` is a function that fetches the old NodeClaim.
     """
     for pod in reschedulable_pods(pods):
         requests = total_requests((pod,))
@@ -193,10 +197,10 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
 
 
 def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction, *, together: bool) -> str | None:
-    """Return a message if a Pod requests too much CPU to fit on a new node, or None if all Pods fit.
+    """Return a message if one of the old node's Pods requests too much CPU for a new node, or else None.
 
-    ``free_cpu`` is what the new node has left after its DaemonSets. If ``together`` is true, the Pods
-    must also fit all at once.
+    ``free_cpu`` is what the new node has left after its DaemonSets. If ``together`` is true, the sum of the
+    Pods' requests must fit too.
     """
     wanted = {f"Pod {p.key} needs": effective_requests(p).get("cpu", Fraction(0)) for p in pods}
     if together:
@@ -215,10 +219,10 @@ def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction, *, together: bool) -> st
 def _check_static_pool(
     pool: Pool, old: Node, pods: Sequence[Pod], label_requirements: LabelRequirements
 ) -> str | None:
-    """Return a message if a static NodePool could create a node that one of the Pods cannot use, or None.
+    """Return a message if a static NodePool might create a node on which one of ``pods`` cannot run.
 
-    A static NodePool creates nodes without considering pending Pods, so every label value that its
-    template allows must suit the Pods.
+    A static NodePool ignores pending Pods, so it might choose zone b although a Pod's volume is in zone a.
+    Return None if there is no such risk.
     """
     possibilities = [
         (label, value) for label in label_requirements for value in _possible_values(pool, label)
