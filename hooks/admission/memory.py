@@ -68,10 +68,11 @@ class DenialMemory:
         return replace(case, remembered=remembered)
 
     def forget_withdrawn(self, case: EvictionCase) -> EvictionCase:
-        """Forget a Pod's denied evictions if the rollout to replace the Pod was cancelled before starting.
+        """Forget the denials of a Pod's eviction if the rollout that should replace the Pod will not start.
 
-        Return ``case`` (the eviction being decided), with its record of earlier denials cleared if they
-        were forgotten. Call this after reading the Deployment.
+        This happens when the Deployment sync hook cancels the webhook's rollout request. Return ``case``
+        (the eviction being decided) without the denials if so, and unchanged otherwise. Call this after
+        reading the Pod's Deployment.
         """
         # The Deployment's `withdrawn-at` annotation records a cancellation. The annotation only counts if
         # its time is between the first denial and now.

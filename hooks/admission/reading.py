@@ -1,8 +1,9 @@
-"""Reads the Pod, ReplicaSet, Deployment and Node of an eviction from the API server.
+"""Reads the Pod to be evicted, and its ReplicaSet, Deployment and Node, from the API server.
 
 The objects are converted to the dataclasses of :mod:`hooks.drain.model`. A failed read is returned as a
-:class:`ReadFailure`, so that the webhook can still decide on the eviction. Running out of time raises
-an exception instead. :mod:`hooks.drain.verdict` decides which object to read next.
+:class:`ReadFailure`, so that the webhook can still decide on the eviction. Running out of time raises an
+exception instead. The Node is optional, so a failed read of the Node gives None.
+:mod:`hooks.drain.verdict` decides which object to read next.
 """
 
 from __future__ import annotations

@@ -33,7 +33,7 @@ _SECOND: Final = timedelta(seconds=1)
 
 @dataclass(frozen=True, slots=True)
 class Consequences:
-    """The messages, Deployment patch and Events that accompany allowing or denying an eviction."""
+    """What the webhook does besides allowing or denying an eviction: messages, a Deployment patch, Events."""
 
     message: str = ""
     """The reason for a denial, shown to the client that asked for the eviction."""
@@ -71,7 +71,7 @@ class Verdict:
 def build_verdict(
     facts: Facts, answer: Answer, reason: Reason, consequences: Consequences
 ) -> Verdict:
-    """Return the decision on an eviction, combining the given answer, reason, messages, patch and Events."""
+    """Return a Verdict that combines the answer (allow or deny) with its reason and Consequences."""
     read_result = facts.case.deployment
     deployment = read_result if isinstance(read_result, Deployment) else None
     return Verdict(
@@ -94,13 +94,13 @@ def no_consequences(_: Facts) -> Consequences:
 
 
 def not_an_eviction(_: Facts) -> Consequences:
-    """Return a warning that the admission request is not about the eviction of a Pod."""
+    """Return Consequences that warn the client that its request is not a Pod eviction."""
     # The AdmissionReview is incomplete, or the webhook's rules match more requests than they should.
     return _warn("asked about something else than the eviction of a Pod; not protected")
 
 
 def pod_not_read(facts: Facts) -> Consequences:
-    """Return the message that denies an eviction because reading the Pod from the API server failed."""
+    """Return Consequences with a denial message: the webhook failed to read the Pod to be evicted."""
     # This is the only failure for which the webhook denies an eviction. The Pod might be the only replica
     # of its Deployment.
     review = facts.review
@@ -112,22 +112,26 @@ def pod_not_read(facts: Facts) -> Consequences:
 
 
 def pod_not_read_for_long(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because reading the Pod has failed for too long.
-
-    A permanent failure, such as a missing permission, must not block a drain forever.
-    """
+    """Return Consequences with a warning: reads of the Pod kept failing, so the eviction is allowed."""
+    # A permanent failure, such as a missing permission, must not block a drain forever.
     return _warn(f"{_read_error(facts.case.pod)}, for too long; not protected")
 
 
 def owner_not_read(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because reading the ReplicaSet or Deployment failed."""
+    """Return Consequences with a warning: the webhook failed to read the Pod's ReplicaSet or Deployment.
+
+    The webhook allows the eviction in this case.
+    """
     # A failure to find the Pod's owner never blocks a drain.
     error = _read_error(facts.case.deployment) or _read_error(facts.case.replica_set)
     return _warn(f"the owner of the Pod can't be read ({error}); not protected")
 
 
 def timed_out(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because the rollout to replace the Pod timed out."""
+    """Return Consequences with a warning: the Deployment rollout that the webhook waited for timed out.
+
+    The webhook allows the eviction in this case.
+    """
     since = _since(facts)
     return _warn(
         f"the rollout of Deployment {_name(facts.deployment)} that was requested at {since}"
@@ -137,7 +141,10 @@ def timed_out(facts: Facts) -> Consequences:
 
 
 def denied_too_long(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because the Pod has waited too long for a replacement."""
+    """Return Consequences with a warning: the webhook has denied this Pod's eviction for too long.
+
+    The limit is the Deployment's rollout timeout. The webhook now allows the eviction.
+    """
     # The wait is measured from the first denial that this process remembers. The timeout therefore
     # applies even if the Deployment's `restarted-at` annotation was removed or written again.
     pod, since = facts.pod, facts.case.remembered.denied_since or facts.terms.now
@@ -149,7 +156,10 @@ def denied_too_long(facts: Facts) -> Consequences:
 
 
 def interrupted(facts: Facts) -> Consequences:
-    """Return a warning and an Event for an eviction that is allowed because the Node is about to stop."""
+    """Return Consequences with a warning and an Event: the cloud provider is terminating the Pod's Node.
+
+    The webhook allows the eviction in this case, which is typically a spot interruption.
+    """
     # The cloud provider is terminating the Node, so there is no time to start a replacement Pod. A Pod
     # that is evicted immediately at least gets its termination grace period.
     pod = facts.pod
@@ -163,7 +173,7 @@ def interrupted(facts: Facts) -> Consequences:
 
 
 def is_successor(facts: Facts) -> Consequences:
-    """Return the message that denies the eviction of the new Pod of a rollout.
+    """Return Consequences with a denial message: the Pod to be evicted is a Deployment rollout's new Pod.
 
     The new Pod must stay, because the Deployment controller is about to remove the old Pod.
     """
@@ -171,7 +181,10 @@ def is_successor(facts: Facts) -> Consequences:
 
 
 def already_rolled(facts: Facts) -> Consequences:
-    """Return a warning that the eviction is allowed because an earlier rollout did not replace the Pod."""
+    """Return Consequences with a warning: the webhook has already tried a rollout to replace this Pod.
+
+    The webhook allows the eviction instead of requesting a second rollout of the Deployment.
+    """
     # The webhook's earlier request for this Pod has ended, and one Pod never gets a second rollout.
     return _warn(
         f"a rollout of Deployment {_name(facts.deployment)} was requested for this Pod before, and"
@@ -180,9 +193,9 @@ def already_rolled(facts: Facts) -> Consequences:
 
 
 def no_successor_first(facts: Facts) -> Consequences:
-    """Return a warning and an Event for an eviction that is allowed before a replacement Pod is ready.
+    """Return Consequences with a warning and an Event: the Deployment cannot roll out without downtime.
 
-    The warning and the Event name the Deployment field that prevents a zero-downtime rollout.
+    Both name the field that is responsible, such as ``spec.paused``. The webhook allows the eviction.
     """
     deployment = facts.deployment
     # The Event is emitted once for each Pod. If the webhook has already requested a rollout, the Event is
@@ -206,7 +219,11 @@ def describe_obstacle(deployment: Deployment) -> str:
 
 
 def in_progress(facts: Facts) -> Consequences:
-    """Return the message that denies an eviction while an already requested rollout is in progress."""
+    """Return Consequences with a denial message: the Deployment's replacement Pod is not available yet.
+
+    This applies when the webhook has requested a rollout of the Deployment for an earlier eviction
+    attempt.
+    """
     if facts.has_two_ready and facts.deployment.ready_not_available:
         return _deny(
             facts, "its successor hasn't been ready for minReadySeconds yet", _since(facts)
@@ -215,7 +232,10 @@ def in_progress(facts: Facts) -> Consequences:
 
 
 def adopt_rollout(facts: Facts) -> Consequences:
-    """Return the message, patch and Events that make an eviction wait for an already running rollout."""
+    """Return Consequences that deny the eviction while a rollout, such as a new release, replaces the Pod.
+
+    They contain the denial message, Events, and a patch that records the wait on the Deployment.
+    """
     since = _new_request_stamp(facts)
     note = f"the eviction of Pod {facts.pod.name} waits for the rollout that is under way"
     # The patch writes the same time to two Deployment annotations. `restarted-at` records that an
@@ -224,7 +244,10 @@ def adopt_rollout(facts: Facts) -> Consequences:
 
 
 def request_rollout(facts: Facts) -> Consequences:
-    """Return the message, patch and Events that deny an eviction and request a rollout to replace the Pod."""
+    """Return Consequences that deny the eviction and request a Deployment rollout to replace the Pod.
+
+    They contain the denial message, Events, and a patch that writes the request to the Deployment.
+    """
     note = (
         f"the eviction of Pod {facts.pod.name} asked for a rollout, so that a successor comes first"
     )
@@ -235,7 +258,7 @@ def request_rollout(facts: Facts) -> Consequences:
 
 
 def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | None) -> Consequences:
-    """Return the message, Deployment patch and Events that make an eviction wait for a rollout.
+    """Return Consequences that deny the eviction and annotate the Deployment to wait for a rollout.
 
     ``note`` explains the wait to the user, and ``since`` is the time at which the wait starts.
     """
@@ -275,14 +298,14 @@ def _node_tolerated_events(facts: Facts, since: str) -> tuple[DeploymentEvent, .
 def triggered_event(
     deployment: Deployment, since: str, note: str, now: datetime
 ) -> DeploymentEvent:
-    """Return the GracefulDrainTriggered Event, which reports that an eviction is waiting for a rollout."""
+    """Return the GracefulDrainTriggered Event: a Pod's eviction waits for a rollout of this Deployment."""
     # The webhook creates this Event first. The Deployment's sync hook tries again, in case the webhook's
     # attempt failed.
     return build_event(deployment, names.DRAIN_TRIGGERED, since, note, now)
 
 
 def _deny(facts: Facts, cause: str, since: str) -> Consequences:
-    """Return the message that denies an eviction while the Pod waits for a rollout.
+    """Return Consequences with a denial message for an eviction that must wait for a Deployment rollout.
 
     The message states the cause, when the wait began, and when the wait times out.
     """

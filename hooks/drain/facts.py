@@ -32,7 +32,7 @@ _FINISHED_PHASES = frozenset({"Succeeded", "Failed"})
 
 
 def _require(value: T | ReadFailure | Unread | None) -> T:
-    """Return the given Kubernetes object, or raise LookupError if it has not been read or does not exist."""
+    """Return the given Kubernetes object, or raise LookupError if it is unread, missing or failed to load."""
     if value is None or isinstance(value, ReadFailure | Unread):
         # The decision table checks for missing objects and failed reads first, so this indicates a bug.
         raise LookupError("a row asks for what no row before it has made sure of")
@@ -58,7 +58,7 @@ class Facts:
 
     @property
     def terms(self) -> DrainContext:
-        """The current time and the settings of the eviction webhook."""
+        """The current time, the default rollout timeout and the name of the opt-in annotation."""
         return self.case.terms
 
     @property
@@ -77,10 +77,11 @@ class Facts:
         return _require(self.case.deployment)
 
     def next_read(self, after: Kind | None) -> Read | None:
-        """Return the kind, namespace and name of an object that must still be read from the API server.
+        """Return the kind, namespace and name of the object to fetch next from the API server.
 
-        ``after`` selects the object: the Pod to be evicted, or its ReplicaSet, Deployment or Node.
-        Return None if no read is needed, for example because that object has already been read.
+        ``after`` is the kind of object that the caller needs: the Pod to be evicted, or that Pod's
+        ReplicaSet, Deployment or Node. Return None if there is nothing to fetch, for example because the
+        webhook has already read that object.
         """
         if after is Kind.POD and self.case.pod is Unread.UNREAD:
             return Read(Kind.POD, self.review.namespace, self.review.pod)
@@ -101,12 +102,15 @@ class Facts:
 
     @property
     def pod_read_failed_too_long(self) -> bool:
-        """Whether reading the Pod has been failing for so long that the eviction must be allowed."""
+        """Whether the webhook's reads of the Pod to be evicted have failed for the whole rollout timeout.
+
+        The webhook then allows the eviction.
+        """
         return self.pod_read_failed and self._is_denied_for(self.terms.rollout_timeout)
 
     @property
     def is_another_pod(self) -> bool:
-        """Whether the eviction's UID precondition refers to an earlier Pod with the same name."""
+        """Whether the Eviction specifies a UID that differs from the UID of the Pod with that name."""
         return self.review.precondition_uid not in {None, self.pod.uid}
 
     @property
@@ -155,18 +159,21 @@ class Facts:
     # --- The Deployment. ---
     @property
     def is_opted_out(self) -> bool:
-        """Whether the eviction webhook requires an opt-in annotation that this Deployment has not enabled."""
+        """Whether the webhook protects only Deployments that opt in, and the Pod's Deployment has not."""
         # Opting in is only required if the `enabledAnnotation` setting names an opt-in annotation.
         return is_opted_out(self.deployment, self.terms.enabled_annotation)
 
     @property
     def tracking(self) -> Tracking:
-        """The state of the webhook's request for a rollout: absent, invalid, active or timed out."""
+        """The webhook's request to roll out the Pod's Deployment, with the request's state and time limit.
+
+        The state is absent, invalid, active or timed out.
+        """
         return tracking_of(self.deployment, self.terms)
 
     @property
     def is_tracked(self) -> bool:
-        """Whether a rollout of the Deployment has been requested and the request has not timed out."""
+        """Whether the Pod's Deployment has a rollout request from the webhook that has not timed out."""
         return self.tracking.state is State.LIVE
 
     @property
@@ -190,13 +197,13 @@ class Facts:
 
     @property
     def is_of_older_revision(self) -> bool:
-        """Whether the Pod's ReplicaSet has an older revision and Pod template than the Deployment."""
+        """Whether the Pod's ReplicaSet has a lower revision and another template than the Deployment."""
         # If so, a rollout is replacing the Pod. It does not matter who started the rollout.
         return owner.is_older(self.replica_set, self.deployment)
 
     @property
     def is_being_replaced(self) -> bool:
-        """Whether a rollout of the Deployment is replacing the Pod or is about to replace the Pod."""
+        """Whether the Deployment has a new Pod template, so that a rollout replaces the Pod to be evicted."""
         # Normally the revisions of the Pod's ReplicaSet and the Deployment show a rollout. The revision
         # only changes once the Deployment controller observes the new spec. Until then, compare the Pod
         # templates.
@@ -221,7 +228,7 @@ class Facts:
 
     @property
     def is_for_another_pod(self) -> bool:
-        """Whether the webhook last requested a rollout of this Deployment to replace a different Pod."""
+        """Whether the webhook last requested a rollout for a Pod other than the one to be evicted."""
         # The `last-pod-uid` annotation names the Pod to be replaced, and may be missing.
         return self.deployment.last_pod_uid not in {None, self.pod.uid}
 
@@ -232,7 +239,7 @@ class Facts:
 
     @property
     def was_rolled_for(self) -> bool:
-        """Whether the webhook has already requested a rollout to replace this Pod."""
+        """Whether the webhook has already requested a Deployment rollout to replace the Pod to be evicted."""
         # This process remembers making a request, but not whether the rollout has finished. The
         # remembered request therefore only counts if no rollout is replacing the Pod now.
         is_remembered = self.case.remembered.recorded and not self.is_being_replaced
@@ -240,7 +247,10 @@ class Facts:
 
     @property
     def is_denied_too_long(self) -> bool:
-        """Whether the Pod is waiting for a rollout and its eviction has been denied for too long."""
+        """Whether the webhook has denied the Pod's eviction for the whole of the rollout timeout.
+
+        This is only true while the Pod waits for a Deployment rollout to replace it.
+        """
         # Only a Pod that waits for a requested or running rollout can time out. A Pod that has never had
         # a rollout requested can therefore still get one, with a new timeout.
         is_waiting = self.is_tracked or self.is_being_replaced
@@ -267,9 +277,9 @@ class Facts:
 
 
 def is_opted_out(deployment: Deployment, key: str) -> bool:
-    """Return whether the eviction webhook skips the Deployment because it has not opted in.
+    """Return whether the eviction webhook skips the Deployment because the Deployment has not opted in.
 
-    ``key`` is the name of the opt-in annotation. A Deployment is skipped if that annotation is missing
-    or is "false". If ``key`` is empty, no Deployment is skipped.
+    A Deployment opts in by setting the annotation named ``key`` to any value except "false". If ``key``
+    is empty, the webhook protects every Deployment.
     """
     return bool(key) and deployment.annotations.get(key, "false").strip().lower() == "false"

@@ -1,4 +1,4 @@
-"""The immutable values that describe the cluster to the graceful drain's decision logic.
+"""Defines immutable copies of the Pods, Nodes, ReplicaSets and Deployments used to decide on evictions.
 
 :mod:`hooks.protocol` builds these values from JSON, and parses times, durations and revisions. The
 other modules of this package make the decisions. A missing annotation is None, and an invalid one is
@@ -36,7 +36,7 @@ IntOrPercent: TypeAlias = int | str | None
 
 @dataclass(frozen=True, slots=True)
 class DrainContext:
-    """The current time and the settings that are used to decide on evictions and Deployment rollouts."""
+    """The current time and two settings of the eviction webhook: rollout timeout and opt-in annotation."""
 
     now: datetime
     """The current time, timezone-aware and in UTC. The clock is read once for each request."""
@@ -92,7 +92,7 @@ class Taint:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """The fields that the graceful drain needs from the Node on which a Pod runs."""
+    """A Pod's Node, reduced to the fields that show whether the Node is being drained or terminated."""
 
     name: str
     uid: str = ""
@@ -105,7 +105,7 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class Pod:
-    """The fields that the graceful drain needs from a Pod that is being evicted, or from its replacement."""
+    """A Pod that is being evicted, or its replacement, reduced to fields such as owners and readiness."""
 
     namespace: str
     name: str
@@ -121,7 +121,7 @@ class Pod:
 
 @dataclass(frozen=True, slots=True)
 class ReplicaSet:
-    """The fields that the graceful drain needs from the ReplicaSet that controls a Pod."""
+    """The ReplicaSet that controls a Pod, reduced to its identity, owners, revision and Pod template."""
 
     namespace: str
     name: str
@@ -146,7 +146,7 @@ class Strategy:
 
 @dataclass(frozen=True, slots=True)
 class Deployment:
-    """The fields that the graceful drain needs from a Deployment's spec, status and annotations.
+    """A Deployment, reduced to the spec, status and annotations needed to replace its Pod before eviction.
 
     Missing fields have the defaults of the Kubernetes API: 0 for the status counts and 1 for
     ``replicas``.

@@ -1,7 +1,8 @@
-"""Checks on the Node of a Pod that is being evicted.
+"""Inspects the Node of a Pod that is being evicted.
 
-The checks find out whether there is time to start a replacement Pod before the Node is terminated, and
-whether the replacement could be scheduled on the same draining Node.
+The functions find out whether the cloud provider is about to terminate the Node, which leaves no time to
+start a replacement Pod. They also find out whether the replacement could be scheduled on the same
+draining Node.
 """
 
 from __future__ import annotations

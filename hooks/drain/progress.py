@@ -54,7 +54,10 @@ class Ending:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """The actions that one sync of a Deployment takes to start, wait for or end a rollout."""
+    """What the Deployment sync hook must do next: start a rollout, wait for it, or report how it ended.
+
+    The rollout is one that the eviction webhook requested in order to replace a Pod before evicting it.
+    """
 
     stage: Stage = Stage.NOT_TRACKED
     # Starts the rollout. If `patch` or `ending` is set, the caller must read the Deployment from the API
@@ -79,7 +82,10 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """The inputs from which a sync decides whether to start, wait for or end a Deployment's rollout."""
+    """A Deployment, the eviction webhook's request to roll it out, and the current time and settings.
+
+    The Deployment sync hook uses these to decide whether to start the rollout, wait, or report its end.
+    """
 
     deployment: Deployment
     terms: DrainContext
@@ -99,7 +105,7 @@ class View:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """A rule for syncing a Deployment, with a condition and the actions to take if the condition is true."""
+    """One rule of the Deployment sync hook, such as "if the rollout is still running, check again later"."""
 
     # Names the situation that the rule handles.
     stage: Stage
@@ -121,16 +127,17 @@ def _wait_briefly(view: View) -> Step:
 
 
 def _time_left(view: View) -> timedelta:
-    """Return the time until the Deployment's requested rollout times out."""
+    """Return the time left until the eviction webhook's request to roll out the Deployment times out."""
     # Earlier rows of the decision table ensure that the request has not timed out yet.
     until = view.tracking.until
     return until - view.terms.now if until else RESYNC
 
 
 def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
-    """Return a function that builds the actions to cancel a requested rollout.
+    """Return a function that cancels the eviction webhook's request to roll out a Deployment.
 
-    ``outcome`` is the reason for the cancellation, as reported in logs and metrics.
+    That function returns a Step that tells the sync hook to remove the request. ``outcome`` is the reason
+    that logs and metrics report, such as "scaled".
     """
 
     def build_step(view: View) -> Step:
@@ -144,7 +151,10 @@ def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
 
 
 def _complete(view: View) -> Step:
-    """Return the actions that report a finished rollout and remove the webhook's request for the rollout."""
+    """Return a Step that reports the Deployment's finished rollout in an Event.
+
+    The Step also removes the annotation with which the eviction webhook requested the rollout.
+    """
     # The Pod that remains determines the outcome, which the Deployment's status does not show.
     took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
@@ -178,7 +188,10 @@ def _time_out(view: View) -> Step:
 
 
 def _give_up(view: View) -> Step:
-    """Return the actions that cancel a requested rollout because the rollout would cause downtime."""
+    """Return a Step that cancels the eviction webhook's rollout request, as a rollout would cause downtime.
+
+    The Step includes an Event that names the Deployment field that is responsible.
+    """
     note, now = describe_obstacle(view.deployment), view.terms.now
     # The eviction webhook may already have created this Event, so the metrics count this outcome even if
     # the Event exists. A completion or timeout is only counted when its Event is created.
@@ -192,7 +205,7 @@ def _end_with_event(view: View, outcome: Outcome, reason: str, note: str, took: 
 
 
 def _start_rollout(view: View) -> Step:
-    """Return the actions that start the requested rollout by patching the Deployment's Pod template."""
+    """Return a Step that starts a rollout by patching the Pod template, like ``kubectl rollout restart``."""
     since, deployment = _since(view), view.deployment
     rolled_for = (names.DRAIN_ROLLED_FOR, since)
     note = "a rollout begins, so that a successor comes before the only Pod goes"
@@ -216,7 +229,11 @@ def _since(view: View) -> str:
 
 
 def _invalid_value_id(view: View) -> str:
-    """Return a short ID for the invalid value of the Deployment's ``restarted-at`` annotation."""
+    """Return a short string that identifies the invalid value of the Deployment's ``restarted-at``.
+
+    The string is a hash if the annotation cannot be parsed, or the time itself if that is too far in the
+    future.
+    """
     # The ID ensures that each invalid value is reported once.
     value = view.deployment.restarted_at
     if isinstance(value, Malformed):
@@ -280,10 +297,11 @@ def next_step(
     begun: bool = False,
     survivor: RemainingPod | None = None,
 ) -> Step:
-    """Return what a sync should do about a rollout that the eviction webhook requested: start, wait or end.
+    """Return what the Deployment sync hook must do next about a rollout that the eviction webhook requested.
 
-    ``begun`` is true if this process has already started the rollout. If the result says that the rollout
-    is complete (``Stage.COMPLETED``), read the Deployment's Pod and call again with it as ``survivor``.
+    The hook may have to start the rollout, wait, or report its end. ``begun`` is true if this process has
+    already started the rollout. If the result's stage is ``Stage.COMPLETED``, read the Deployment's
+    remaining Pod and call again with that Pod as ``survivor``.
     """
     # `begun` prevents a second start if the `rolled-for` annotation, which records the first, was
     # removed. `survivor` shows if the old Pod was never replaced, or if the new Pod runs on a draining
@@ -297,10 +315,11 @@ def next_step(
 
 
 def confirm_step(live: Deployment | None, terms: DrainContext, *, begun: bool = False) -> Step:
-    """Check whether a rollout still needs to be started or ended, and return the actions to take.
+    """Decide again, from a freshly read Deployment, whether to start a rollout or report its end.
 
-    ``live`` is the Deployment as just read from the API server, or None if it was deleted. Call this
-    before starting or ending a rollout, because Metacontroller's cached Deployment may be stale.
+    Call this before doing either, because Metacontroller's cached Deployment may be stale. ``live`` is
+    the fresh Deployment, or None if it was deleted. If neither action is needed, the returned Step only
+    asks for an early resync.
     """
     step = next_step(live, terms, begun=begun) if live is not None else Step()
     if step.patch is not None or step.ending is not None:

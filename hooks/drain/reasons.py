@@ -1,4 +1,4 @@
-"""The decisions, reasons, stages and outcomes that the graceful drain reports in logs, Events and metrics.
+"""Defines the strings that logs, Events and metrics use for evictions and rollouts, such as ``PodGone``.
 
 Users depend on these strings, and a test verifies that they do not change.
 """
@@ -72,7 +72,10 @@ class Outcome(StrEnum):
 
 
 class Stage(StrEnum):
-    """The state of a rollout that the eviction webhook requested, which determines what a sync does next."""
+    """The state of a Deployment rollout that the eviction webhook requested, such as running or timed out.
+
+    The state determines what the Deployment sync hook does next.
+    """
 
     # The sync does nothing.
     NOT_TRACKED = "NotTracked"

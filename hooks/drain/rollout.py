@@ -1,4 +1,4 @@
-"""Checks whether a Deployment can roll out without downtime, and how far its rollout has progressed.
+"""Determines whether a Deployment can roll out without downtime, and how far its rollout has progressed.
 
 The rounding of maxSurge and maxUnavailable and the definition of a complete rollout follow the
 Deployment controller of Kubernetes v1.36.3. See ``pkg/controller/deployment/util/deployment_util.go``

@@ -1,4 +1,4 @@
-"""Describes the Deployment patches, Events and warnings that a graceful drain decision asks for.
+"""Defines the Deployment patches, Events and warnings of the eviction webhook and Deployment sync hook.
 
 These are plain values. :mod:`hooks.cluster` sends the patches and Events to the API server.
 """
@@ -86,8 +86,8 @@ def build_event(
 ) -> DeploymentEvent:
     """Return an Event to create for the Deployment.
 
-    ``key`` identifies the incident, for example by a Pod's UID, so that each incident gets only one
-    Event.
+    Calls with the same Deployment, ``reason`` and ``key`` give the same Event name, which prevents
+    duplicates. For example, pass a Pod's UID as ``key`` to get one Event for each Pod.
     """
     # Reporting the same incident again gives the same name, so no second Event is created.
     digest = hashlib.sha256(f"{deployment.uid} {reason} {key}".encode()).hexdigest()
