@@ -138,7 +138,7 @@ class Source:
 
 
 def read_cluster(cluster: AdminClient, notes: list[str], *, need_nodes: bool = False) -> Snapshot:
-    """Read the objects that a forecast needs from the API server, and return them as a snapshot.
+    """List the NodePools, Pods and other inputs of a forecast from the API server, and parse them.
 
     Optional resources, such as Pods, are skipped if the user is not allowed to list them. A message about
     each skipped resource is appended to ``notes``.

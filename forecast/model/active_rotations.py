@@ -1,4 +1,4 @@
-"""Find the rotations that are in progress in a NodePool, from the annotations on the cluster's objects."""
+"""Find a NodePool's rotations in progress by reading the annotations of the NodePool and its NodeClaims."""
 
 from __future__ import annotations
 
@@ -45,7 +45,10 @@ def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
 
 
 def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Iterator[ActiveRotation]:
-    """Yield each rotation with its ``successor`` field set to the new NodeClaim, if one can be found."""
+    """Yield each rotation with its ``successor`` field set to the NodeClaim that replaces the old node.
+
+    The field stays None if Karpenter has not created such a NodeClaim.
+    """
     taken = {name for other in rotations for name in (other.claim.name, other.claim.surge_claim)}
     not_deleting = sorted(
         (c for c in obs.claims if not c.deleting), key=lambda claim: claim.created

@@ -53,7 +53,8 @@ class AttemptPredictor:
     def _simulate_surge(self, node: SimulatedNode, start: datetime, *, fails: bool) -> Attempt:
         """Predict the outcome of a rotation attempt that provisions the new node first.
 
-        The attempt is rolled back if ``fails`` is true or the new node is not Ready in time.
+        The attempt is rolled back if ``fails`` is true, or if the policy's ``readyTimeout`` passes or the old
+        node expires before the new node is Ready.
         """
         ready_at = max(start + self.surge_time, self._forecast_start, self._freeze_end)
         # A rollback happens at the policy's readyTimeout or when the old node expires, whichever is first.

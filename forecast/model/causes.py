@@ -97,15 +97,24 @@ EXPLANATIONS: Final = MappingProxyType(
 
 
 def meaning(code: str) -> str:
-    """Translate a code such as ``WindowsFull`` into a phrase that says why nodes are rotated too late."""
+    """Return the explanation for a code that says why a node's rotation is delayed or blocked.
+
+    For example, ``WindowsFull`` gives "more nodes are due than fit into the windows".
+    """
     return EXPLANATIONS[code][0] if code in EXPLANATIONS else f"starts are held back ({code})"
 
 
 def advice(code: str) -> str:
-    """Return what the user should change when nodes are rotated too late for the reason ``code``."""
+    """Return advice for the user when rotations are delayed or blocked for the reason ``code``.
+
+    For example, the advice for ``NodeNotReady`` is "repair the node, or delete its NodeClaim".
+    """
     return EXPLANATIONS[code][1] if code in EXPLANATIONS else "see noderotation status"
 
 
 def describe_cause(cause: Cause) -> str:
-    """Return a phrase that explains why a node is not rotated in time, with any details about that node."""
+    """Return a phrase that explains why a node's rotation is delayed or blocked.
+
+    An example is "its drain could never end". ``cause.detail``, if set, follows after a colon.
+    """
     return meaning(cause.code) + (f": {cause.detail}" if cause.detail else "")

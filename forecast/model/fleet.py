@@ -73,8 +73,8 @@ class Fleet:
         return replace(self, disruption_budgets=tuple(relevant))
 
     def briefly(self) -> Fleet:
-        """Return ``self`` when the caller asks for a cluster reader with a short request timeout."""
-        # The Reader interface requires this method. Reads from memory need no timeout.
+        """Return this object unchanged, because reading from memory needs no request timeout."""
+        # The Reader interface requires this method, for callers that want a short request timeout.
         return self
 
     def pool(self, name: str) -> Pool | None:
@@ -125,7 +125,10 @@ class Fleet:
         return self.daemons
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
-        """Return the Pod's volume with the details of its PersistentVolume added, if they are known."""
+        """Return the Pod's volume with the node affinity and CSI driver of its PersistentVolume filled in.
+
+        Return ``volume`` unchanged if the forecast's input has no PersistentVolume for it.
+        """
         return self.volumes.get((pod.namespace, volume), volume)
 
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
@@ -135,7 +138,7 @@ class Fleet:
         return None
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether evicting a Pod of the Deployment would trigger a rolling restart instead.
+        """Return whether the eviction webhook restarts the Deployment instead of letting a Pod be evicted.
 
         The forecast assumes that this is true for every Deployment if the eviction webhook is installed.
         """

@@ -41,9 +41,10 @@ class SimulatedLanes:
         return any(lane.last_rotation_at for lane in self._pool_by_lane.values())
 
     def free(self) -> Pool | None:
-        """Choose a free slot for another concurrent rotation, or return None if all slots are busy.
+        """Choose the slot for the next rotation, or return None if every slot already runs a rotation.
 
-        The result is a copy of the NodePool that carries the slot's number and the time of its last rotation.
+        A NodePool has one numbered slot for each rotation that may run concurrently. The result is a copy of
+        the NodePool that carries the chosen slot's number and the time at which its last rotation ended.
         """
         # The policy's parallelism sets the number of slots, which are called lanes.
         if len(self.in_progress) >= len(self._usable_numbers):
@@ -54,10 +55,10 @@ class SimulatedLanes:
         return min(idle, key=lambda lane: idle_lane_sort_key(lane.last_rotation_at))
 
     def reservations(self, now: datetime) -> Iterator[SimulatedReservation]:
-        """Yield the workloads that each running or recent rotation protects from other rotations.
+        """Yield the workloads, such as Deployments, whose Pods a new rotation must not move yet.
 
-        Each item is a pair: the workloads with Pods on the rotated node, and the time at which the protection
-        ends (None means never).
+        Each item is a pair: the workloads that a running or recent rotation evicts from its old node, and the
+        time at which another rotation may move their Pods again (None means never).
         """
         # A rotation reserves the workloads whose Pods it moves. The end is None if the drain never ends.
         for node in self.in_progress:
@@ -68,9 +69,10 @@ class SimulatedLanes:
                 yield lane.last_workloads, until
 
     def cool_down(self, number: int, workloads: frozenset[str], now: datetime) -> None:
-        """Record that a rotation has succeeded, which starts the pause before the next rotation.
+        """Record a successful rotation, which starts the policy's ``surge.cooldownAfter`` pause.
 
-        Each concurrent rotation runs in a numbered slot, and only the slot ``number`` pauses.
+        Each concurrent rotation runs in a numbered slot, and only the slot ``number`` pauses. ``workloads``
+        are the workloads that had Pods on the old node.
         """
         # Other rotations must not disturb the workloads that this rotation moved until the cooldown ends.
         self._pool_by_lane[number] = replace(

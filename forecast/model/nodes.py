@@ -47,9 +47,10 @@ _DEFAULT_POLICY: Final = Policy("", Selector(), ())
 
 
 def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode, ...]:
-    """Return a simulated node for each existing NodeClaim of the NodePool.
+    """Return a simulated node for each NodeClaim of the NodePool, as the starting point of a forecast.
 
-    Each simulated node records whether anything prevents its rotation.
+    Each simulated node records what prevents its rotation, such as a do-not-disrupt annotation. NodeClaims
+    that a user or another controller is removing are left out.
     """
     rotating = {rotation.claim.name for rotation in active_rotations_of(obs)}
     policy = resolve_governance(obs.policies, obs.pool.labels).policy or _DEFAULT_POLICY
@@ -115,7 +116,7 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
 def _skip_cause(
     obs: Observation, claim: Claim, blocker: StartBlocker | None, load: NodeLoad
 ) -> Cause | None:
-    """Return the reason why the NodeClaim cannot be rotated at any time in the forecast, or else None."""
+    """Return a lasting reason not to rotate the NodeClaim, such as do-not-disrupt on its Node, or None."""
     # `blocker` is the result of running the checks before a rotation against the cluster snapshot. It is
     # None if the NodeClaim passed those checks.
     skip = None if blocker is None else blocker.skip
@@ -138,7 +139,7 @@ def _skip_cause(
 
 
 def _template_opt_out_cause(pool: Pool) -> Cause | None:
-    """Return ``OptedOut`` if the NodePool's template sets do-not-disrupt on its nodes, or else None."""
+    """Return a reason to skip rotation if the NodePool's template sets do-not-disrupt, or else None."""
     return (
         Cause(causes.OPTED_OUT, "the NodePool's template sets it") if pool.nodes_opt_out else None
     )
@@ -155,10 +156,10 @@ def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
 
 
 def without_surge_usage(obs: Observation) -> Observation:
-    """Recompute the NodePool's resource usage, leaving out nodes that are being deleted or replaced.
+    """Return ``obs`` with the NodePool's resource usage reduced to the nodes that will keep running.
 
-    Return ``obs``, the NodePool and its related objects, with the new usage. A node counts as being replaced
-    once its replacement exists.
+    ``obs`` holds a NodePool and its related objects. The new usage, such as CPU, leaves out NodeClaims that
+    are being deleted and NodeClaims whose replacement already exists.
     """
     with_successor = {
         rotation.claim.name

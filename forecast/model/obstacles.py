@@ -32,7 +32,10 @@ class Obstacle:
 
 
 def single_replicas(fleet: Fleet) -> frozenset[str]:
-    """Return the namespaced names of the Pods whose eviction would leave a Deployment with no replica."""
+    """Return ``namespace/name`` for each Pod that is the only replica of its Deployment.
+
+    Evicting such a Pod causes downtime. The set is empty if the eviction webhook is installed.
+    """
     # The eviction webhook (the graceful drain) starts a new Pod first, so there is no downtime.
     if fleet.graceful_drain:
         return frozenset()

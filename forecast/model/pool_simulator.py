@@ -127,7 +127,7 @@ class PoolSimulator:
             self._events.schedule_at(node.deadline, partial(self._expire, node))
 
     def _enqueue_when_due(self, node: SimulatedNode) -> None:
-        """Add the node to the rotation queue, either now or later, when the node needs rotation."""
+        """Queue the node for rotation if it is due, for example by age. Otherwise, check again later."""
         if node.turn is not None or node in self.lanes.in_progress:
             return
         now, policy, pool, claim = self._events.now, self._policy, self._pool, node.claim
@@ -154,7 +154,7 @@ class PoolSimulator:
             )
 
     def _expire(self, node: SimulatedNode) -> None:
-        """Simulate Karpenter expiring and replacing a node that was not rotated in time."""
+        """Simulate Karpenter expiring and replacing a node that has reached its ``expireAfter`` age."""
         # Do nothing if a rotation has already deleted the node or is predicted to delete it.
         if node.rotation is not None:
             return
@@ -185,7 +185,7 @@ class PoolSimulator:
     # --- Simulated syncs ---
 
     def schedule_sync(self, moment: datetime | None) -> None:
-        """Schedule a sync of the NodePool at the simulated time ``moment``, to start any waiting rotations.
+        """Schedule a check at the simulated time ``moment`` that starts rotating queued nodes if possible.
 
         Do nothing if ``moment`` is None.
         """
@@ -225,7 +225,10 @@ class PoolSimulator:
         return Situation(self._events.now, lane, self._policy, self._obs.suspended, None)
 
     def _all_lanes_busy_blocker(self) -> StartBlocker:
-        """Return the reason to report when the NodePool is at its limit of concurrent rotations."""
+        """Return why queued nodes must wait while the NodePool runs its maximum number of rotations.
+
+        For example, an old node is still draining, or its drain is stuck.
+        """
         # The reason depends on the attempt that started last: its drain never ends, it is going to fail, or
         # it proceeds normally.
         node = next(reversed(self.lanes.in_progress))
@@ -236,9 +239,10 @@ class PoolSimulator:
         return StartBlocker(Reason.BACKING_OFF if fails else Reason.DRAINING)
 
     def _start_next(self, lane: Pool) -> StartBlocker | None:
-        """Try to start rotating the next queued node in ``lane``, a free slot for a concurrent rotation.
+        """Start rotating the next queued node, or return the reason why no rotation can start.
 
-        Return the reason if no rotation can start, or None if the caller should continue with the next node.
+        None means that the caller should call again for the next node. ``lane`` is a copy of the NodePool
+        whose rotation slot the node will occupy. The NodePool has one slot for each concurrent rotation.
         """
         # The result is None if a rotation started, or if a node left the queue because it is no longer due.
         situation = self._situation(lane)
@@ -282,7 +286,8 @@ class PoolSimulator:
     ) -> SimulatedNode | StartBlocker | None:
         """Return the next queued node to rotate, or the reason why no node can be rotated now.
 
-        Return None after removing a node that no longer needs rotation. The caller must then call again.
+        If a queued node turns out to be no longer due, remove that node from the queue and return None.
+        The caller must then call this method again.
         """
         too_large: SimulatedNode | None = None
         skipped: StartBlocker | None = None
@@ -359,7 +364,10 @@ class PoolSimulator:
 
 
 def _cause_of_blocker(blocker: StartBlocker) -> Cause:
-    """Convert the reason why a rotation cannot start into the reason that the forecast shows the user."""
+    """Convert the reason why a rotation cannot start into the reason that the forecast shows the user.
+
+    For example, ``Draining`` and ``CoolingDown`` both become ``WindowsFull``.
+    """
     return _CAUSE_BY_REASON.get(blocker.reason) or Cause(blocker.reason, blocker.detail)
 
 
@@ -402,9 +410,9 @@ class RotationQueue:
             self._lives.remove(node)
 
     def record_blocker(self, cause: Cause | None, now: datetime) -> None:
-        """Record that all queued nodes are waiting because of ``cause`` from ``now`` on.
+        """Record that ``cause``, such as a frozen NodePool, delays all queued nodes from ``now`` on.
 
-        Pass None if the nodes are only waiting for a maintenance window to open.
+        Pass None if the queue is empty or the nodes are only waiting for a maintenance window to open.
         """
         # Add up the waiting time for each cause, to explain later why a node was not rotated in time. Time
         # spent waiting for a maintenance window is not counted for any cause.
@@ -413,7 +421,7 @@ class RotationQueue:
         self._cause, self._cause_since = cause, now
 
     def why_late(self, node: SimulatedNode, now: datetime) -> Cause:
-        """Return the cause that delayed the node's rotation the longest."""
+        """Return the reason that kept the node in the queue the longest, such as full maintenance windows."""
         # The node was never queued.
         if node not in self._seconds_at_entry:
             return Cause(causes.DUE_TOO_LATE)

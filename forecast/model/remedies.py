@@ -1,6 +1,6 @@
-"""Suggest RotationPolicy changes for NodePools whose maintenance windows leave too little time.
+"""Suggest RotationPolicy changes when the maintenance windows are too short or rare to rotate all nodes.
 
-Each change is tested by running the simulation again with the changed policy.
+This module tests each change, such as a higher parallelism, by running the simulation again.
 """
 
 from __future__ import annotations
@@ -33,7 +33,10 @@ _SHORT_COOLDOWN: Final = timedelta(minutes=2)
 
 @dataclass(frozen=True, slots=True)
 class Remedy:
-    """A suggested RotationPolicy change that gets more nodes of one NodePool rotated in time."""
+    """A suggested RotationPolicy change, such as longer windows, and how many nodes the change helps.
+
+    A node is helped if it no longer expires or has to be drained before its replacement exists.
+    """
 
     change: str
     # The number of nodes in one NodePool that are not rotated in time because the maintenance windows leave
@@ -48,7 +51,7 @@ def find_remedies(
     results: Mapping[str, list[SimulatedNode]],
     assumed: Assumptions,
 ) -> dict[str, list[Remedy]]:
-    """Return, by NodePool name, the RotationPolicy changes that would get more nodes rotated in time.
+    """Return, by NodePool name, RotationPolicy changes that get more nodes rotated well before they expire.
 
     ``results`` holds the simulated nodes of each NodePool under the current policies.
     """
@@ -73,9 +76,10 @@ def _try_changes(
     results: Mapping[str, list[SimulatedNode]],
     assumed: Assumptions,
 ) -> Iterator[Remedy]:
-    """Simulate several RotationPolicy changes, and yield those that get more nodes rotated in time.
+    """Simulate several RotationPolicy changes, and yield those that help the NodePool ``target``.
 
-    ``target`` is the NodePool to improve. ``results`` is the outcome of the simulation without any change.
+    A change helps if fewer nodes expire or have to be drained before their replacement exists. ``results``
+    holds the simulated nodes of each NodePool under the current policies.
     """
     name, policy = target.obs.pool.name, target.governance.policy
     for change, changed_policy in () if policy is None else _policy_changes(policy):
@@ -100,7 +104,7 @@ def _try_changes(
 
 
 def _policy_changes(policy: Policy) -> Iterator[tuple[str, Policy]]:
-    """Yield changes to ``policy`` that might get more nodes rotated in time, such as a higher parallelism.
+    """Yield changes to ``policy`` that make rotations start earlier or more often, such as longer windows.
 
     Each item is a description for the user and a copy of the policy with that one change.
     """
@@ -137,7 +141,10 @@ def _double_length(window: Window) -> Window:
 
 
 def _count_short_of_time(nodes: Iterable[SimulatedNode]) -> int:
-    """Count the nodes that are not rotated in time because the maintenance windows leave too little time."""
+    """Count the nodes that are rotated too late because the maintenance windows are too short or rare.
+
+    Such a node expires, or has to be drained before its replacement exists.
+    """
     return sum(node.cause is not None and node.cause.code in SHORT_OF_TIME for node in nodes)
 
 

@@ -109,7 +109,10 @@ def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[st
 
 
 def _never_rotated(nodes: Sequence[SimulatedNode]) -> Iterator[str]:
-    """Yield messages that name the nodes that can never be rotated, one message for each reason."""
+    """Yield one message for each lasting reason to skip some of the ``nodes``, such as do-not-disrupt.
+
+    The message gives the reason and the names of the affected NodeClaims.
+    """
     skipped = defaultdict(list)
     for node in nodes:
         if node.skip_cause is not None:

@@ -45,9 +45,10 @@ class Assumptions:
 
 @dataclass(frozen=True, slots=True)
 class Cause:
-    """The reason why a node is not rotated in time.
+    """The reason why a node expires, or has to be drained before its replacement exists.
 
-    ``code`` is one of the codes in :mod:`forecast.model.causes`. ``detail`` adds facts about this node.
+    ``code`` is a code from :mod:`forecast.model.causes`, such as ``WindowsFull``. ``detail`` adds specifics,
+    such as the Pods that cannot be evicted.
     """
 
     code: str
@@ -69,7 +70,10 @@ class NodeLoad:
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """One simulated attempt to rotate a node, which either drains the old node or is rolled back."""
+    """One simulated attempt to rotate a node: when it starts, deletes the old NodeClaim and ends.
+
+    An attempt that fails is rolled back and keeps the old node.
+    """
 
     mode: Mode
     start: datetime
@@ -111,7 +115,7 @@ class SimulatedNode:
 
     @property
     def has_unmovable_pods(self) -> bool:
-        """Whether the node cannot be rotated because its Pods fit on no new node or cannot be evicted."""
+        """Whether Pods block this node's rotation, because they cannot be evicted or fit on no new node."""
         blocking_codes = {Reason.NO_SUCCESSOR_POSSIBLE, Reason.DRAIN_CANNOT_END}
         return self.skip_cause is not None and self.skip_cause.code in blocking_codes
 

@@ -30,7 +30,7 @@ _SPAN_GROWTH: Final = 8
 
 @dataclass(frozen=True, slots=True)
 class InitialPoolState:
-    """The objects, RotationPolicy and nodes of one NodePool at the start of a simulation."""
+    """One NodePool at the start of a simulation, with its nodes and the RotationPolicy that selects it."""
 
     obs: Observation
     governance: Governance
@@ -99,7 +99,7 @@ def simulate_until(
 
 
 def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
-    """Return a lower bound on the number of rotations and node expiries in the NodePool during ``span``."""
+    """Return how many node replacements, at least, the NodePool's ``expireAfter`` forces during ``span``."""
     lifetime, until = duration_or_none(state.obs.pool.expire_after), state.obs.now + span
     if lifetime is None or state.governance.policy is None:
         return 0
@@ -112,7 +112,10 @@ def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
 def _mark_expiring_nodes(
     nodes: list[SimulatedNode], governance: Governance, until: datetime
 ) -> None:
-    """Record which nodes expire before ``until``, in a NodePool that has no usable RotationPolicy."""
+    """Set ``missed`` and ``cause`` on each of the ``nodes`` that Karpenter expires before ``until``.
+
+    Use this for a NodePool that is never rotated, because its RotationPolicy is invalid or policies conflict.
+    """
     cause = Cause(NOT_GOVERNED[governance.kind], ", ".join(governance.names))
     for node in nodes:
         if node.deadline is not None and node.deadline < until and not node.claim.deleting:

@@ -29,7 +29,10 @@ from hooks.rotation.successor.pod_requests import sum_resources
 
 @dataclass(frozen=True, slots=True)
 class SimulatedSync:
-    """The state of a NodePool at one simulated moment, used to decide whether a rotation may start."""
+    """The facts that decide whether a simulated NodePool may start a rotation at the time ``now``.
+
+    Examples are the NodePool's RotationPolicy and the rotations that are already running.
+    """
 
     now: datetime
     pool: Pool
@@ -52,12 +55,18 @@ Model: TypeAlias = Callable[[SimulatedSync, SimulatedNode], StartBlocker | None]
 
 @dataclass(frozen=True, slots=True)
 class Unchanged:
-    """Specifies that the forecast runs one of the pre-rotation checks exactly as the real controller does."""
+    """Marks a check that the forecast runs with the controller's own code before it starts a rotation.
+
+    An example is the check that a maintenance window is open.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Modelled:
-    """Specifies that the forecast calls the function ``model`` in place of one of the pre-rotation checks."""
+    """Marks a check that the forecast replaces with the function ``model`` before it starts a rotation.
+
+    An example is the check that the NodePool's limits allow one more node.
+    """
 
     # The real check cannot see simulated rotations. Only checks of workloads and of capacity can be
     # replaced.
@@ -66,7 +75,10 @@ class Modelled:
 
 @dataclass(frozen=True, slots=True)
 class Ignored:
-    """Specifies that the forecast skips one of the pre-rotation checks, for the reason given in ``why``."""
+    """Marks a check that the controller runs before it starts a rotation, but that the forecast skips.
+
+    ``why`` gives the reason, such as "the forecast assumes that every Pod finds a node".
+    """
 
     why: str
 
@@ -121,9 +133,10 @@ def _limits_allow_a_new_node(sync: SimulatedSync, node: SimulatedNode) -> StartB
 
 
 def _fallback_from(policy: Policy, node: SimulatedNode) -> datetime | None:
-    """Return when the node gets so close to expiry that a rotation would delete it before replacing it.
+    """Return the time from which the node is too close to expiry to wait for a new node.
 
-    Return None if the policy forbids deleting the old node first, or if the node never expires.
+    A rotation that starts from then on deletes the old node first. Return None if the policy forbids that,
+    or if the node never expires.
     """
     # After this time, too little time is left to wait for a new node.
     if not policy.fallback or node.deadline is None:

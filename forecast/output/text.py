@@ -69,9 +69,9 @@ def _node_table(plan: Plan) -> list[str]:
 
 
 def _collapse_rows(similar_rows: list[tuple[str, ...]]) -> list[tuple[str, ...]]:
-    """Merge a long run of table rows that differ only in their start time into one summary row.
+    """Merge table rows for maintenance windows that differ only in their start time into one summary row.
 
-    A short run is returned unchanged.
+    Return the rows unchanged if there are at most ``_MAX_SIMILAR_ROWS`` of them.
     """
     if len(similar_rows) <= _MAX_SIMILAR_ROWS:
         return similar_rows

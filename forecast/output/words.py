@@ -69,7 +69,7 @@ class Trouble:
 
 
 def troubles(pool: PoolPlan) -> list[Trouble]:
-    """Return the problems in a NodePool's forecast, with the most serious problem first."""
+    """Return the problems in a NodePool's forecast, such as nodes that will expire, most serious first."""
     groups: dict[tuple[str, str], Trouble] = {}
     tried = [
         f"{remedy.change}: saves {remedy.before - remedy.after} of {remedy.before}"
