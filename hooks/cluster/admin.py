@@ -86,10 +86,10 @@ class AdminClient:
             self._annotate(NODECLAIMS.object_path(name), wanted)
 
     def sweep(self, namespace: str, *, dry_run: bool = False) -> SweepResult:
-        """Remove the annotations, labels and Pods that noderotation created, in order to uninstall it.
+        """Prepare for an uninstall by removing noderotation's annotations, labels, cordons and Pods.
 
-        ``namespace`` is where noderotation creates placeholder Pods, which reserve capacity during
-        a rotation. See :func:`hooks.cluster.sweep.sweep_all` for the errors.
+        The Pods are the placeholders in ``namespace``, which reserve capacity on new nodes. Raise
+        ControllerStillInstalled if noderotation's DecoratorController exists, unless ``dry_run`` is set.
         """
         return sweep_all(self.connection, namespace, dry_run=dry_run)
 

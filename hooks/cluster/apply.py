@@ -1,7 +1,8 @@
 """Sends the writes (patches, deletes and Events) of a NodePool sync to the API server, in order.
 
-Before each patch or delete, this module reads the affected objects again. If they have changed so
-that the write is no longer safe, the sync ends. A patch that conflicts with another update is retried.
+Before each patch or delete, this module reads the Node or NodeClaim again. If a precondition of the
+write now fails (for example, the old NodeClaim is gone), the sync skips its remaining writes. A
+patch that conflicts with another update is retried.
 
 :mod:`hooks.rotation` decides what to write, and :mod:`hooks.cluster.events` creates the Events.
 """
@@ -41,7 +42,7 @@ _ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
 
 
 class Applier:
-    """Sends the patches, deletes and Events of a NodePool sync to the API server."""
+    """Patches Nodes and NodeClaims, deletes NodeClaims and creates Events for one NodePool sync."""
 
     def __init__(self, api: Api, reader: ApiReader, recorder: EventRecorder) -> None:
         # This client has the deadline of the sync, so no API call continues past that deadline.
@@ -50,10 +51,11 @@ class Applier:
         self._recorder = recorder
 
     def apply(self, writes: Sequence[Write]) -> Reason | None:
-        """Send the patches, deletes and Events in order, and return None if all of them succeed.
+        """Send the patches, deletes and Events in ``writes`` to the API server, in order.
 
-        If a change in the cluster prevents a write (for example, the NodeClaim being rotated is
-        gone), skip the remaining writes and return the reason. Raise ClusterError if an API call fails.
+        Return None if the whole list was processed. If a change in the cluster prevents a write, stop
+        there and return a reason code, such as ``CLAIM_GONE`` for a NodeClaim that no longer exists.
+        Raise ClusterError if an API call fails.
         """
         for write in writes:
             refusal = self._send(write)
@@ -162,10 +164,10 @@ class Applier:
 
 
 def _unprotect_change_for(node: Node, claim: str) -> NodeChange | None:
-    """Return the change that removes a rotation's annotations, labels and cordon from a Node.
+    """Return the edits that remove noderotation's annotations, labels and cordon from ``node``.
 
-    ``claim`` is the name of the NodeClaim being rotated. Return None if the Node is already clean,
-    or if the Node is part of another NodeClaim's rotation.
+    ``claim`` names the old NodeClaim whose rotation added them. Return None if there is nothing to
+    remove, or if the Node's ``surge-for`` annotation names a different NodeClaim.
     """
     # Leave the Node unchanged if it is annotated for the rotation of another NodeClaim.
     if node.surge_for is not None and node.surge_for != claim:

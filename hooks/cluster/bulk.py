@@ -1,7 +1,7 @@
-"""Patches or deletes many objects one at a time, and records the result for each object.
+"""Patches or deletes Kubernetes objects one by one for the cleanups at startup and at uninstall.
 
-This module handles conflicts, dry runs and errors on individual objects. :mod:`hooks.cluster.sweep`
-decides which objects to change.
+This module retries patches that conflict, supports dry runs, and records whether each object was
+changed or caused an error. :mod:`hooks.cluster.sweep` decides which objects to change.
 """
 
 from __future__ import annotations
@@ -57,10 +57,10 @@ class Failure:
 
 @dataclass(slots=True)
 class BulkEditor:
-    """Patches and deletes objects, and collects the results in ``changes`` and ``failures``.
+    """Patches and deletes Kubernetes objects, and lists each edit in ``changes`` or in ``failures``.
 
-    ``attempts`` is the maximum number of times that a conflicting patch is tried on one object. In
-    a dry run nothing is written, and ``changes`` lists what would have changed.
+    The editor tries a patch up to ``attempts`` times if the patch conflicts with another update. In a
+    dry run the editor writes nothing, and ``changes`` lists what would have changed.
     """
 
     connection: Connection

@@ -47,8 +47,8 @@ NO_QUERY: Mapping[str, str] = MappingProxyType({})
 class Connection:
     """A pool of HTTP connections to one API server, shared by all threads of the process.
 
-    ``clock`` is a monotonic clock in seconds. No request is sent once ``clock`` reaches
-    ``deadline``.
+    ``clock`` returns monotonic time in seconds. Once that time reaches ``deadline``, the methods
+    raise OutOfTime instead of sending a request.
     """
 
     host: str
@@ -100,8 +100,8 @@ class Connection:
     def patch(self, path: str, ops: Sequence[Json], *, ask: bool = True) -> Json:
         """Apply a JSON Patch and return the patched object. Raise Conflict if a ``test`` operation fails.
 
-        A patch that refers to a missing field raises Refused by default. With ``ask=False`` such a
-        patch raises Conflict, which saves the extra API read that distinguishes the two failures.
+        Raise Refused if the patch refers to a missing field. Telling these two failures apart takes an
+        extra API read. Pass ``ask=False`` to skip that read and get Conflict for both.
         """
         try:
             return self._call("PATCH", path, body=list(ops), content_type=JSON_PATCH)

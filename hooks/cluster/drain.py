@@ -32,7 +32,7 @@ from hooks.drain.writes import DeploymentEvent, PatchDeployment
 
 
 class DrainApi(Protocol):
-    """The Kubernetes API calls for the graceful drain, which replaces a Pod before the Pod is evicted.
+    """The Kubernetes API calls that noderotation uses to restart a Deployment instead of evicting its Pod.
 
     Every call raises a :class:`hooks.cluster.errors.ClusterError` if it fails.
     """
@@ -83,7 +83,7 @@ class DrainApi(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class DrainApiClient:
-    """Implements :class:`DrainApi`: the API calls that are needed to replace a Pod before its eviction."""
+    """Sends the API calls of :class:`DrainApi`, such as patching a Deployment, to a real API server."""
 
     connection: Connection
 
@@ -154,11 +154,11 @@ class DrainApiClient:
 
 
 def send_deployment_patch(api: DrainApi, write: PatchDeployment, observed: Json) -> None:
-    """Set the annotations in ``write`` on a Deployment, and optionally start a rolling restart.
+    """Patch a Deployment with ``write.annotations``, and restart it if ``write.restarted_at`` is set.
 
-    The restart works like ``kubectl rollout restart``, with ``write.restarted_at`` as the timestamp.
-    ``observed`` is the Deployment as it was last read. See :meth:`DrainApi.patch_deployment` for
-    the errors.
+    The restart works like ``kubectl rollout restart`` with that timestamp. ``observed`` is the
+    Deployment as the caller last read it. Raise Conflict if the Deployment has changed since then, and
+    NotFound if it was deleted.
     """
     # The patch is computed from `observed`. A patch that would change nothing is not sent.
     operations = build_patch(

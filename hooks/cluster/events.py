@@ -46,10 +46,10 @@ class EventApi(Protocol):
 
 
 class EventCache:
-    """Remembers Kubernetes Events by name, so that no Event is created twice or counted twice in metrics.
+    """Remembers the names of Kubernetes Events, so that this process creates each Event only once.
 
-    The cache also delays retries. After a temporary failure to create an Event,
-    :meth:`should_create` returns False for that Event the next ``pause`` times.
+    The cache also tracks which Events have already increased a Prometheus counter. After a temporary
+    API failure, the cache makes callers skip their next ``pause`` attempts to create that Event.
     """
 
     def __init__(self, pause: int = 0) -> None:
@@ -70,8 +70,8 @@ class EventCache:
     def should_create(self, name: str) -> bool:
         """Return whether the caller should try to create the named Event now.
 
-        Return False if the Event is known to exist, was rejected, or failed too recently to be
-        retried.
+        Return False if the Event is known to exist, if the API server has rejected it, or during the
+        pause that follows a temporary API failure.
         """
         if self.is_done(name):
             return False
@@ -92,15 +92,18 @@ class EventCache:
         self._remaining_skips.put(name, self._pause)
 
     def count(self, name: str) -> bool:
-        """Mark the named Event as counted in the metrics. Return False if it was already marked."""
+        """Return True the first time that this Event name is passed, and False after that.
+
+        Callers use the result to increase a Prometheus counter only once for each Event.
+        """
         return self._counted.put(name, name) is None
 
 
 class EventRecorder:
-    """Creates the Kubernetes Events of one sync.
+    """Creates the Kubernetes Events of one sync, and collects the names of the new ones in ``counted``.
 
-    The recorder adds the name of each new Event to the set ``counted``. The caller then increases
-    Prometheus counters, such as the number of completed rotations, for the Events in that set.
+    An Event is new unless it already existed or an earlier sync counted it. For each new Event, the
+    caller updates Prometheus counters such as the number of completed rotations.
     """
 
     def __init__(self, api: EventApi, cache: EventCache) -> None:
@@ -109,23 +112,24 @@ class EventRecorder:
         self.counted: set[str] = set()
 
     def record(self, write: EmitEvent) -> None:
-        """Create the Kubernetes Event that ``write`` describes, unless the Event is a duplicate.
+        """Create the NodePool or NodeClaim Event that ``write`` describes, unless it already exists.
 
-        API errors are ignored. Raise OutOfTime if the deadline has already passed.
+        Ignore errors from the API server. Raise OutOfTime if the deadline of the sync has passed.
         """
         self.create(event_body(write))
 
     def create(self, body: Json) -> None:
-        """Create a Kubernetes Event from the manifest ``body``, unless the Event is a duplicate.
+        """Create a Kubernetes Event from the manifest ``body``, unless an Event with that name exists.
 
-        API errors are ignored. Raise OutOfTime if the deadline has already passed.
+        Ignore errors from the API server. Raise OutOfTime if the API client's deadline has passed.
         """
         self._create(self._api, body)
 
     def record_best_effort(self, events: Iterable[EmitEvent]) -> None:
         """Try to create the given Kubernetes Events, spending at most one second in total.
 
-        This method never raises. Any remaining Events are left for the next sync.
+        Stop without raising an error when the time is up, an API call fails, or
+        :data:`MAX_EVENTS_PER_SYNC` Events have been sent. The next sync can create the remaining Events.
         """
         due = [event for event in events if self._cache.should_create(event.name)]
         if not due:
@@ -139,10 +143,10 @@ class EventRecorder:
             return
 
     def _create(self, api: EventApi, body: Json) -> bool:
-        """Create an Event from the manifest ``body``, skipping duplicates and Events that await a retry.
+        """Create an Event from the manifest ``body``, and return False only if the API call fails.
 
-        Return True if the Event was created, already existed or was skipped. Return False if the
-        API call failed.
+        Return True without an API call if the cache shows that the Event exists, was rejected, or must
+        wait before a retry.
         """
         name = body["metadata"]["name"]
         # Skip an Event that is known to exist, was rejected, or is waiting for a retry.

@@ -14,9 +14,10 @@ Value = TypeVar("Value")
 def parse_api_object(
     parse: Callable[[dict[str, Any]], Value], what: str, live: dict[str, Any]
 ) -> Value:
-    """Parse an object that was read from the API server. Raise MalformedObject if it is invalid.
+    """Return ``parse(live)``, where ``live`` is the JSON of a Kubernetes object from the API server.
 
-    ``what`` names the object in the error message, for example "NodePool api".
+    Raise MalformedObject if ``parse`` rejects the JSON. ``what`` names the object in the error message,
+    for example "NodePool default".
     """
     try:
         return parse(live)

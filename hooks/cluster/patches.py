@@ -1,4 +1,4 @@
-"""Builds the JSON Patches that change annotations, labels and a few other fields of an object.
+"""Builds the JSON Patches that set annotations and labels, cordon a Node or restart a Deployment.
 
 Every patch begins with a ``test`` of the resourceVersion that was read, so the patch fails if the
 object has changed since then. This module makes no API calls.
@@ -28,10 +28,10 @@ def build_patch(
     unschedulable: bool | None = None,
     restarted_at: str | None = None,
 ) -> list[Json]:
-    """Return the JSON Patch that sets the given annotations, labels and fields on the object ``observed``.
+    """Return a JSON Patch for the Kubernetes object ``observed``, or an empty list if nothing would change.
 
-    An annotation or label with the value None is removed. Return an empty list if nothing would
-    change.
+    The patch sets the ``annotations`` and ``labels``, and removes those whose value is None.
+    ``unschedulable`` cordons or uncordons a Node, and ``restarted_at`` restarts a Deployment.
     """
     changes = [
         *_metadata_ops(observed, "annotations", annotations),

@@ -1,4 +1,4 @@
-"""Checks that the hook server can work with the cluster, at startup and for ``/readyz``.
+"""The startup and ``/readyz`` checks for a reachable API server, installed CRDs and RBAC permissions.
 
 A failed check produces a one-line message that says what to do. The checks need no permissions
 beyond those of a sync: they use API discovery, which every authenticated user may read, and ``get``

@@ -1,4 +1,4 @@
-"""Reads objects from the API server and parses them into the types that the rotation logic uses.
+"""Reads NodePools, Nodes, Pods and other objects from the API server into noderotation's own classes.
 
 This module combines the calls in :mod:`hooks.cluster.verbs` with the parsers in
 :mod:`hooks.protocol`. It does not prefetch, and it caches nothing that can change, because the
@@ -158,9 +158,10 @@ class ApiReader:
         )
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether the eviction webhook would restart this Deployment when asked to evict its Pod.
+        """Return whether evicting a Pod of this Deployment would trigger a rolling restart instead.
 
-        The webhook uses a rolling restart, so that a new Pod runs before the old Pod stops.
+        noderotation's eviction webhook requests that restart, so that a new Pod runs before the old Pod
+        stops.
         """
         # Without its DecoratorController, the graceful drain is not installed.
         if self._get_optional(resources.DECORATORCONTROLLERS, names.DRAIN_CONTROLLER) is None:

@@ -75,18 +75,18 @@ class ControllerStillInstalled(ClusterError):
 
 @dataclass(frozen=True, slots=True)
 class SweepResult:
-    """The result of a cleanup: the objects that were changed, and those that could not be changed."""
+    """The objects that a startup or uninstall cleanup patched or deleted, and the errors that it met."""
 
     changes: tuple[Change, ...] = ()
     failures: tuple[Failure, ...] = ()
 
 
 def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepResult:
-    """Clean up after rotations that are no longer active. This runs when the hook server starts.
+    """Remove the leftovers of rotations that are no longer active, when the hook server starts.
 
-    Delete the Pods that reserved capacity for those rotations, and remove their annotations, labels
-    and cordons from Nodes. Mark a NodeClaim as failed if it is still annotated as being rotated.
-    Errors are returned in the result instead of being raised.
+    Delete the Pods in ``namespace`` that reserved capacity for those rotations. Remove noderotation's
+    annotations, labels and cordons from their Nodes, and annotate their unfinished NodeClaims as
+    failed. Return the changed objects and any API errors, instead of raising the errors.
     """
     # Every patch tests the resourceVersion that it was computed from. A patch that conflicts is not
     # retried, because an object that has changed since the listing is in use.
@@ -117,11 +117,10 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
 
 
 def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) -> SweepResult:
-    """Remove all annotations, labels and Pods that noderotation created, in order to uninstall it.
+    """Prepare for an uninstall by removing noderotation's annotations, labels, cordons and Pods.
 
-    ``namespace`` is where noderotation creates placeholder Pods, which reserve capacity during a
-    rotation. Except in a dry run, raise ControllerStillInstalled if noderotation's
-    DecoratorController still exists.
+    The Pods are the placeholders in ``namespace``, which reserve capacity on new nodes. Raise
+    ControllerStillInstalled if noderotation's DecoratorController exists, unless ``dry_run`` is set.
     """
     # An installed controller would undo the cleanup. If the DecoratorController cannot be looked
     # up, the ClusterError is passed on to the caller.
@@ -190,7 +189,7 @@ def _parse_pools(editor: BulkEditor, objects: Sequence[Json]) -> list[Pool] | No
 
 
 def _is_from_go_controller(pod: Json) -> bool:
-    """Return whether a placeholder Pod was created by noderotation's predecessor, which is written in Go."""
+    """Return whether node-rotation-controller, the Go program that noderotation replaces, made this Pod."""
     meta = pod["metadata"]
     # The predecessor's Pods have a NodePool label and no owner, so Metacontroller does not manage
     # them.
@@ -224,10 +223,11 @@ def _unprotect_patch(obj: Json, node: Node) -> list[Json]:
 
 
 def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
-    """Return the JSON Patch that updates a Node when the hook server starts. The patch may be empty.
+    """Return the JSON Patch that cleans up or labels the Node ``obj`` when the hook server starts.
 
-    If the Node is part of an active rotation, the patch adds a label that names the NodeClaim being
-    replaced. Otherwise the patch removes noderotation's annotations, labels and cordon.
+    If the Node's rotation is over, the patch removes noderotation's annotations, labels and cordon.
+    If the rotation is still active in one of the ``pools``, the patch sets the ``surge-for`` label to
+    the name of the old NodeClaim. The patch is empty if the Node needs no change.
     """
     node = _parse_node(obj)
     if is_stale(marker_of(node), pools):

@@ -86,7 +86,7 @@ def _read_body(response: BaseHTTPResponse, deadline: float, clock: Callable[[], 
 
 
 def is_safe_to_retry(method: str, error: Exception) -> bool:
-    """Return whether it is safe to send a request again after it failed with ``error``."""
+    """Return whether a request that failed with ``error`` can be resent without applying a write twice."""
     # Any request can be retried if no connection was established.
     if isinstance(error, NewConnectionError | ConnectTimeoutError):
         return True

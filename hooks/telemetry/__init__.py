@@ -1,4 +1,4 @@
 """Writes noderotation's log lines and exports its Prometheus metrics.
 
-The results of a sync are reported only after its changes have been sent to the API server.
+A sync first sends its patches and deletes to the API server, and only then logs and updates metrics.
 """

@@ -138,10 +138,10 @@ def call_and_count(
     call: Callable[[], T],
     result: Callable[[T], str] = lambda _: OK,
 ) -> T:
-    """Make an API call, count it in the metrics, and return its response.
+    """Run ``call``, which makes one Kubernetes API request, count the request, and return the response.
 
-    ``result`` is a function that converts the response into the value of the counter's ``result``
-    label. A ClusterError is also counted, and is then raised again.
+    The function ``result`` turns the response into the counter's ``result`` label, such as ``ok`` or
+    ``notFound``. If ``call`` raises a ClusterError, count the failure and raise the error again.
     """
     try:
         response = call()

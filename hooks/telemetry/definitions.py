@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 
 
 class Metric(NamedTuple):
-    """The definition of a Prometheus metric.
+    """The name, type, label names and help text of one Prometheus metric.
 
-    ``kind`` is ``gauge``, ``counter`` or ``histogram``, and ``help_text`` is the help text.
+    ``kind`` is the type: ``gauge``, ``counter`` or ``histogram``.
     """
 
     name: str

@@ -60,9 +60,9 @@ class EvictionMetrics(Collector):
 
 
 class RolloutMetrics(Collector):
-    """A Prometheus collector for the Deployment rollouts that replace Pods before their eviction.
+    """A Prometheus collector for the rolling restarts of Deployments that the eviction webhook requests.
 
-    The collector exports the outcome and the duration of these rollouts.
+    The collector exports how many restarts ended with each outcome, and how long the completed ones took.
     """
 
     def __init__(self) -> None:
@@ -71,10 +71,9 @@ class RolloutMetrics(Collector):
         self._durations = Distribution(ROLLOUT_BOUNDS)
 
     def count_outcome(self, outcome: Outcome, took: timedelta | None) -> None:
-        """Count a rollout that has ended, and record its duration if it completed successfully.
+        """Count a finished Deployment restart by its outcome, and record its duration if it completed.
 
-        ``took`` is the time since the eviction that triggered the rollout, or None if it is
-        unknown.
+        ``took`` is the time since the eviction request that triggered the restart, or None if unknown.
         """
         with self._lock:
             self._outcomes[str(outcome),] += 1

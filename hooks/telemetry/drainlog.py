@@ -1,7 +1,8 @@
-"""Logs the eviction webhook's responses, and the Deployment rollouts that replace Pods before eviction.
+"""Logs the eviction webhook's responses, and the rolling restarts of Deployments that it requests.
 
-A client whose eviction is denied retries every few seconds and gets the same response. This module
-therefore remembers what it has logged, and does not repeat a line.
+The webhook denies a Pod's eviction while the restart replaces that Pod. The evicting client, such as
+Karpenter, retries every few seconds and gets the same response. This module therefore remembers what
+it has logged, and does not repeat a line.
 """
 
 from __future__ import annotations
@@ -33,13 +34,13 @@ WARNING_OUTCOMES: Final = frozenset(
 
 
 class DrainLog:
-    """Logs eviction responses, the rollouts that evictions trigger, and invalid Deployment annotations."""
+    """Logs the eviction webhook's responses, the Deployment restarts it requests, and bad annotations."""
 
     def __init__(self) -> None:
         self._last: LRUCache[tuple[str, str], int] = LRUCache(LOG_CACHE_SIZE)
 
     def log_eviction(self, namespace: str, pod: str, verdict: Verdict, request_id: str) -> None:
-        """Log the response to an eviction request, unless the previous response for the Pod was the same."""
+        """Log whether the webhook allowed or denied evicting ``pod``, unless that repeats its last answer."""
         warnings = (*verdict.warnings, *(finding.message for finding in verdict.findings))
         if not self._has_changed(
             f"{namespace}/{pod}", "", (verdict.answer, verdict.reason, warnings)
@@ -62,7 +63,7 @@ class DrainLog:
     def log_rollout_started(
         self, deployment: str, stage: Stage, since: str, request_id: str
     ) -> None:
-        """Log that a rollout of a Deployment was started to replace a Pod before its eviction."""
+        """Log that noderotation has restarted a Deployment because a client tried to evict its Pod."""
         # This line cannot repeat, because the patch that starts a rollout succeeds only once.
         structlog.get_logger().info(
             "rollout started",
@@ -80,9 +81,9 @@ class DrainLog:
         took: timedelta | None,
         request_id: str,
     ) -> None:
-        """Log the outcome of a Deployment rollout, such as completed or timed out.
+        """Log how a Deployment restart that the eviction webhook requested has ended, such as by a timeout.
 
-        Call this method only once for each rollout.
+        Call this method only once for each restart, because it does not skip repeated lines.
         """
         log = structlog.get_logger()
         write_line = log.warning if outcome in WARNING_OUTCOMES else log.info
@@ -97,9 +98,10 @@ class DrainLog:
         )
 
     def log_findings(self, deployment: str, findings: Iterable[Finding], request_id: str) -> None:
-        """Log a warning for each of the ``findings``, which are problems with a Deployment's annotations.
+        """Log a warning for each invalid annotation of a Deployment, such as a bad ``rollout-timeout``.
 
-        A problem that was already logged with the same message is skipped.
+        Each of the ``findings`` describes one such annotation. Skip a warning that was already logged
+        for this Deployment with the same message.
         """
         for finding in findings:
             if self._has_changed(deployment, finding.code, finding.message):
@@ -112,10 +114,10 @@ class DrainLog:
                 )
 
     def _has_changed(self, object_name: str, topic: str, value: Hashable) -> bool:
-        """Return whether a log message about a Pod or Deployment differs from the last one of its type.
+        """Store ``value``, and return whether it differs from the last value for this object and topic.
 
-        ``topic`` is the type of the message, and ``value`` is its content. This method also remembers
-        ``value`` for the next comparison.
+        ``object_name`` names a Pod or Deployment, ``topic`` is a type of log line (such as an error
+        code), and ``value`` is the content of the line. The first value always counts as different.
         """
         # Only the hash is stored, so long messages use no extra memory.
         value_hash = hash(value)

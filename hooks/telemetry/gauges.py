@@ -15,7 +15,7 @@ from hooks.telemetry.definitions import Metric
 
 
 def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
-    """Return the value of each gauge in :data:`hooks.telemetry.definitions.POOL_GAUGES` for a NodePool."""
+    """Return a number for each Prometheus gauge of a NodePool, taken from the fields of ``figures``."""
     return {
         definitions.CANDIDATES: figures.candidates,
         definitions.IN_PROGRESS: figures.in_progress,

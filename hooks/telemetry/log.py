@@ -1,7 +1,8 @@
 """Configures structlog, and writes the log lines of NodePool syncs.
 
-Each line is one JSON object on stdout. A change is logged only after it has been written to the
-cluster. A line that describes an ongoing condition is repeated only when the condition changes.
+Each line is one JSON object on stdout. An action, such as deleting a NodeClaim, is logged only after
+the API call has been made. An ongoing condition, such as a stuck drain, is logged again only when its
+details change.
 """
 
 from __future__ import annotations
@@ -45,9 +46,9 @@ def _add_timestamp(_logger: object, _method: str, line: EventDict) -> EventDict:
 
 
 class SyncLog:
-    """A logger for the results of NodePool syncs, which suppresses repeated lines.
+    """Logs what each NodePool sync did, without repeating lines such as "drain stuck" in every sync.
 
-    The results are logged after the sync has sent its changes to the API server.
+    Call :meth:`record` after the sync has sent its patches and deletes to the API server.
     """
 
     def __init__(self) -> None:
@@ -64,11 +65,11 @@ class SyncLog:
         *,
         landed: bool = True,
     ) -> None:
-        """Write the log lines of one NodePool sync, skipping repeated lines.
+        """Write the log lines in ``decision.reports``, which one sync of the NodePool ``pool`` produced.
 
-        ``decision`` is the result of the sync, and includes the lines to log. Pass the names of the
-        sync's new Kubernetes Events as ``counted``, so that a line about an Event is logged only once.
-        Pass ``landed=False`` if an API write of the sync did not succeed.
+        Write a line that belongs to a Kubernetes Event only if ``counted``, the names of the sync's new
+        Events, includes that Event. Write the other lines only if ``landed`` is true, which means that
+        all API writes of the sync succeeded. Skip a line that repeats an unchanged condition.
         """
         log = structlog.get_logger()
         for report in decision.reports:

@@ -4,8 +4,8 @@ Metacontroller sends no request when a NodePool is deleted. All series of a Node
 dropped when no request for that NodePool has arrived for ten minutes.
 
 :mod:`hooks.telemetry.definitions` names the metrics, :mod:`hooks.rotation.reports.gauges` computes
-a NodePool's gauges, and :mod:`hooks.cluster.events` ensures that a state change is counted only
-once.
+a NodePool's gauges, and :mod:`hooks.cluster.events` ensures that each Event, such as that of a
+completed rotation, is counted only once.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
 class _PoolMetrics:
     """The metrics of one NodePool: counters since its first sync, and gauges from its latest sync.
 
-    ``heard`` is when Metacontroller last asked to sync the NodePool, on the monotonic clock.
+    ``heard`` is the monotonic time, in seconds, of Metacontroller's latest sync request for the NodePool.
     """
 
     heard: float
@@ -100,16 +100,19 @@ class Metrics(Collector):
             self._touch_pool(pool)
 
     def set_pool_gauges(self, pool: str, figures: PoolGauges, reason: Reason) -> None:
-        """Set a NodePool's gauges to the values from a finished sync."""
+        """Store a NodePool's gauge values from its latest sync, such as the number of nodes due for rotation.
+
+        ``reason`` is the code that explains what the sync did or waited for. It becomes a metric label.
+        """
         with self._lock:
             pool_metrics = self._touch_pool(pool)
             pool_metrics.figures, pool_metrics.reason = figures, reason
 
     def count(self, pool: str, decision: Decision, counted: AbstractSet[str]) -> None:
-        """Update a NodePool's rotation counters and duration histograms from the Events of a sync.
+        """Add the rotation outcomes and durations that a sync's new Events report to a NodePool's metrics.
 
-        ``decision`` is the result of the sync, and includes its Kubernetes Events. ``counted`` names
-        the Events to add to the metrics.
+        ``decision`` contains all Kubernetes Events of the sync. ``counted`` names the new ones, and this
+        method ignores the rest.
         """
         # The caller names only the Events that are new in this sync, so no rotation is counted twice.
         events = [write for write in decision.writes if isinstance(write, EmitEvent)]
