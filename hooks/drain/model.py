@@ -146,7 +146,7 @@ class Strategy:
 
 @dataclass(frozen=True, slots=True)
 class Deployment:
-    """A Deployment, reduced to the spec, status and annotations needed to replace its Pod before eviction.
+    """The fields of a Deployment that the eviction webhook needs to decide on a rolling restart.
 
     Missing fields have the defaults of the Kubernetes API: 0 for the status counts and 1 for
     ``replicas``.

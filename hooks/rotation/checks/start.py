@@ -115,8 +115,9 @@ class Reservations:
 
     @lazy
     def in_cluster(self) -> tuple[WorkloadReservation, ...]:
-        """One entry per other running or recent rotation in any NodePool, with the workloads it disrupts.
+        """The workloads that a new rotation must leave alone, in all NodePools of the cluster.
 
+        Each entry stands for one rotation that is in progress or in its ``cooldownAfter`` pause.
         The first access lists the NodePools from the API server.
         """
         obs = self._obs

@@ -141,7 +141,10 @@ def is_continuous(windows: Windows, now: datetime) -> bool:
 
 
 def window_figures(windows: Windows, now: datetime) -> WindowFigures:
-    """Return the length and spacing of the maintenance windows over the next 54 weeks."""
+    """Return the shortest maintenance window and the distances between windows, for the next 54 weeks.
+
+    The distances are the longest time between two openings, and the shortest time without an open window.
+    """
     # The weeks are counted from the UTC date of `now`. The result is cached for each set of windows and
     # date, so repeated calls take only microseconds.
     return _cached_figures(windows, now.toordinal())

@@ -109,9 +109,10 @@ def other_pools(reader: Reader, own: Pool) -> list[Pool]:
 def reservations_of_others(
     reader: Reader, own: Pool, policies: tuple[Policy | InvalidPolicy, ...], now: datetime
 ) -> tuple[WorkloadReservation, ...]:
-    """Return a record for each rotation in the cluster except ``own``, listing the workloads that it evicts.
+    """Return the workloads that lose Pods to the cluster's other rotations, with one entry for each rotation.
 
-    A workload is a Pod's controller or a PodDisruptionBudget. A finished rotation is included until the
+    Pods form one workload if they share a controller or a PodDisruptionBudget.
+    A finished rotation is included until the
     RotationPolicy's ``cooldownAfter`` has passed.
     """
     # The other NodePools are read from the API server.

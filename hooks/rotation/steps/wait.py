@@ -160,7 +160,7 @@ def begin_again(rotation: GovernedRotation) -> Decision:
 
 
 def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reason) -> Decision:
-    """Return a ``Decision`` that removes the plan to delete the old NodeClaim from the NodePool."""
+    """Call off the deletion of the old NodeClaim, by removing the NodePool annotations that announce it."""
     claim = rotation.claim
     current = rotation.reader.claim(claim.name)
     # Change nothing if the API server shows that the old NodeClaim is gone or is being deleted, or that its

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 from hooks.rotation.model.objects import (
-    Claim,
     Malformed,
     Observation,
     Policy,
@@ -21,14 +20,9 @@ from hooks.rotation.reports.status import status_of
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
-# Each night from 02:00 to 03:00. A rotation takes 15 minutes, and one starts at :00, :25 and :50.
 POLICY = Policy("nightly", Selector(), (Window("UTC", frozenset(range(7)), 120, 180),))
 POOL = Pool("api", expire_after=30 * DAY)
-CLAIMS = tuple(
-    Claim(name, name, NOW - DAY, ready=True, node_name=name, expire_after=30 * DAY)
-    for name in "abcd"
-)
-SEEN = Observation(NOW, POOL, (POLICY,), CLAIMS)
+SEEN = Observation(NOW, POOL, (POLICY,))
 
 
 def _pool(**changes: Any) -> Observation:
