@@ -6,8 +6,8 @@ import sys
 from pathlib import Path
 
 LANDMARKS = (
-    ("hooks", "rotation/table.py"),
-    ("forecast", "model/flights.py"),
+    ("hooks", "rotation/reconcile.py"),
+    ("forecast", "model/start_checks.py"),
     ("simulator", "cluster/karpenter"),
 )
 """Each package of ours, and something that no stranger of the same name has."""

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 import hooks
+from noderotation import LANDMARKS
 
 CHECKOUT = Path(__file__).parents[1]
 PACKAGES = ("hooks", "forecast", "simulator")
@@ -120,3 +121,8 @@ def test_the_core_reads_no_clock_and_no_environment(path: Path) -> None:
             case _:
                 pass
     assert impure == []
+
+
+@pytest.mark.parametrize(("package", "landmark"), LANDMARKS)
+def test_the_launcher_recognises_each_of_our_packages(package: str, landmark: str) -> None:
+    assert (CHECKOUT / package / landmark).exists()

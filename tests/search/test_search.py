@@ -96,13 +96,13 @@ def test_the_promises_hold_in_every_state(capsys: pytest.CaptureFixture[str]) ->
 
 HAPPY = (
     "a pass begins", "the NodePool is updated", "a pass begins", "the pass writes: PatchClaim",
-    "the pass writes: Freeze", "a pass begins", "attachments are applied",
+    "the pass writes: ProtectNode", "a pass begins", "attachments are applied",
     "Karpenter brings a node", "noderotation-surge-old is bound to node-new-1",
-    "a pass begins", "the pass writes: PatchClaim", "the pass writes: Freeze",
+    "a pass begins", "the pass writes: PatchClaim", "the pass writes: ProtectNode",
     "noderotation-surge-old runs", "a pass begins", "the NodePool is updated",
-    "a pass begins", "the pass writes: PatchClaim", "the pass writes: DeleteCandidate",
+    "a pass begins", "the pass writes: PatchClaim", "the pass writes: DeleteRotatedClaim",
     "attachments are applied", "old is gone", "a pass begins",
-    "the pass writes: Unfreeze", "the pass writes: Announce", "the NodePool is updated",
+    "the pass writes: UnprotectNode", "the pass writes: EmitEvent", "the NodePool is updated",
 )  # fmt: skip
 
 
@@ -118,8 +118,8 @@ def test_a_rotation_that_nothing_disturbs_is_among_what_is_searched() -> None:
 ONCE_BROKEN = {
     "an aborted fallback fails once, though a request doesn't show the abort": ("the window closes", (
         "a pass begins", "the NodePool is updated", "an operator aborts",
-        "a pass begins", "the pass writes: PatchClaim", "the pass writes: Unfreeze",
-        "the pass writes: PatchClaim", "the pass writes: Announce", "the answer is lost",
+        "a pass begins", "the pass writes: PatchClaim", "the pass writes: UnprotectNode",
+        "the pass writes: PatchClaim", "the pass writes: EmitEvent", "the answer is lost",
         "a pass begins, pool one version back", "the pass writes: PatchClaim",
     )),
 }  # fmt: skip
