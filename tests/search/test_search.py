@@ -129,7 +129,9 @@ ONCE_BROKEN = {
 @pytest.mark.parametrize("trace", ONCE_BROKEN)
 def test_what_once_broke_a_promise_comes_to_rest(trace: str) -> None:
     name, steps = ONCE_BROKEN[trace]
-    for last in again(_named(name), steps):
+    taken = list(again(_named(name), steps))
+    assert [one.move.name for one in taken] == list(steps)
+    for last in taken:
         state = last.move.happens()
         Rest().comes(state)
         Rest().comes(state, helped=False)
