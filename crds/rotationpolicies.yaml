@@ -365,6 +365,101 @@ spec:
                             disruption budgets still hold.
                           type: boolean
                           default: false
+                safety:
+                  description: How rotations protect workloads. All checks are on by default.
+                  type: object
+                  properties:
+                    workloadChecks:
+                      description: >-
+                        Enforce skips nodes whose drain would harm a workload, waits for moved workloads
+                        to recover, and halts the NodePool if they do not. Warn emits Events, but neither
+                        waits nor halts. The default is Enforce.
+                      type: string
+                      enum: [Enforce, Warn]
+                    onLastChance:
+                      description: >-
+                        What happens to a skipped node when waiting longer would miss its deadline. Rotate
+                        rotates the node anyway, with a Warning. Expire leaves the node to Karpenter. The
+                        default is Rotate.
+                      type: string
+                      enum: [Rotate, Expire]
+                    recoveryTimeout:
+                      description: >-
+                        How long the moved workloads may take to be Ready again after the old node is
+                        gone, as a Go duration above zero. The default is 15m.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
+                      x-kubernetes-validations:
+                        - rule: duration(self) >= duration('1us')
+                          message: recoveryTimeout must be greater than zero, for example 15m
+                    canarySoak:
+                      description: >-
+                        How long a node with a new image or template must run Ready Pods before more nodes
+                        are drained, as a Go duration. It may be 0s. The default is 5m.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
+                      x-kubernetes-validations:
+                        - rule: duration(self) >= duration('0s')
+                          message: canarySoak must not be negative, for example 5m
+                    failureThreshold:
+                      description: >-
+                        The number of consecutive rotations that must fail verification for the NodePool
+                        to be halted. The default is 1.
+                      type: integer
+                      minimum: 1
+                      maximum: 100
+                    operatorManagedBudgets:
+                      description: >-
+                        Selects, by their labels, the PodDisruptionBudgets that an operator opens only
+                        after a cordon or an eviction attempt. Rotations do not wait for them. By default
+                        none is selected, and {} selects all.
+                      type: object
+                      properties:
+                        matchLabels:
+                          description: Labels that the PodDisruptionBudget must have; each counts as one constraint.
+                          type: object
+                          maxProperties: 64
+                          additionalProperties:
+                            type: string
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                          x-kubernetes-validations:
+                            - rule: self.all(key, size(key) <= 317 && key.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                              message: keys of matchLabels must be label keys such as example.com/team
+                        matchExpressions:
+                          description: Further requirements; each counts as one constraint.
+                          type: array
+                          maxItems: 64
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: object
+                            required: [key, operator]
+                            properties:
+                              key:
+                                description: The label's key.
+                                type: string
+                                maxLength: 317
+                                pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                              operator:
+                                description: How the label is compared with the values.
+                                type: string
+                                enum: [In, NotIn, Exists, DoesNotExist]
+                              values:
+                                description: The values for In and NotIn; the other operators have none.
+                                type: array
+                                maxItems: 64
+                                x-kubernetes-list-type: atomic
+                                items:
+                                  type: string
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                            x-kubernetes-validations:
+                              - rule: (has(self.values) && size(self.values) > 0) == (self.operator in ['In', 'NotIn'])
+                                message: values must be given for In and NotIn, and only there
+                                fieldPath: .values
+                                reason: FieldValueInvalid
                 prePull:
                   description: Reserved for pulling images in advance.
                   type: object

@@ -82,6 +82,47 @@ DUE_BEFORE: Final = PREFIX + "due-before"
 RENEWED_BEFORE: Final = PREFIX + "renewed-before"
 """The ``due-before`` value for which the RenewalCompleted Event has already been emitted."""
 
+MOVING: Final = PREFIX + "moving"
+"""The workloads on the node that is being rotated, with their numbers of Ready Pods (JSON).
+
+Written when the rotation starts, and again when noderotation decides to delete the old NodeClaim.
+"""
+
+LAST_CHANCE: Final = PREFIX + "last-chance"
+"""The name of the NodeClaim being rotated, if its rotation started on its last chance."""
+
+FOR_DRIFT: Final = PREFIX + "for-drift"
+"""The name of the NodeClaim being rotated, if drift was the only reason for its rotation."""
+
+SUCCESSOR_SIZE: Final = PREFIX + "successor-size"
+"""The zone and approximate size of the node that the rotation needs. Written only with several lanes."""
+
+VERIFYING: Final = PREFIX + "verifying"
+"""The workloads that the lane's last rotation moved, and how far they have recovered (JSON).
+
+The ``completed`` step writes this annotation. It is removed when the verification and the cooldown have
+both ended. Until then, the successor stays protected.
+"""
+
+LAST_VERIFIED: Final = PREFIX + "last-verified"
+"""A verified rotation whose successor is watched for turning NotReady until ``recoveryTimeout`` (JSON)."""
+
+VERIFICATION_FAILED: Final = PREFIX + "verification-failed"
+"""The number of consecutive rotations that failed verification, with details of the last one (JSON).
+
+The NodePool is halted while the number is at least ``failureThreshold``. ``noderotation resume`` removes
+this annotation.
+"""
+
+DRIFT_PROBE: Final = PREFIX + "drift-probe"
+"""The rotation that tests whether new nodes drift at once, and its result (JSON).
+
+``noderotation resume`` removes this annotation.
+"""
+
+REGISTERED_SINCE: Final = PREFIX + "registered-since"
+"""The time at which NodeRegistrationHealthy turned False (RFC 3339), if a newer node has registered."""
+
 ACTIVE_ROTATION_KEYS: Final = (
     ACTIVE_ROTATION,
     ACTIVE_ROTATION_UID,
@@ -91,9 +132,13 @@ ACTIVE_ROTATION_KEYS: Final = (
     ROTATION_MODE,
     WORKLOADS,
     ABORT,
+    MOVING,
+    LAST_CHANCE,
+    FOR_DRIFT,
+    SUCCESSOR_SIZE,
 )
 """The NodePool annotations that are removed when a rotation ends."""
-PER_LANE_KEYS: Final = (*ACTIVE_ROTATION_KEYS, LAST_ROTATION_AT, LAST_WORKLOADS)
+PER_LANE_KEYS: Final = (*ACTIVE_ROTATION_KEYS, LAST_ROTATION_AT, LAST_WORKLOADS, VERIFYING)
 """The NodePool annotations of which each concurrent rotation (lane) has its own copy.
 
 :func:`lane_key` returns the key that a lane uses.
@@ -167,6 +212,11 @@ CORDONED: Final = PREFIX + "cordoned"
 
 TRUE: Final = "true"
 
+# --- Labels that users set on their Pods. ---
+
+WORKLOAD_LABEL: Final = PREFIX + "workload"
+"""Pods of one namespace with the same value of this label count as one workload."""
+
 # --- Annotations on a Deployment whose only Pod is replaced before it is evicted. ---
 DRAIN_PREFIX: Final = "graceful-drain.stonal.com/"
 DRAIN_RESTARTED_AT: Final = DRAIN_PREFIX + "restarted-at"
@@ -206,6 +256,10 @@ ARCH_LABEL: Final = "kubernetes.io/arch"
 OS_LABEL: Final = "kubernetes.io/os"
 INSTANCE_TYPE_LABEL: Final = "node.kubernetes.io/instance-type"
 CAPACITY_TYPE_LABEL: Final = "karpenter.sh/capacity-type"
+APP_NAME_LABEL: Final = "app.kubernetes.io/name"
+APP_INSTANCE_LABEL: Final = "app.kubernetes.io/instance"
+POD_TEMPLATE_HASH_LABEL: Final = "pod-template-hash"
+NODEPOOL_HASH_ANNOTATION: Final = "karpenter.sh/nodepool-hash"
 MIRROR_ANNOTATION: Final = "kubernetes.io/config.mirror"
 
 # --- Objects that noderotation installs or creates. ---
@@ -250,13 +304,25 @@ ROTATION_STARTED: Final = "RotationStarted"
 ROTATION_COMPLETED: Final = "RotationCompleted"
 RENEWAL_COMPLETED: Final = "RenewalCompleted"
 ROTATION_POSTPONED: Final = "RotationPostponed"
+LAST_CHANCE_TAKEN: Final = "LastChance"
+VERIFICATION_HAS_FAILED: Final = "VerificationFailed"
+WORKLOAD_NOT_RECOVERED: Final = "WorkloadNotRecovered"
+ROTATION_HALTED: Final = "RotationHalted"
+ROTATION_RESUMED: Final = "RotationResumed"
 PODS_MAY_WAIT: Final = "PodsMayWait"
 SURGE_CLAMPED: Final = "SurgeClamped"
 SURGE_CLAMP_REFUSED: Final = "SurgeClampRefused"
 SURGE_CLAMP_BAND_EXCEEDED: Final = "SurgeClampBandExceeded"
 
 NORMAL_EVENTS: Final = frozenset(
-    {ROTATION_STARTED, ROTATION_COMPLETED, RENEWAL_COMPLETED, ROTATION_POSTPONED, SURGE_CLAMPED}
+    {
+        ROTATION_STARTED,
+        ROTATION_COMPLETED,
+        RENEWAL_COMPLETED,
+        ROTATION_POSTPONED,
+        ROTATION_RESUMED,
+        SURGE_CLAMPED,
+    }
 )
 """The reasons of the rotation Events that have type Normal. All other rotation Events are Warnings."""
 
@@ -288,6 +354,11 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             "ZoneNotReplicated",
             "NoHeadroom",
             "ExclusionShortensLead",
+            VERIFICATION_HAS_FAILED,
+            WORKLOAD_NOT_RECOVERED,
+            ROTATION_HALTED,
+            ROTATION_RESUMED,
+            "DriftLoop",
         ),
         (NODEPOOL_KIND,),
     )
@@ -307,10 +378,16 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             SURGE_CLAMP_REFUSED,
             SURGE_CLAMP_BAND_EXCEEDED,
             "DrainStuck",
+            "JobProtected",
+            "DisruptionNotAllowed",
+            "PodProtected",
+            "WorkloadDegraded",
+            "DaemonSetNotReady",
+            LAST_CHANCE_TAKEN,
         ),
         (NODECLAIM_KIND,),
     )
-    | {"MalformedState": (NODEPOOL_KIND, NODECLAIM_KIND)}
+    | dict.fromkeys(("MalformedState", "HealthUnknown"), (NODEPOOL_KIND, NODECLAIM_KIND))
 )
 """Maps the reason of each rotation Event to the kinds of object that the Event can refer to."""
 

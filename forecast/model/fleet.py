@@ -9,14 +9,19 @@ from datetime import datetime
 from hooks.rotation.model.objects import (
     Budget,
     Claim,
+    Controller,
     InvalidPolicy,
     Node,
     Observation,
     Pod,
     Policy,
     Pool,
+    Selector,
     Volume,
 )
+from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError
+from hooks.rotation.model.selectors import matches
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,9 +121,34 @@ class Fleet:
         """
         return self.placeholders.get(name)
 
-    def budgets(self) -> tuple[Budget, ...]:
-        """Return all PodDisruptionBudgets."""
-        return self.disruption_budgets
+    def budgets(self, namespace: str) -> tuple[Budget, ...]:
+        """Return the PodDisruptionBudgets of a namespace."""
+        return tuple(pdb for pdb in self.disruption_budgets if pdb.namespace == namespace)
+
+    def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
+        """Return None, because the forecast's input has no controllers."""
+        del namespace, kind, name
+        return None
+
+    def active_pods(
+        self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
+    ) -> tuple[Pod, ...]:
+        """Return the unfinished Pods that match ``selector``, in one namespace or (for None) in all."""
+        pods = tuple(
+            pod
+            for on_node in self.pods.values()
+            for pod in on_node
+            if namespace in {None, pod.namespace}
+            and pod.phase not in FINISHED_PHASES
+            and matches(selector, pod.labels)
+        )
+        if len(pods) >= most:
+            raise ListTooLongError(f"there are {most} pods or more")
+        return pods
+
+    def daemon_set(self, namespace: str, name: str) -> Pod | None:
+        """Return the Pod that the named DaemonSet would create, or None if there is no such DaemonSet."""
+        return next((p for p in self.daemons if (p.namespace, p.name) == (namespace, name)), None)
 
     def daemon_sets(self) -> tuple[Pod, ...]:
         """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node."""

@@ -12,12 +12,14 @@ from forecast.model.active_rotations import active_rotations_of
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import Cause, NodeLoad, SimulatedNode
 from forecast.model.start_checks import SNAPSHOT_CHECKS
+from hooks.rotation.checks.budgets import read_budgets
+from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.drain_blockers import (
     describe_unevictable_pods,
     join_first_ten,
     pdbs_after_cordon,
 )
-from hooks.rotation.checks.start import Candidate, Reservations, Situation, candidate_blocker
+from hooks.rotation.checks.start import candidate_blocker
 from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
@@ -67,7 +69,7 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
         if (claim.deleting or being_removed) and claim.name not in rotating:
             continue
         pods = fleet.pods_on(claim.node_name)
-        budgets = pdbs_after_cordon(fleet, pods) if surging else fleet.budgets()
+        budgets = (pdbs_after_cordon if surging else read_budgets)(fleet, policy.safety, pods)
         load = NodeLoad(
             candidate.workloads,
             tuple(describe_unevictable_pods(pods, budgets, fleet.is_rolled, deadline(claim))),

@@ -30,7 +30,8 @@ from forecast.model.start_checks import (
     SimulatedSync,
     modelled_blocker,
 )
-from hooks.rotation.checks.start import Situation, claim_blocker, pool_blocker
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.start import claim_blocker, pool_blocker
 from hooks.rotation.model.objects import ClaimState, Mode, Observation, Policy, Pool, StartBlocker
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.due import (

@@ -108,7 +108,7 @@ def pool_status_of(
         for rotation in rotations
         if rotation.phase is Phase.DRAINING
         for blocker in describe_blocking_pods(
-            fleet.pods_on(rotation.rotation.claim.node_name), fleet.budgets(), now
+            fleet.pods_on(rotation.rotation.claim.node_name), fleet.disruption_budgets, now
         )
     ]
     blocker_messages += [

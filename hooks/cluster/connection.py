@@ -84,7 +84,7 @@ class Connection:
         while True:
             page_query = {
                 **query,
-                "limit": str(PAGE_SIZE),
+                "limit": query.get("limit", str(PAGE_SIZE)),
                 **({"continue": continue_token} if continue_token else {}),
             }
             page = self.get(path, page_query)

@@ -6,7 +6,7 @@ No exception from ``kubernetes`` or ``urllib3`` escapes :mod:`hooks.cluster`, so
 
 from __future__ import annotations
 
-from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 
 
 class ClusterError(ReadError):
@@ -76,5 +76,5 @@ class Unavailable(ClusterError):
         self.retry_after = retry_after
 
 
-class OutOfTime(ClusterError):
+class OutOfTime(ClusterError, ReadTimeoutError):
     """The API call was not sent, because the deadline of the sync or webhook request had passed."""

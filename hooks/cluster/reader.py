@@ -24,6 +24,7 @@ from hooks.drain.facts import is_opted_out
 from hooks.drain.rollout import find_obstacle
 from hooks.lru import LRUCache
 from hooks.protocol.apps import parse_deployment
+from hooks.protocol.controllers import parse_controller
 from hooks.protocol.core import (
     parse_daemon_set,
     parse_node,
@@ -33,14 +34,29 @@ from hooks.protocol.core import (
 )
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volume_name
-from hooks.rotation.model.objects import Budget, Claim, Node, Pod, Pool, Volume
-from hooks.rotation.model.reader import ListTooLongError
+from hooks.rotation.model.objects import (
+    Budget,
+    Claim,
+    Controller,
+    Node,
+    Pod,
+    Pool,
+    Selector,
+    Volume,
+)
+from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError
+from hooks.rotation.model.selectors import format_selector, matches
 
 Value = TypeVar("Value")
 VolumeCache: TypeAlias = LRUCache[tuple[str, str, str], Volume]
 
-LIST_LIMIT: Final = 500
-"""The size at which listing all Nodes, or all Pods of a namespace, is abandoned to limit memory use."""
+_CONTROLLERS: Final = {
+    "Deployment": resources.DEPLOYMENTS,
+    "ReplicaSet": resources.REPLICASETS,
+    "StatefulSet": resources.STATEFULSETS,
+    "Job": resources.JOBS,
+}
+_UNFINISHED: Final = "status.phase!=Succeeded,status.phase!=Failed"
 OPTIONAL_READ_TIMEOUT: Final = 2.0
 """The total number of seconds allowed for optional reads, such as those that add detail to an Event.
 
@@ -97,9 +113,39 @@ class ApiReader:
         """
         return _parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
 
-    def budgets(self) -> tuple[Budget, ...]:
-        """Return the PodDisruptionBudgets of all namespaces."""
-        return self._list(parse_pdb, "a PodDisruptionBudget", resources.PODDISRUPTIONBUDGETS)
+    def budgets(self, namespace: str) -> tuple[Budget, ...]:
+        """Return the PodDisruptionBudgets of a namespace."""
+        kind = resources.PODDISRUPTIONBUDGETS
+        return self._list(parse_pdb, "a PodDisruptionBudget", kind, namespace=namespace)
+
+    def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
+        """Read the named Deployment, ReplicaSet, StatefulSet or Job. Return None if it does not exist."""
+        resource = _CONTROLLERS.get(kind)
+        obj = None if resource is None else self.api.get_one(resource, name, namespace)
+        return _parse_optional(partial(parse_controller, kind), f"{kind} {name}", obj)
+
+    def active_pods(
+        self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
+    ) -> tuple[Pod, ...]:
+        """Return the unfinished Pods that match ``selector``, in one namespace or (for None) in all.
+
+        Raise ListTooLongError if there are ``most`` or more.
+        """
+        pods = self._list(
+            parse_pod_leniently,
+            "a Pod",
+            resources.PODS,
+            _UNFINISHED,
+            most,
+            namespace=namespace,
+            labels=format_selector(selector),
+        )
+        return tuple(pod for pod in pods if matches(selector, pod.labels))
+
+    def daemon_set(self, namespace: str, name: str) -> Pod | None:
+        """Return the Pod that the named DaemonSet would create, or None if the DaemonSet does not exist."""
+        obj = self.api.get_one(resources.DAEMONSETS, name, namespace)
+        return _parse_optional(parse_daemon_set, f"DaemonSet {name}", obj)
 
     def pools(self) -> tuple[Pool, ...]:
         """Return all NodePools in the cluster."""
@@ -111,8 +157,8 @@ class ApiReader:
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
         """Return all Pods of a namespace. Raise ListTooLongError if there are :data:`LIST_LIMIT` or more."""
-        fields = f"metadata.namespace={resources.escape_field_value(namespace)}"
-        return self._list(parse_pod_leniently, "a Pod", resources.PODS, fields, LIST_LIMIT)
+        kind = resources.PODS
+        return self._list(parse_pod_leniently, "a Pod", kind, most=LIST_LIMIT, namespace=namespace)
 
     def pending_pods(self) -> tuple[Pod, ...]:
         """Return the Pods of all namespaces that are in the Pending phase."""
@@ -184,8 +230,11 @@ class ApiReader:
         kind: Resource,
         fields: str = "",
         most: int | None = None,
+        *,
+        namespace: str | None = None,
+        labels: str = "",
     ) -> tuple[Value, ...]:
-        items = self.api.list_all(kind, fields, most)
+        items = self.api.list_all(kind, fields, most, namespace=namespace, labels=labels)
         if len(items) == most:
             raise ListTooLongError(f"there are {most} {kind.plural} or more")
         return tuple(parse_api_object(parse, what, obj) for obj in items)

@@ -58,6 +58,8 @@ CSINODES: Final = Resource("/apis/storage.k8s.io/v1", "csinodes")
 DAEMONSETS: Final = Resource("/apis/apps/v1", "daemonsets")
 DEPLOYMENTS: Final = Resource("/apis/apps/v1", "deployments")
 REPLICASETS: Final = Resource("/apis/apps/v1", "replicasets")
+STATEFULSETS: Final = Resource("/apis/apps/v1", "statefulsets")
+JOBS: Final = Resource("/apis/batch/v1", "jobs")
 ROTATIONPOLICIES: Final = Resource(POLICIES, "rotationpolicies")
 DECORATORCONTROLLERS: Final = Resource(
     "/apis/metacontroller.k8s.io/v1alpha1", "decoratorcontrollers"

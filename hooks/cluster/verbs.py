@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import Final, Protocol
 
-from hooks.cluster.connection import Connection
+from hooks.cluster.connection import PAGE_SIZE, Connection
 from hooks.cluster.errors import AlreadyExists, NotFound
 from hooks.cluster.resources import (
     NODECLAIMS,
@@ -67,10 +67,18 @@ class Api(Protocol):
         Use this method for kinds that the hook server never writes, such as PersistentVolumes.
         """
 
-    def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
-        """Return the objects of a kind, in all namespaces, that match the field selector ``fields``.
+    def list_all(
+        self,
+        kind: Resource,
+        fields: str = "",
+        most: int | None = None,
+        *,
+        namespace: str | None = None,
+        labels: str = "",
+    ) -> list[Json]:
+        """Return the objects of a kind that match the field selector ``fields`` and the selector ``labels``.
 
-        If ``most`` is given, return at most that many objects.
+        If ``most`` is given, return at most that many objects. Without ``namespace``, list all namespaces.
         """
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
@@ -146,13 +154,24 @@ class ApiClient:
         """
         return none_if_not_found(lambda: self.connection.get(kind.object_path(name, namespace)))
 
-    def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
-        """Return the objects of a kind, in all namespaces, that match the field selector ``fields``.
+    def list_all(
+        self,
+        kind: Resource,
+        fields: str = "",
+        most: int | None = None,
+        *,
+        namespace: str | None = None,
+        labels: str = "",
+    ) -> list[Json]:
+        """Return the objects of a kind that match the field selector ``fields`` and the selector ``labels``.
 
-        If ``most`` is given, return at most that many objects.
+        If ``most`` is given, return at most that many objects. Without ``namespace``, list all namespaces.
         """
-        query = {"fieldSelector": fields} if fields else {}
-        return list(islice(self.connection.items(kind.collection_path(), query), most))
+        selectors = {"fieldSelector": fields, "labelSelector": labels}
+        query = {key: value for key, value in selectors.items() if value}
+        if most is not None and most < PAGE_SIZE:
+            query["limit"] = str(most)
+        return list(islice(self.connection.items(kind.collection_path(namespace), query), most))
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
         """Apply a JSON Patch to a NodeClaim and return the patched NodeClaim.

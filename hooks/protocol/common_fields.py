@@ -15,7 +15,7 @@ from typing_extensions import TypedDict
 
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.durations import parse_timestamp
-from hooks.rotation.model.objects import Requirement, Resources, Taint
+from hooks.rotation.model.objects import ParsedTime, Requirement, Resources, Taint
 from hooks.rotation.model.quantity import parse_quantity
 
 Name = Annotated[str, Field(min_length=1)]
@@ -40,6 +40,7 @@ class ConditionDetail(ConditionShape):
 
     reason: NotRequired[str | None]
     message: NotRequired[str | None]
+    lastTransitionTime: NotRequired[str | None]
 
 
 class OwnerShape(TypedDict):
@@ -48,6 +49,7 @@ class OwnerShape(TypedDict):
     kind: str
     name: str
     controller: NotRequired[bool | None]
+    apiVersion: NotRequired[str | None]
 
 
 class TaintShape(TypedDict):
@@ -77,6 +79,12 @@ def is_condition_true(conditions: Iterable[ConditionShape] | None, kind: str) ->
         condition["type"] == kind and condition["status"] == CONDITION_TRUE
         for condition in conditions or ()
     )
+
+
+def transition_time(conditions: Iterable[ConditionDetail] | None, kind: str) -> ParsedTime:
+    """Return the ``lastTransitionTime`` of the condition of type ``kind``, or None if there is none."""
+    times = (each.get("lastTransitionTime") for each in conditions or () if each["type"] == kind)
+    return parse_timestamp(next(times, None))
 
 
 def require_timestamp(text: str, field: str) -> datetime:

@@ -8,6 +8,7 @@ validated.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from datetime import timedelta
 from typing import Any, Final
 
 from pydantic import TypeAdapter
@@ -20,6 +21,7 @@ from hooks.protocol.common_fields import (
     is_condition_true,
     parse_quantities,
     parse_taints,
+    transition_time,
 )
 from hooks.protocol.core_shapes import (
     ContainerShape,
@@ -43,6 +45,8 @@ _INFEASIBLE: Final = "Infeasible"
 _EXISTS: Final = "Exists"
 _NO_SCHEDULE: Final = "NoSchedule"
 _NODECLAIM: Final = "NodeClaim"
+_BUILTIN_API_VERSIONS: Final = frozenset({None, "apps/v1", "batch/v1"})
+_MAX_GRACE_SECONDS: Final = 10**9
 
 
 _NODE: Final = TypeAdapter(NodeShape)
@@ -99,6 +103,12 @@ def parse_pdb(value: object) -> Budget:
     sync_failed = any(
         condition.get("reason") == "SyncFailed" for condition in status.get("conditions") or ()
     )
+    observed = status.get("observedGeneration")
+    stale = (observed or 0) < (meta.get("generation") or 0)
+    # Kubernetes expects no Pods, and so never allows an eviction, if the PDB sets no limit or if the limit
+    # needs a replica count that Pods without a controller do not have.
+    expects_none = observed is not None and not stale and not expected
+    min_available = spec.get("minAvailable")
     return Budget(
         name=meta["name"],
         namespace=meta.get("namespace") or "",
@@ -106,8 +116,11 @@ def parse_pdb(value: object) -> Budget:
         allowed=status.get("disruptionsAllowed") or 0,
         enough_healthy=(status.get("currentHealthy") or 0) >= desired_healthy > 0,
         always_evicts_unhealthy=spec.get("unhealthyPodEvictionPolicy") == _ALWAYS_ALLOW,
-        never_allows=allows_none or sync_failed or desired_healthy >= expected > 0,
+        never_allows=allows_none or sync_failed or expects_none or desired_healthy >= expected > 0,
         expected=expected,
+        min_pods=min_available if isinstance(min_available, int) else 0,
+        stale=stale,
+        labels=meta.get("labels") or {},
     )
 
 
@@ -138,6 +151,8 @@ def node_from(shape: NodeShape) -> Node:
         allocatable=None
         if allocatable is None
         else parse_quantities(allocatable, "status.allocatable"),
+        created=parse_timestamp(meta.get("creationTimestamp")),
+        ready_since=transition_time(status.get("conditions"), READY),
     )
 
 
@@ -189,6 +204,13 @@ def pod_from(shape: PodShape) -> Pod:
         tolerations=placement.tolerations(spec),
         host_ports=placement.host_ports(spec),
         volumes=placement.volumes(spec, meta),
+        foreign_controller=owner.get("apiVersion") not in _BUILTIN_API_VERSIONS,
+        assigned_at_creation=_was_assigned_at_creation(shape),
+        restarts_always=spec.get("restartPolicy") in {None, _ALWAYS},
+        grace=timedelta(
+            seconds=min(max(spec.get("terminationGracePeriodSeconds") or 0, 0), _MAX_GRACE_SECONDS)
+        ),
+        ready_since=transition_time(status.get("conditions"), READY),
         claims_devices=bool(spec.get("resourceClaims")),
         do_not_disrupt=annotations.get("do_not_disrupt"),
         outlives_drain=any(map(_tolerates_disrupted_taint, spec.get("tolerations") or ())),
@@ -197,6 +219,26 @@ def pod_from(shape: PodShape) -> Pod:
             for entry in status.get("conditions") or ()
         ),
     )
+
+
+def _was_assigned_at_creation(shape: PodShape) -> bool:
+    """Return whether the Pod's creator chose its node, instead of the scheduler."""
+    meta, node = shape["metadata"], (shape.get("spec") or {}).get("nodeName")
+    # The scheduler's binding leaves no entry in `managedFields`, but a creator that sets the field does.
+    # kubectl omits `managedFields` from its output, so a Pod that is named after its node counts too.
+    managers = meta.get("managedFields")
+    return bool(node) and (
+        meta["name"].endswith(f"-{node}")
+        or (isinstance(managers, list) and any(map(_manages_node_name, managers)))
+    )
+
+
+def _manages_node_name(manager: object) -> bool:
+    match manager:
+        case {"fieldsV1": {"f:spec": {"f:nodeName": _}}}:
+            return True
+        case _:
+            return False
 
 
 def _owner_nodeclaim(owners: Iterable[OwnerShape] | None) -> str | None:

@@ -15,7 +15,6 @@ from typing_extensions import TypedDict
 from hooks import names
 from hooks.protocol.common_fields import (
     ConditionDetail,
-    ConditionShape,
     Name,
     OwnerShape,
     Quantities,
@@ -46,6 +45,8 @@ class ObjectMeta(TypedDict):
     annotations: NotRequired[KnownAnnotations | None]
     labels: NotRequired[dict[str, str] | None]
     ownerReferences: NotRequired[list[OwnerShape] | None]
+    generation: NotRequired[StrictInt | None]
+    managedFields: NotRequired[object]
 
 
 class NodeSpec(TypedDict, total=False):
@@ -59,7 +60,7 @@ class NodeStatus(TypedDict, total=False):
     """The ``status`` of a Node."""
 
     allocatable: Quantities | None
-    conditions: list[ConditionShape] | None
+    conditions: list[ConditionDetail] | None
 
 
 class NodeShape(TypedDict):
@@ -190,6 +191,8 @@ class PodSpec(TypedDict, total=False):
     """The ``spec`` of a Pod."""
 
     nodeName: str | None
+    restartPolicy: str | None
+    terminationGracePeriodSeconds: StrictInt | None
     containers: list[ContainerShape] | None
     initContainers: list[ContainerShape] | None
     overhead: Quantities | None
@@ -257,6 +260,7 @@ class PDBStatus(TypedDict, total=False):
     currentHealthy: StrictInt | None
     expectedPods: StrictInt | None
     desiredHealthy: StrictInt | None
+    observedGeneration: StrictInt | None
     conditions: list[ConditionDetail] | None
 
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from fractions import Fraction
 from types import MappingProxyType
@@ -24,10 +24,12 @@ from hooks import names
 from hooks.protocol.common_fields import (
     CONDITION_TRUE,
     READY,
+    ConditionDetail,
     parse_quantities,
     parse_requirements,
     parse_taints,
     require_timestamp,
+    transition_time,
 )
 from hooks.protocol.karpenter_shapes import (
     ClaimAnnotations,
@@ -40,6 +42,7 @@ from hooks.protocol.karpenter_shapes import (
     Template,
     TemplateSpec,
 )
+from hooks.protocol.records import Record, parse_record
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_karpenter_duration, parse_timestamp
 from hooks.rotation.model.objects import (
@@ -48,10 +51,12 @@ from hooks.rotation.model.objects import (
     Malformed,
     Mode,
     ParsedDuration,
+    ParsedTime,
     Pool,
     Requirement,
     Resources,
 )
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision
 
 _REGISTERED: Final = "Registered"
 _DRIFTED: Final = "Drifted"
@@ -70,21 +75,15 @@ _AUTO_MODE_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType(
 _COUNT_PATTERN: Final = re.compile(r"[0-9]{1,9}")
 _STATES: Final[dict[str, ClaimState]] = {state.value: state for state in ClaimState}
 
-_ROTATION_SCOPED: Final = {
-    "anchor": names.ACTIVE_ROTATION,
-    "anchor_uid": names.ACTIVE_ROTATION_UID,
-    "delete_decided": names.ACTIVE_ROTATION_STATE,
-    "draining_at": names.DRAINING_AT,
-    "surge_wait": names.SURGE_WAIT,
-    "mode": names.ROTATION_MODE,
-    "workloads": names.WORKLOADS,
-    "abort": names.ABORT,
+_ROTATION_KEYS: Final = frozenset(names.ACTIVE_ROTATION_KEYS)
+_RECORDS: Final[Mapping[str, Any]] = {
+    **{names.lane_key(lane, names.VERIFYING): Move for lane in range(1, names.MAX_LANES + 1)},
+    names.LAST_VERIFIED: Move,
+    names.VERIFICATION_FAILED: Failures,
+    names.DRIFT_PROBE: DriftProbe,
 }
-"""The annotations that are removed when a rotation ends (``names.ACTIVE_ROTATION_KEYS``).
-
-Each entry maps a field of :class:`PoolAnnotations` to its annotation key.
-"""
-
+"""The type of each JSON annotation that blocks the NodePool if it is invalid."""
+_REGISTRATION_HEALTHY: Final = "NodeRegistrationHealthy"
 
 _POOL: Final = TypeAdapter(PoolShape)
 _ANNOTATIONS: Final = TypeAdapter(PoolAnnotations)
@@ -112,6 +111,7 @@ def parse_nodeclaim(value: object) -> Claim:
         allocatable=None
         if allocatable is None
         else parse_quantities(allocatable, "status.allocatable"),
+        drifted_at=transition_time(status.get("conditions"), _DRIFTED),
         capacity=parse_quantities(status.get("capacity"), "status.capacity") or None,
         conditions=tuple(
             (entry["type"], entry["status"], entry.get("reason") or "")
@@ -140,6 +140,9 @@ def claim_from(shape: ClaimShape) -> Claim:
         elif kind == _DRIFTED:
             drifted = condition["status"] == CONDITION_TRUE
     deleted = meta.get("deletionTimestamp")
+    annotations = meta.get("annotations") or {}
+    # Once the hashes are taken out, most NodeClaims have no annotations left to parse.
+    hashes = annotations.pop("nodepool_hash", ""), annotations.pop("nodeclass_hash", "")
     claim = Claim(
         name=meta["name"],
         uid=meta["uid"],
@@ -157,8 +160,8 @@ def claim_from(shape: ClaimShape) -> Claim:
         instance_type=labels.get("instance_type", ""),
         expire_after=parse_karpenter_duration(spec.get("expireAfter")),
         termination_grace_period=parse_karpenter_duration(spec.get("terminationGracePeriod")),
+        revision=Revision(status.get("imageID") or "", *hashes),
     )
-    annotations = meta.get("annotations")
     return _with_annotations(claim, annotations) if annotations else claim
 
 
@@ -218,7 +221,11 @@ def pool_from(shape: PoolShape) -> Pool:
     defaults = defaults_of(template_spec)
     auto_mode = defaults is _AUTO_MODE_DEFAULTS
     labels = meta.get("labels") or {}
-    annotations = meta.get("annotations") or {}
+    annotations, every_annotation = (
+        meta.get("annotations") or {},
+        meta.get("every_annotation") or {},
+    )
+    registered_since = parse_timestamp(annotations.get("registered_since"))
     pool = Pool(
         name=meta["name"],
         uid=meta.get("uid") or "",
@@ -230,6 +237,13 @@ def pool_from(shape: PoolShape) -> Pool:
         due_before=parse_timestamp(annotations.get("due_before")),
         awaited=annotations.get("awaited"),
         renewed_before=annotations.get("renewed_before"),
+        last_verified=_valid_record(Move, annotations.get("last_verified")),
+        failures=_valid_record(Failures, annotations.get("failures")),
+        drift_probe=_valid_record(DriftProbe, annotations.get("drift_probe")),
+        registered_since=registered_since,
+        invalid_records=tuple(_invalid_records(every_annotation)),
+        annotation_bytes=sum(len(key) + len(str(text)) for key, text in every_annotation.items()),
+        template_hash=annotations.get("template_hash", ""),
         static=spec.get("replicas") is not None,
         replicas=spec.get("replicas") or 0,
         auto_mode=auto_mode,
@@ -245,17 +259,34 @@ def pool_from(shape: PoolShape) -> Pool:
         limits=parse_quantities(spec.get("limits"), "spec.limits"),
         used=_used_resources(status),
         not_ready=_not_ready_reason(status),
-        not_registering=_registration_problem(status),
+        not_registering=_registration_problem(status, registered_since),
+        not_registering_since=transition_time(
+            _registration_failures(status), _REGISTRATION_HEALTHY
+        ),
         drift_is_held=any(map(_blocks_drift, (spec.get("disruption") or {}).get("budgets") or ())),
     )
     # A lane is the numbered slot of one concurrent rotation. Each lane has its own set of annotations.
-    extra_lanes = _extra_lane_annotations(meta.get("every_annotation") or {})
-    return _with_lane_state(
-        pool, 1, annotations, tuple(_with_lane_state(pool, *lane) for lane in extra_lanes)
+    siblings = tuple(
+        _with_lane_state(pool, number, from_object(_ANNOTATIONS, lane), lane)
+        for number, lane in _extra_lane_annotations(every_annotation)
     )
+    return _with_lane_state(pool, 1, annotations, every_annotation, siblings)
 
 
-def _extra_lane_annotations(annotations: Mapping[str, object]) -> list[tuple[int, PoolAnnotations]]:
+def _valid_record(kind: type[Record], text: str | None) -> Record | None:
+    record = parse_record(kind, text)
+    return None if isinstance(record, Malformed) else record
+
+
+def _invalid_records(annotations: Mapping[str, object]) -> Iterator[tuple[str, str]]:
+    for key in sorted(annotations.keys() & _RECORDS.keys()):
+        if isinstance(parse_record(_RECORDS[key], str(annotations[key])), Malformed):
+            yield key, str(annotations[key])
+
+
+def _extra_lane_annotations(
+    annotations: Mapping[str, object],
+) -> list[tuple[int, dict[str, object]]]:
     """Return the annotations of a NodePool's additional concurrent rotations, grouped by rotation.
 
     Each concurrent rotation uses a numbered slot, called a lane. From lane 2 on, the annotation keys
@@ -267,12 +298,19 @@ def _extra_lane_annotations(annotations: Mapping[str, object]) -> list[tuple[int
         if key in names.LANE_KEYS:
             number, base_key = names.LANE_KEYS[key]
             by_lane.setdefault(number, {})[base_key] = value
-    return [(number, from_object(_ANNOTATIONS, by_lane[number])) for number in sorted(by_lane)]
+    return sorted(by_lane.items())
 
 
 def _with_lane_state(
-    pool: Pool, number: int, annotations: PoolAnnotations, siblings: tuple[Pool, ...] = ()
+    pool: Pool,
+    number: int,
+    annotations: PoolAnnotations,
+    keys: Iterable[str],
+    siblings: tuple[Pool, ...] = (),
 ) -> Pool:
+    # An invalid `moving` record is replaced before the delete, and a record of another NodeClaim was left
+    # behind by an older release.
+    moving = _valid_record(Move, annotations.get("moving"))
     return replace(
         pool,
         lane=number,
@@ -287,9 +325,12 @@ def _with_lane_state(
         last_workloads=_split_commas(annotations.get("last_workloads")),
         abort=annotations.get("abort") or None,
         last_rotation_at=parse_timestamp(annotations.get("last_rotation_at")),
-        leftovers=frozenset(
-            _ROTATION_SCOPED[field] for field in _ROTATION_SCOPED.keys() & annotations
-        ),
+        moving=moving if moving and moving.claim == annotations.get("anchor") else None,
+        last_chance=annotations.get("last_chance"),
+        for_drift=annotations.get("for_drift"),
+        successor_size=annotations.get("successor_size"),
+        verifying=_valid_record(Move, annotations.get("verifying")),
+        leftovers=_ROTATION_KEYS.intersection(keys),
     )
 
 
@@ -347,12 +388,18 @@ def _not_ready_reason(status: PoolStatus) -> str | None:
     return None
 
 
-def _registration_problem(status: PoolStatus) -> str | None:
-    statuses = {
-        condition["type"]: condition["status"] for condition in status.get("conditions") or ()
-    }
+def _registration_failures(status: PoolStatus) -> list[ConditionDetail]:
+    conditions = status.get("conditions") or ()
+    return [c for c in conditions if (c["type"], c["status"]) == (_REGISTRATION_HEALTHY, "False")]
+
+
+def _registration_problem(status: PoolStatus, registered_since: ParsedTime) -> str | None:
+    failures = _registration_failures(status)
+    # Karpenter clears the condition only after several more nodes have joined. One is enough here.
+    if registered_since and registered_since == transition_time(failures, _REGISTRATION_HEALTHY):
+        return None
     message = "the pool's last new nodes didn't join (NodeRegistrationHealthy is False): mend the node class"
-    return message if statuses.get("NodeRegistrationHealthy") == "False" else None
+    return message if failures else None
 
 
 def _used_resources(status: PoolStatus) -> Resources:

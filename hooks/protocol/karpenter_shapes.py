@@ -9,9 +9,9 @@ example, ``noderotation.io/started-at`` becomes ``started_at``.
 
 from __future__ import annotations
 
-from typing import Annotated, Any, NotRequired
+from typing import Annotated, Any, Final, NotRequired
 
-from pydantic import Field, OnErrorOmit, StrictInt
+from pydantic import AliasChoices, Field, OnErrorOmit, StrictInt
 from typing_extensions import TypedDict
 
 from hooks import names
@@ -24,9 +24,18 @@ from hooks.protocol.common_fields import (
     TaintShape,
 )
 
+_NODECLASS_HASH_KEYS: Final = AliasChoices(
+    "karpenter.k8s.aws/ec2nodeclass-hash",
+    "eks.amazonaws.com/nodeclass-hash",
+    "karpenter.azure.com/aksnodeclass-hash",
+    "karpenter.k8s.gcp/gcenodeclass-hash",
+    "karpenter.kwok.sh/kwoknodeclass-hash",
+)
+"""The annotations in which Karpenter's providers record the hash of a NodeClaim's node class."""
+
 
 class ClaimAnnotations(TypedDict, total=False):
-    """The annotations that noderotation defines for a NodeClaim."""
+    """The annotations of a NodeClaim that noderotation reads."""
 
     state: Annotated[str, Field(alias=names.STATE)]
     started_at: Annotated[str, Field(alias=names.STARTED_AT)]
@@ -36,6 +45,8 @@ class ClaimAnnotations(TypedDict, total=False):
     other_failures: Annotated[str, Field(alias=names.OTHER_FAILURES)]
     surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]
     due: Annotated[str, Field(alias=names.DUE)]
+    nodepool_hash: Annotated[str, Field(alias=names.NODEPOOL_HASH_ANNOTATION)]
+    nodeclass_hash: Annotated[str, Field(validation_alias=_NODECLASS_HASH_KEYS)]
 
 
 class ClaimLabels(TypedDict, total=False):
@@ -66,9 +77,10 @@ class ClaimSpec(TypedDict, total=False):
 
 
 class ClaimStatus(TypedDict, total=False):
-    """The ``status`` fields of a NodeClaim that every sync reads: the Node's name and the conditions."""
+    """The ``status`` fields of a NodeClaim that every sync reads: the Node, the image and conditions."""
 
     nodeName: str | None
+    imageID: str | None
     conditions: list[ConditionShape] | None
 
 
@@ -119,7 +131,7 @@ class ClaimDetails(TypedDict):
 
 
 class PoolAnnotations(TypedDict, total=False):
-    """The annotations that noderotation defines for a NodePool."""
+    """The annotations of a NodePool that noderotation reads."""
 
     anchor: Annotated[str, Field(alias=names.ACTIVE_ROTATION)]
     anchor_uid: Annotated[str, Field(alias=names.ACTIVE_ROTATION_UID)]
@@ -136,6 +148,16 @@ class PoolAnnotations(TypedDict, total=False):
     due_before: Annotated[str, Field(alias=names.DUE_BEFORE)]
     awaited: Annotated[str, Field(alias=names.AWAITED)]
     renewed_before: Annotated[str, Field(alias=names.RENEWED_BEFORE)]
+    moving: Annotated[str, Field(alias=names.MOVING)]
+    last_chance: Annotated[str, Field(alias=names.LAST_CHANCE)]
+    for_drift: Annotated[str, Field(alias=names.FOR_DRIFT)]
+    successor_size: Annotated[str, Field(alias=names.SUCCESSOR_SIZE)]
+    verifying: Annotated[str, Field(alias=names.VERIFYING)]
+    last_verified: Annotated[str, Field(alias=names.LAST_VERIFIED)]
+    failures: Annotated[str, Field(alias=names.VERIFICATION_FAILED)]
+    drift_probe: Annotated[str, Field(alias=names.DRIFT_PROBE)]
+    registered_since: Annotated[str, Field(alias=names.REGISTERED_SINCE)]
+    template_hash: Annotated[str, Field(alias=names.NODEPOOL_HASH_ANNOTATION)]
 
 
 class PoolMeta(TypedDict):

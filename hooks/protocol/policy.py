@@ -31,9 +31,10 @@ from hooks.protocol.manifest_errors import (
 from hooks.protocol.policy_formats import AUTO
 from hooks.protocol.policy_shapes import (
     ExclusionPeriod,
+    LabelSelector,
     MaintenanceWindow,
-    NodePoolSelector,
     PolicySpec,
+    SafetySpec,
 )
 from hooks.protocol.unknown_fields import fields_of, unknown_field_message
 from hooks.rotation.model.codes import Finding, ObjectCode
@@ -43,6 +44,7 @@ from hooks.rotation.model.objects import (
     InvalidPolicy,
     Policy,
     Requirement,
+    Safety,
     Selector,
     Window,
 )
@@ -190,10 +192,23 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         parallelism=1 if recreate else surge.parallelism or 1,
         recreate=recreate,
         rotate_drifted=bool(spec.rotate_drifted),
+        safety=_safety(spec.safety or SafetySpec()),
     )
 
 
-def _selector(part: NodePoolSelector) -> Selector:
+def _safety(part: SafetySpec) -> Safety:
+    default, soak, budgets = Safety(), part.canary_soak, part.operator_managed_budgets
+    return Safety(
+        enforce=part.workload_checks != "Warn",
+        rotate_on_last_chance=part.on_last_chance != "Expire",
+        recovery_timeout=_optional_duration(part.recovery_timeout) or default.recovery_timeout,
+        canary_soak=default.canary_soak if soak is None else parse_duration(soak),
+        failure_threshold=part.failure_threshold or default.failure_threshold,
+        managed_budgets=None if budgets is None else _selector(budgets),
+    )
+
+
+def _selector(part: LabelSelector) -> Selector:
     return Selector(
         match_labels=tuple(sorted((part.match_labels or {}).items())),
         match_expressions=tuple(

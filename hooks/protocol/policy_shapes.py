@@ -112,8 +112,8 @@ class MatchExpression(PolicyModel):
         return values
 
 
-class NodePoolSelector(PolicyModel):
-    """The label selector for the NodePools that a policy applies to. An empty one selects all of them."""
+class LabelSelector(PolicyModel):
+    """A Kubernetes label selector. An empty one selects every object."""
 
     match_labels: (
         Annotated[dict[str, LabelValue], Field(max_length=64), BeforeValidator(without_nulls)]
@@ -221,6 +221,21 @@ class PrePull(PolicyModel):
     enabled: AlwaysFalse = False
 
 
+class SafetySpec(PolicyModel):
+    """The ``spec.safety`` of a RotationPolicy. The class ``Safety`` has the defaults."""
+
+    workload_checks: Literal["Enforce", "Warn"] | None = Field(default=None, alias="workloadChecks")
+    on_last_chance: Literal["Rotate", "Expire"] | None = Field(default=None, alias="onLastChance")
+    recovery_timeout: PositiveDuration | None = Field(default=None, alias="recoveryTimeout")
+    canary_soak: NonNegativeDuration | None = Field(default=None, alias="canarySoak")
+    failure_threshold: Annotated[int, Field(ge=1, le=100)] | None = Field(
+        default=None, alias="failureThreshold"
+    )
+    operator_managed_budgets: LabelSelector | None = Field(
+        default=None, alias="operatorManagedBudgets"
+    )
+
+
 class PolicySpec(PolicyModel):
     """The ``spec`` of a RotationPolicy."""
 
@@ -232,7 +247,7 @@ class PolicySpec(PolicyModel):
     # Do not give a CRD default to a field that was added after release 0.1.0. The API server would write
     # the default into every policy. A hook server that still runs 0.1.0 rejects unknown fields, so it
     # would then reject every policy.
-    node_pool_selector: NodePoolSelector = Field(alias="nodePoolSelector")
+    node_pool_selector: LabelSelector = Field(alias="nodePoolSelector")
     maintenance_windows: list[MaintenanceWindow] = Field(
         max_length=64, alias="maintenanceWindows", json_schema_extra={"minItems": 1}
     )
@@ -246,4 +261,5 @@ class PolicySpec(PolicyModel):
     rotate_drifted: bool | None = Field(default=None, alias="rotateDrifted")
     strategy: Literal["Surge", "Recreate"] | None = None
     surge: Surge = Surge()
+    safety: SafetySpec | None = None
     pre_pull: PrePull = Field(default=PrePull(), alias="prePull")

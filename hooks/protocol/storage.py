@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Annotated, Final, NotRequired
 
-from pydantic import AliasPath, Field, StrictInt, TypeAdapter
+from pydantic import AliasChoices, AliasPath, Field, StrictInt, TypeAdapter
 from typing_extensions import TypedDict
 
 from hooks import names
@@ -29,7 +29,15 @@ class _PersistentVolume(TypedDict, total=False):
     nodes: Annotated[
         NodeTerms | None, Field(validation_alias=AliasPath("spec", "nodeAffinity", "required"))
     ]
-    zones: Annotated[str, Field(validation_alias=AliasPath("metadata", "labels", names.ZONE_LABEL))]
+    zones: Annotated[
+        str,
+        Field(
+            validation_alias=AliasChoices(
+                AliasPath("metadata", "labels", names.ZONE_LABEL),
+                AliasPath("metadata", "labels", "failure-domain.beta.kubernetes.io/zone"),
+            )
+        ),
+    ]
 
 
 class _Driver(TypedDict):

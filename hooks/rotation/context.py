@@ -17,12 +17,10 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.lazy import lazy
-from hooks.rotation.checks.guards import delete_guard, is_frozen, surge_ready
+from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.guards import cancellation, delete_guard, is_frozen, surge_ready
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.start import (
-    Candidate,
-    Reservations,
-    Situation,
     pool_blocker,
     start_blocker,
     still_draining,
@@ -273,6 +271,11 @@ class GovernedRotation(Rotation):
     def overdue(self) -> bool:
         """Whether the current attempt has lasted longer than the policy's ``readyTimeout``."""
         return is_overdue(self.policy, self.started_at, self.now)
+
+    @lazy
+    def cancellation(self) -> Reason | None:
+        """The reason to roll back without counting a failure, such as a halt, or None if there is none."""
+        return cancellation(self.governed.situation, self.claim)
 
     @property
     def placeholder_is_running(self) -> bool:

@@ -18,7 +18,7 @@ from hooks import names
 from hooks.rotation.checks.guards import STEP_BACK_REASONS, may_delete_without_successor
 from hooks.rotation.checks.start import backoff_is_over
 from hooks.rotation.context import GovernedRotation, Rotation, View
-from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.decision import Decision, Step, Upkeep
 from hooks.rotation.model.objects import ClaimState, Malformed, Observation
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
@@ -27,9 +27,13 @@ from hooks.rotation.reports.invalid_state import report_invalid_annotations
 from hooks.rotation.reports.pool_warnings import pool_warning_events
 from hooks.rotation.reports.request_completed import with_request_completed_event
 from hooks.rotation.state.annotations import clear_idle_lanes, clear_rotation, with_lane_keys
-from hooks.rotation.state.lanes import lanes_of
+from hooks.rotation.state.lanes import active_lanes_of, lanes_of
 from hooks.rotation.steps import drain, finish, rollback, wait
+from hooks.rotation.steps.drift import review_drift_probe
+from hooks.rotation.steps.halt import update_halt
+from hooks.rotation.steps.registration import record_registration
 from hooks.rotation.steps.start import begin, give_way
+from hooks.rotation.steps.verify import review_rotations
 
 ContextT = TypeVar("ContextT")
 
@@ -128,14 +132,18 @@ def _may_decide_to_delete(rotation: GovernedRotation) -> bool:
     return rotation.is_state(ClaimState.PENDING) and rotation.placeholder_is_running and not blocked
 
 
+def _is_called_off(rotation: GovernedRotation) -> bool:
+    return rotation.aborted or rotation.cancellation is not None
+
+
 def _needs_rollback(rotation: GovernedRotation) -> bool:
-    """Return whether a rotation that still waits for its new node has timed out or been aborted."""
+    """Return whether a rotation that still waits for its new node has timed out or was called off."""
     if isinstance(rotation.claim.state, Malformed):
         # A rollback is the only way out of an invalid state annotation.
         waiting = not rotation.claim.deleting
     else:
         waiting = rotation.is_state(ClaimState.PENDING) and not rotation.pool.delete_decided
-    return waiting and (rotation.aborted or rotation.overdue)
+    return waiting and (_is_called_off(rotation) or rotation.overdue)
 
 
 def _is_delete_decided(rotation: GovernedRotation) -> bool:
@@ -156,9 +164,20 @@ def _already_failed(rotation: GovernedRotation) -> bool:
 
 
 def _must_yield(rotation: GovernedRotation) -> bool:
-    return (rotation.is_surge and rotation.view.frozen and rotation.is_state(None)) or bool(
+    stopped = rotation.view.frozen or rotation.cancellation is not None
+    return (rotation.is_surge and stopped and rotation.is_state(None)) or bool(
         rotation.conflicting_reservations
     )
+
+
+def _has_no_usable_successor(rotation: GovernedRotation) -> bool:
+    """Return whether a rotation that needs a rollback cannot instead go on with a ready successor."""
+    # A successor that is ready is used even after readyTimeout, for example after an outage of
+    # Metacontroller.
+    may_go_on = rotation.is_state(ClaimState.PENDING) and rotation.placeholder_is_running
+    if not may_go_on or rotation.view.frozen or _is_called_off(rotation):
+        return True
+    return rotation.not_ready_reason is not None
 
 
 def _successor_is_ready(rotation: GovernedRotation) -> bool:
@@ -241,10 +260,10 @@ TABLE: Final[tuple[Section[Any], ...]] = (
         _if_surge,
         (
             Row(Step.STEP_BACK, _is_marked_draining, drain.step_back, _may_cancel_delete),
-            Row(Step.ROLL_BACK, _needs_rollback, rollback.roll_back),
+            Row(Step.ROLL_BACK, _needs_rollback, rollback.roll_back, _has_no_usable_successor),
             Row(
                 Step.DELETE,
-                lambda r: _is_delete_decided(r) and not r.view.frozen and not r.aborted,
+                lambda r: _is_delete_decided(r) and not r.view.frozen and not _is_called_off(r),
                 drain.delete,
                 _successor_is_up,
             ),
@@ -334,17 +353,34 @@ def decide(obs: Observation, reader: Reader) -> Decision:
         report_invalid_annotations(obs),
         claims_with_short_lead(view),
     )
+    upkeep = _upkeep(view, decision)
     return replace(
         decision,
-        annotations={**pool_changes, **decision.annotations},
-        writes=orphans.writes + decision.writes,
-        reports=lines + orphans.reports + decision.reports,
+        annotations={**pool_changes, **upkeep.annotations, **decision.annotations},
+        writes=orphans.writes + decision.writes + upkeep.writes,
+        resync_after=min(decision.resync_after, upkeep.resync_after),
+        reports=lines + orphans.reports + decision.reports + upkeep.reports,
         events=(
             *decision.events,
+            *upkeep.events,
             *events,
             *pool_warning_events(view, decision, short_lead),
         ),
         figures=compute_gauges(view, decision, short_lead),
+    )
+
+
+def _upkeep(view: View, decision: Decision) -> Upkeep:
+    """Return the work that concerns all lanes: verifying finished rotations, halts and drift loops."""
+    if view.pool.deleting:
+        return Upkeep()
+    starts = decision.step in {Step.START, Step.START_FALLBACK}
+    review = review_rotations(view, rotating=starts or bool(active_lanes_of(view.pool)))
+    return (
+        review.upkeep
+        + update_halt(view, review)
+        + review_drift_probe(view)
+        + record_registration(view.obs)
     )
 
 

@@ -63,7 +63,10 @@ class ExaminedCache:
         ``examined`` maps the UID of each NodeClaim to the result of checking its Node.
         """
         with self._lock:
-            self._entries |= {uid: (now + MEMORY, result) for uid, result in examined.items()}
+            self._entries |= {
+                uid: (min(now + MEMORY, result.recheck_at or now + MEMORY), result)
+                for uid, result in examined.items()
+            }
 
 
 @dataclass(slots=True)

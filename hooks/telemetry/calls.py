@@ -77,12 +77,24 @@ class CountedApi:
         """Return the named object of a kind, or None if it does not exist, and count the API call."""
         return self._read(kind.plural, lambda: self.api.get_one(kind, name, namespace))
 
-    def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
-        """Return the objects of a kind that match the field selector ``fields``, and count the API call.
+    def list_all(
+        self,
+        kind: Resource,
+        fields: str = "",
+        most: int | None = None,
+        *,
+        namespace: str | None = None,
+        labels: str = "",
+    ) -> list[Json]:
+        """Return the objects of a kind that match the given selectors, and count the API call.
 
         If ``most`` is given, return at most that many objects.
         """
-        return self._count("list", kind.plural, lambda: self.api.list_all(kind, fields, most))
+        return self._count(
+            "list",
+            kind.plural,
+            lambda: self.api.list_all(kind, fields, most, namespace=namespace, labels=labels),
+        )
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
         """Apply a JSON Patch to a NodeClaim, count the API call, and return the patched NodeClaim."""

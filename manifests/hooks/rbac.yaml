@@ -51,10 +51,17 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
-  # list: what a new node has to run beside the Pods that move.
+  # list: what a new node has to run beside the Pods that move. get: whether a DaemonSet belongs on it.
   - apiGroups: [apps]
     resources: [daemonsets]
-    verbs: [list]
+    verbs: [get, list]
+  # get: how many Pods a workload wants, before and after its Pods move.
+  - apiGroups: [apps]
+    resources: [deployments, replicasets, statefulsets]
+    verbs: [get]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get]
   # get: which volumes those Pods have.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]

@@ -22,6 +22,7 @@ DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 DO_NOT_DISRUPT_OWNED = f"{PREFIX}do-not-disrupt-owned"
 STATE = f"{PREFIX}state"
 SURGE_CLAIM = f"{PREFIX}surge-claim"
+VERIFYING = f"{PREFIX}verifying"
 STAYS_ON_THE_POOL = frozenset(
     {
         f"{PREFIX}last-rotation-at",
@@ -31,10 +32,16 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}renewed-before",
         f"{PREFIX}freeze",
         f"{PREFIX}awaited",
+        VERIFYING,
+        f"{PREFIX}last-verified",
+        f"{PREFIX}verification-failed",
+        f"{PREFIX}drift-probe",
+        f"{PREFIX}registered-since",
     }
 )
 """What an operator wrote, and what later gates need."""
 _OURS = re.compile(r"(?:lane-([0-9]{1,4})\.)?(noderotation\.io/.*)")
+_CLAIM_IN_RECORD = re.compile(r'"claim":"([^"]*)"')
 World: TypeAlias = Mapping[str, Objects]
 
 
@@ -174,6 +181,12 @@ def is_cordoned_for(node: Object, claim: str, *, by_operator: bool = False) -> b
     return ours and told and bool(node.get("spec", {}).get("unschedulable"))
 
 
+def verified_claims(pool: Object | None) -> set[str]:
+    """The old NodeClaims of the finished rotations that are being verified, or whose cooldown lasts."""
+    records = (value for _, key, value in _in_lanes(pool) if key == VERIFYING)
+    return {claim for record in records for claim in _CLAIM_IN_RECORD.findall(record)}
+
+
 def marks(
     world: World, pool: str, of_operators: Collection[str] = (), others: Collection[str] = ()
 ) -> list[str]:
@@ -188,7 +201,9 @@ def marks(
         if key not in STAYS_ON_THE_POOL and anchors(marked).get(lane) not in others
     ]
     for node in of_pool(world, "Node", pool):
-        if (annotation(node, SURGE_FOR) or label(node, SURGE_FOR)) in others:
+        whose = annotation(node, SURGE_FOR) or label(node, SURGE_FOR)
+        # A successor stays protected while its rotation is verified, and during the cooldown.
+        if whose in others or whose in verified_claims(marked):
             continue
         name = node["metadata"]["name"]
         found += [f"{mark} on Node {name}" for mark in _marks_of(node)]

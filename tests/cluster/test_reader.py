@@ -9,10 +9,10 @@ import pytest
 
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import MalformedObject, Unavailable
-from hooks.cluster.reader import LIST_LIMIT, ApiReader
+from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import ApiClient
 from hooks.rotation.model.objects import Budget, ClaimState
-from hooks.rotation.model.reader import Reader, ReadError
+from hooks.rotation.model.reader import LIST_LIMIT, Reader, ReadError
 from tests.cluster.standin import LONG, Reply, StandIn, status_of
 
 POOLS = "/apis/karpenter.sh/v1/nodepools"
@@ -58,16 +58,16 @@ def test_what_is_there_is_read(server: StandIn, reader: Reader) -> None:
 
 
 def test_budgets_are_read(server: StandIn, reader: Reader) -> None:
-    assert reader.budgets() == ()
+    assert reader.budgets("x") == ()
     server.put(BUDGETS, {**thing("web", namespace="x"), "status": {"disruptionsAllowed": 2}})
-    assert reader.budgets() == (Budget(name="web", namespace="x", allowed=2),)
+    assert reader.budgets("x") == (Budget(name="web", namespace="x", allowed=2),)
 
 
 def test_a_right_that_is_missing_is_no_answer(server: StandIn, reader: Reader) -> None:
     # So the line of a stuck drain says that much, under a ClusterRole from before that right.
     server.rules.append(lambda _: status_of(403, "Forbidden"))
     with pytest.raises(ReadError):
-        reader.budgets()
+        reader.budgets("x")
 
 
 def test_what_is_only_told_takes_a_moment_at_most(server: StandIn, reader: Reader) -> None:
@@ -75,7 +75,7 @@ def test_what_is_only_told_takes_a_moment_at_most(server: StandIn, reader: Reade
     begun = time.monotonic()
     brief = reader.briefly()
     with pytest.raises(Unavailable):
-        brief.budgets()
+        brief.budgets("x")
     with pytest.raises(ReadError):
         brief.pods_on("n1")
     assert time.monotonic() - begun > 1.5
@@ -115,7 +115,7 @@ def test_an_object_of_another_shape_is_named(server: StandIn, reader: Reader) ->
     with pytest.raises(MalformedObject, match=r"^a Pod on Node n1 can't be read: metadata"):
         reader.pods_on("n1")
     with pytest.raises(MalformedObject, match=r"^a PodDisruptionBudget can't be read: metadata"):
-        reader.budgets()
+        reader.budgets("x")
 
 
 def test_a_cluster_that_is_away_is_an_error(server: StandIn, reader: Reader) -> None:

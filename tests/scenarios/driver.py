@@ -14,7 +14,7 @@ from simulator.verdict.case import Case, Check, OperatorMark
 from simulator.verdict.checks import ALWAYS, AT_THE_END, IN_THEIR_TIME, violations
 from simulator.verdict.history import Change
 from simulator.verdict.lifecycle import all_replaced, one_new_node_each
-from simulator.verdict.queries import STATE, anchors, annotation, label
+from simulator.verdict.queries import STATE, anchors, annotation, label, verified_claims
 from simulator.verdict.rotations import Rotation, rotations
 from tests.scenarios.interposer import Rule
 from tests.scenarios.manifests import Shape
@@ -153,8 +153,9 @@ class RotationDriver(Steps):
         self.catch_up()
 
     def is_at_rest(self) -> bool:
-        """Whether there is no anchor, no placeholder, and the world is as it should be."""
-        return self.unanchored() and self.no_placeholder() and self.world.is_settled()
+        """Whether there is no anchor, no verification, no placeholder, and the world is as it should be."""
+        idle = self.unanchored() and not verified_claims(self.world.pool())
+        return idle and self.no_placeholder() and self.world.is_settled()
 
     def catch_up(self) -> None:
         """Wait until the history has all that is there now."""

@@ -13,6 +13,8 @@ from tests.scenarios.stage import Object
 DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 ALWAYS_OPEN: Object = {"timezone": "UTC", "days": list(DAYS), "start": "00:00", "end": "24:00"}
 SURGE: Object = {"cooldownAfter": "0s", "readyTimeout": "5m", "failurePause": "0s"}
+SAFETY: Object = {"canarySoak": "0s"}
+"""The nodes of a scenario are seconds old, so with the default soak no revision would be proven yet."""
 
 
 def policy(pool: str, *, name: str = "", surge: Object | None = None, **spec: object) -> Object:
@@ -25,6 +27,7 @@ def policy(pool: str, *, name: str = "", surge: Object | None = None, **spec: ob
             "nodePoolSelector": {"matchLabels": {"pool": pool}},
             "maintenanceWindows": [ALWAYS_OPEN],
             "surge": SURGE | (surge or {}),
+            "safety": SAFETY,
             **spec,
         },
     }

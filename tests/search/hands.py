@@ -135,8 +135,18 @@ class Hands:
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         raise AssertionError((kind, name, namespace))
 
-    def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
+    def list_all(
+        self,
+        kind: Resource,
+        fields: str = "",
+        most: int | None = None,
+        *,
+        namespace: str | None = None,
+        labels: str = "",
+    ) -> list[Json]:
         assert most is None
+        assert not labels
+        assert namespace or kind.plural == POD
         assert not fields or kind.plural == POD
         return []
 

@@ -15,6 +15,8 @@ import jsonpatch
 
 from hooks.cluster.errors import ClusterError, Conflict, NotFound
 from hooks.cluster.resources import Resource
+from simulator.cluster.store.kinds import PODS
+from simulator.cluster.store.queryselectors import matcher_from
 
 Json = dict[str, Any]
 
@@ -27,6 +29,9 @@ ONLY_READ = (
     "daemonsets",
     "decoratorcontrollers",
     "deployments",
+    "jobs",
+    "replicasets",
+    "statefulsets",
     "persistentvolumeclaims",
     "persistentvolumes",
 )
@@ -89,13 +94,23 @@ class Live:
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         return self._get(kind.plural, f"{namespace}/{name}" if namespace else name)
 
-    def list_all(self, kind: Resource, fields: str = "", most: int | None = None) -> list[Json]:
+    def list_all(
+        self,
+        kind: Resource,
+        fields: str = "",
+        most: int | None = None,
+        *,
+        namespace: str | None = None,
+        labels: str = "",
+    ) -> list[Json]:
         self.reads.append(f"list {kind.plural}")
         self.fault(f"list {kind.plural}", "")
-        path, _, value = fields.partition("=")
-        part, _, key = path.partition(".")
-        things = self.objects[kind.plural].values()
-        return [copy.deepcopy(one) for one in things if not path or one[part][key] == value][:most]
+        selected = matcher_from(PODS, labels, fields)
+        return [
+            copy.deepcopy(one)
+            for one in self.objects[kind.plural].values()
+            if namespace in {None, one["metadata"].get("namespace")} and selected.matches(one)
+        ][:most]
 
     # --- writes ---
 

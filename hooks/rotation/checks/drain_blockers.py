@@ -14,9 +14,10 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.budgets import is_replaced_by_rollout, is_role_pdb, read_budgets
 from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, parse_duration
-from hooks.rotation.model.objects import Budget, Claim, Pod
-from hooks.rotation.model.reader import ListTooLongError, Reader
+from hooks.rotation.model.objects import Budget, Claim, Pod, Safety
+from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.selectors import pdb_selects_pod
 from hooks.rotation.policy.schedule import deadline
 
@@ -165,7 +166,7 @@ def _refuses_eviction(budget: Budget, pod: Pod) -> bool:
 
 
 def why_drain_cannot_finish(
-    reader: Reader, claim: Claim, *, before_cordon: bool = False
+    reader: Reader, safety: Safety, claim: Claim, *, before_cordon: bool = False
 ) -> str | None:
     """Return why a drain of the NodeClaim's Node could never finish, or None if the drain can finish.
 
@@ -176,7 +177,7 @@ def why_drain_cannot_finish(
     if claim.termination_grace_period is not None:
         return None
     pods = reader.pods_on(claim.node_name)
-    budgets = pdbs_after_cordon(reader, pods) if before_cordon else reader.budgets()
+    budgets = (pdbs_after_cordon if before_cordon else read_budgets)(reader, safety, pods)
     blocked_pods = describe_unevictable_pods(pods, budgets, reader.is_rolled, deadline(claim))
     if not blocked_pods:
         return None
@@ -186,7 +187,7 @@ def why_drain_cannot_finish(
     )
 
 
-def pdbs_after_cordon(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
+def pdbs_after_cordon(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> list[Budget]:
     """Return the PodDisruptionBudgets that still matter for a drain once the Node with ``pods`` is cordoned.
 
     The list leaves out a budget that protects only a Pod with a special role on that Node, such as a
@@ -195,30 +196,9 @@ def pdbs_after_cordon(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
     # Such a PDB is left out only if it never allows an eviction.
     return [
         budget
-        for budget in reader.budgets()
-        if not budget.never_allows or not any(_is_role_pdb(reader, budget, p) for p in pods)
+        for budget in read_budgets(reader, safety, pods)
+        if not budget.never_allows or not any(is_role_pdb(reader, budget, p) for p in pods)
     ]
-
-
-def _is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
-    """Return whether the PodDisruptionBudget selects ``pod`` but none of the other Pods of its controller.
-
-    Such a budget usually protects a Pod with a special role, such as a database's primary.
-    """
-    alone = budget.expected == 1 and pdb_selects_pod(budget, pod)
-    # A Pod of a ReplicaSet, or a Pod without a controller, is assumed to have no special role.
-    if not alone or pod.controller_kind in {"", "ReplicaSet"}:
-        return False
-    try:
-        others = reader.pods_in(pod.namespace)
-    except ListTooLongError:
-        # The namespace has too many Pods to list, so assume that the Pod has no special role.
-        return False
-    return any(
-        (other.controller_kind, other.controller_name) == (pod.controller_kind, pod.controller_name)
-        and not pdb_selects_pod(budget, other)
-        for other in others
-    )
 
 
 def describe_unevictable_pods(
@@ -268,22 +248,6 @@ def _permanent_blocker(
         or (matching[0].always_evicts_unhealthy and pod.unready)
     ):
         return ""
-    # The graceful drain replaces a Deployment's only Pod with a rollout, and rollouts ignore PDBs.
-    deployment = pod.controller_name.rpartition("-")[0]
-    replaced_by_rollout = (
-        matching[0].expected == 1 and _may_be_rolled(pod) and is_rolled(pod.namespace, deployment)
-    )
-    return "" if replaced_by_rollout else f"budget {matching[0].name} never allows an eviction"
-
-
-def _may_be_rolled(pod: Pod) -> bool:
-    """Return whether the Pod appears to belong to a Deployment and is outside ``kube-system``.
-
-    noderotation's eviction webhook can move only such a Pod, by a rolling restart of the Deployment.
-    """
-    # Pods of an Argo Rollout also belong to a ReplicaSet, but have no Deployment to restart.
-    in_deployment = (
-        pod.controller_kind == "ReplicaSet" and "rollouts-pod-template-hash" not in pod.labels
-    )
-    # The webhook is not called for kube-system.
-    return in_deployment and pod.namespace != "kube-system"
+    if is_replaced_by_rollout(matching[0], pod, is_rolled):
+        return ""
+    return f"budget {matching[0].name} never allows an eviction"

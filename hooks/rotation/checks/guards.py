@@ -17,13 +17,15 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.checks.pre_delete import find_delete_objection, read_claim_of_node
-from hooks.rotation.checks.start import Situation, pool_blocker
+from hooks.rotation.checks.start import not_halted, pool_blocker, records_are_valid
 from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Mode, Node, Pool
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
-from hooks.rotation.policy.due import fallback_applies
+from hooks.rotation.policy.due import fallback_applies, is_due
 from hooks.rotation.state.lanes import is_rotating_claim, lane_of
 from hooks.rotation.successor import placeholder
 
@@ -48,6 +50,12 @@ STEP_BACK_REASONS: Final = frozenset(
         Reason.WORKLOAD_BUSY,
         Reason.HOST_UNSCHEDULABLE,
         Reason.HOST_OF_ANOTHER_POOL,
+        Reason.HALTED,
+        Reason.MALFORMED_STATE,
+        Reason.NO_LONGER_DUE,
+        Reason.AWAITING_CANARY,
+        Reason.DAEMON_SET_NOT_READY,
+        *HAZARD_REASONS,
     }
 )
 """The reasons for which noderotation cancels its decision to delete the old NodeClaim."""
@@ -104,13 +112,29 @@ def _successor_node_refusal(
     return None if host.ready else Reason.HOST_NOT_READY
 
 
+def cancellation(situation: Situation, claim: Claim) -> Reason | None:
+    """Return why the rotation of ``claim`` must be rolled back without counting a failure, or None.
+
+    That is the case if the NodePool is halted, or if the drift that started the rotation no longer counts.
+    """
+    blocker = records_are_valid(situation) or not_halted(situation)
+    if blocker is not None:
+        return blocker.reason
+    policy, pool = situation.policy, situation.pool
+    if pool.for_drift == claim.name and not is_due(
+        policy, pool, claim, situation.schedule, situation.now
+    ):
+        return Reason.NO_LONGER_DUE
+    return None
+
+
 def may_delete_without_successor(situation: Situation, claim: Claim) -> bool:
     """Return whether the old NodeClaim may be deleted now, without waiting for a new node."""
     # The policy must ask for this: through the Recreate strategy, or through a forceful fallback for a node
     # that is about to expire.
     wanted = situation.policy.recreate or fallback_applies(situation.policy, claim, situation.now)
     # Whatever blocks new rotations in the NodePool, such as a closed maintenance window, blocks this too.
-    return wanted and pool_blocker(situation) is None
+    return wanted and pool_blocker(situation) is None and cancellation(situation, claim) is None
 
 
 def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | None, Claim | None]:
@@ -160,11 +184,13 @@ def _readiness_refusal(
         return Reason.FROZEN
     if pool.abort == claim.name:
         return Reason.ABORTED
+    situation = Situation(write.now, pool, write.policy, write.suspended, write.still_drains)
     if write.mode is not Mode.SURGE:
-        situation = Situation(write.now, pool, write.policy, write.suspended, write.still_drains)
         refusal = None if may_delete_without_successor(situation, claim) else Reason.FALLBACK_NOT_OK
     else:
-        refusal = surge_ready(reader, pool.name, claim, write.successor)
+        refusal = cancellation(situation, claim) or surge_ready(
+            reader, pool.name, claim, write.successor
+        )
     if refusal is not None:
         return refusal
     found = find_delete_objection(reader, write, pool, claim)

@@ -17,7 +17,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
+from hooks.rotation.checks.canary import canary_ahead, canary_message
+from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
+from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance
 from hooks.rotation.model.objects import Claim, InvalidPolicy, Mode, Node, Policy, Pool
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
@@ -35,6 +38,7 @@ from hooks.rotation.successor.node_fit import AvoidReason, FitFailure, Host, fir
 from hooks.rotation.successor.placeholder import placeholder_name_for
 from hooks.rotation.successor.placeholder_size import compute_placeholder_size
 from hooks.rotation.successor.pod_requests import reschedulable_pods
+from hooks.rotation.successor.zone_conflicts import zone_conflict
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,8 +66,10 @@ def find_delete_objection(
         return Objection(
             Reason.OPTED_OUT, f"an operator has set do-not-disrupt on Node {node.name}"
         )
-    drain_problem = why_drain_cannot_finish(reader, claim)
-    if drain_problem is not None and why_drain_cannot_finish(reader, claim, before_cordon=True):
+    drain_problem = why_drain_cannot_finish(reader, write.policy.safety, claim)
+    if drain_problem is not None and why_drain_cannot_finish(
+        reader, write.policy.safety, claim, before_cordon=True
+    ):
         return Objection(Reason.DRAIN_CANNOT_END, drain_problem)
     pod = reader.placeholder(placeholder_name_for(claim.name)) if write.mode is Mode.SURGE else None
     host = None if pod is None else reader.node(pod.node_name)
@@ -73,15 +79,37 @@ def find_delete_objection(
         and (node_objection := _check_successor_node(reader, write, pool, claim, host)) is not None
     ):
         return node_objection
+    objection = find_reason_to_wait(reader, write, pool, claim)
+    if objection is None and host is not None:
+        objection = _check_pods_fit(reader, pool, claim, host)
+    # A remaining `drain_problem` is a PDB that protects a role, such as a database's primary. Cordoning the
+    # old node may make the database's operator move that role to another Pod.
+    if objection is None and drain_problem is not None:
+        return Objection(Reason.DRAIN_CANNOT_END, drain_problem, awaits_handover=True)
+    return objection
+
+
+def find_reason_to_wait(
+    reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim
+) -> Objection | None:
+    """Return an objection that has nothing to do with the successor, or None if there is none.
+
+    Examples are another rotation that goes first, and a degraded workload. An attempt that times out for
+    such a reason is postponed, and does not count as a failure.
+    """
     reservation = blocking_reservation(reader, pool, claim, write.policies, write.now)
     if reservation is not None:
         return Objection(Reason.WORKLOAD_BUSY, reservation.message)
-    fit_objection = None if host is None else _check_pods_fit(reader, pool, claim, host)
-    # A remaining `drain_problem` is a PDB that protects a role, such as a database's primary. Cordoning the
-    # old node may make the database's operator move that role to another Pod.
-    if fit_objection is None and drain_problem is not None:
-        return Objection(Reason.DRAIN_CANNOT_END, drain_problem, awaits_handover=True)
-    return fit_objection
+    safety = write.policy.safety
+    if not safety.enforce:
+        return None
+    canary = canary_ahead(reader, pool)
+    if canary is not None:
+        return Objection(Reason.AWAITING_CANARY, canary_message(canary))
+    hazards = find_hazards(reader, safety, claim, write.now)
+    last_chance = bool(hazards) and is_last_chance(write.policy, pool, claim, write.now)
+    hazard = blocking_hazard(hazards, safety, last_chance=last_chance)
+    return None if hazard is None else Objection(hazard.reason, hazard.detail)
 
 
 def blocking_reservation(
@@ -117,7 +145,13 @@ def _check_successor_node(
         return Objection(Reason.HOST_NOT_INITIALIZED, detail)
     if is_successor_due(write.policy, pool, owner, claim, write.now):
         return Objection(Reason.HOST_DUE, f"Node {host.name} is due itself", AvoidReason.DUE)
-    return None
+    if not write.policy.safety.enforce:
+        return None
+    # The decision to delete says whether the rotation is a canary. That depends on the successor's revision.
+    if pool.delete_decided and pool.moving is not None and pool.moving.successor != host.name:
+        return Objection(Reason.HOST_LEAVING, f"the placeholder Pod has moved to Node {host.name}")
+    hazard = daemon_hazard(reader, claim.node_name, host)
+    return None if hazard is None else Objection(hazard.reason, hazard.detail)
 
 
 def _check_pods_fit(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Objection | None:
@@ -142,12 +176,12 @@ def _first_pod_not_fitting(
         host = Host(node, reader.pods_on(node.name))
     # `successor.node_fit` has the scheduler's rules for whether a Pod fits on a Node.
     failure = first_fit_failure(pods_to_move, old_node, host)
-    if failure is None or failure.cause is AvoidReason.UNPREPARED:
-        return failure
-    placeholder_size = compute_placeholder_size(
-        pool, reader.claim(claim.name) or claim, old_node, pods, reader.daemon_sets()
-    )
-    return first_fit_failure(pods_to_move, old_node, host, placeholder_size.shortfall)
+    if failure is not None and failure.cause is not AvoidReason.UNPREPARED:
+        placeholder_size = compute_placeholder_size(
+            pool, reader.claim(claim.name) or claim, old_node, pods, reader.daemon_sets()
+        )
+        failure = first_fit_failure(pods_to_move, old_node, host, placeholder_size.shortfall)
+    return failure or zone_conflict(reader, pods_to_move, old_node, node)
 
 
 def created_during_attempt(other: Claim, candidate: Claim) -> bool:

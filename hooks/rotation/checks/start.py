@@ -17,49 +17,49 @@ from fractions import Fraction
 from typing import Final, Generic, TypeAlias, TypeVar
 
 from hooks import names
-from hooks.lazy import lazy
+from hooks.rotation.checks.canary import canary_message, running_canary
+from hooks.rotation.checks.candidate import Candidate, Situation
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
-from hooks.rotation.checks.pods_ready import replacement_blocker, unscheduled_pod_blocker
-from hooks.rotation.model.decision import POLL_DELAY
+from hooks.rotation.checks.drift import drifted_early
+from hooks.rotation.checks.hazards import blocking_hazard, find_hazards
+from hooks.rotation.checks.replacements import replacement_blocker, unscheduled_pod_blocker
+from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
     Malformed,
     Mode,
-    Node,
     Observation,
     ParsedTime,
-    Pod,
-    Policy,
     Pool,
     StartBlocker,
 )
-from hooks.rotation.model.reader import Reader, pods_with_volumes
+from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.policy.chances import chances_between
 from hooks.rotation.policy.due import active_exclusion, is_due
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.schedule import (
-    Schedule,
+    DEFAULT_PROVISIONING_ESTIMATE,
     backoff,
-    compute_schedule,
+    deadline,
     failure_pause,
     is_overdue,
+    max_rotation_time,
 )
-from hooks.rotation.policy.windows import next_opening, open_occurrence
+from hooks.rotation.policy.windows import HORIZON, next_opening, open_occurrence
+from hooks.rotation.state.halt import describe_halt, halt_of
 from hooks.rotation.state.lanes import (
     belongs_to_other_lane,
+    lanes_of,
     other_claims_awaiting_successor,
-    other_rotating_claims,
 )
+from hooks.rotation.state.records import blocks_lane, to_annotation
 from hooks.rotation.state.workloads import (
-    WorkloadReservation,
     find_overlapping_reservation,
     find_pool_with_priority,
     other_pools,
-    reservations_of,
-    reservations_of_others,
-    workloads_on,
 )
 from hooks.rotation.successor.nodepool_limits import (
     instance_capacity,
@@ -67,104 +67,14 @@ from hooks.rotation.successor.nodepool_limits import (
     with_minimum_cpus,
 )
 from hooks.rotation.successor.pod_requests import sum_resources
+from hooks.rotation.successor.size_class import may_take_each_others_node
 from hooks.rotation.successor.template_checks import find_template_problem, find_unlisted_device
 
-# --- What the checks can read. ---
+MAX_ANNOTATION_BYTES: Final = 192 * 1024
+"""The size of a NodePool's annotations beyond which no further lane starts.
 
-
-@dataclass(frozen=True)
-class Situation:
-    """The NodePool, policy and current time from which noderotation decides whether a rotation may start.
-
-    ``still_drains`` is the name of a deleted NodeClaim that Karpenter is still draining, or None.
-    """
-
-    now: datetime
-    # The NodePool, with the annotations of only one of its concurrent rotations.
-    pool: Pool
-    policy: Policy
-    suspended: bool
-    still_drains: str | None
-
-    @lazy
-    def schedule(self) -> Schedule:
-        """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
-        return compute_schedule(self.policy, self.pool, self.now)
-
-    @lazy
-    def claims_of_other_lanes(self) -> frozenset[str]:
-        """The names of the NodeClaims that the NodePool's other rotations in progress are replacing."""
-        return other_rotating_claims(self.pool)
-
-
-class Reservations:
-    """A cache of the workloads, such as Deployments, whose Pods other rotations are evicting or just evicted.
-
-    A node that runs Pods of such a workload has to wait before it is rotated. The cache lasts for one sync.
-    """
-
-    def __init__(self, obs: Observation, reader: Reader) -> None:
-        self._obs = obs
-        self.reader = reader
-
-    @lazy
-    def in_pool(self) -> tuple[WorkloadReservation, ...]:
-        """One entry per other running or recent rotation in this NodePool, with the workloads it disrupts."""
-        obs = self._obs
-        return reservations_of(self.reader, obs.pool.siblings, obs.policies, obs.now)
-
-    @lazy
-    def in_cluster(self) -> tuple[WorkloadReservation, ...]:
-        """The workloads that a new rotation must leave alone, in all NodePools of the cluster.
-
-        Each entry stands for one rotation that is in progress or in its ``cooldownAfter`` pause.
-        The first access lists the NodePools from the API server.
-        """
-        obs = self._obs
-        return reservations_of_others(self.reader, obs.pool, obs.policies, obs.now)
-
-
-@dataclass(frozen=True)
-class Candidate:
-    """A NodeClaim that is considered for rotation, with access to its Node, Pods and workloads."""
-
-    obs: Observation
-    situation: Situation
-    reader: Reader
-    reservations: Reservations
-    claim: Claim
-    # How the node would be replaced.
-    mode: Mode
-    # The workloads with Pods on the Node, if the caller has read them already.
-    known_workloads: frozenset[str] | None = None
-
-    @lazy
-    def found_node(self) -> Node | None:
-        """The NodeClaim's Node as the API server has it now, or None if the Node does not exist."""
-        return self.reader.node(self.claim.node_name)
-
-    @property
-    def node(self) -> Node:
-        """The NodeClaim's Node, or a Node object with only a name if the Node does not exist."""
-        # Checks that run after `node_exists` use this property, so that they need not handle None.
-        return self.found_node or Node(self.claim.node_name)
-
-    @lazy
-    def pods(self) -> tuple[Pod, ...]:
-        """The Pods on the Node, with their volumes."""
-        return pods_with_volumes(self.reader, self.claim.node_name)
-
-    @lazy
-    def workloads(self) -> frozenset[str]:
-        """The IDs of the workloads that have Pods to evict from the Node.
-
-        A workload is a group of Pods that share a controller or a PodDisruptionBudget.
-        """
-        if self.known_workloads is not None:
-            return self.known_workloads
-        # Each ID is a short hash.
-        return workloads_on(self.reader, self.claim.node_name)
-
+Kubernetes allows 256 KiB. The rest is left for Pods that arrive on a node after its rotation has started.
+"""
 
 # --- The kinds of checks. ---
 
@@ -200,6 +110,15 @@ class WorkloadCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
     """
 
 
+# These checks run only once the Node's workloads are free, so they do not see the disruption that another
+# rotation causes. A failure is cached until the blocker's `until`.
+class HealthCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
+    """A check of whether a drain would harm the Node's Pods.
+
+    If the check fails, the next node is considered. The check runs again when the node has its last chance.
+    """
+
+
 # If such a check fails, no rotation starts and no other NodeClaim is tried. The exception is the reason
 # `NoHeadroom` (the NodePool's limits would be exceeded). A few more NodeClaims are then tried, because a
 # smaller node may fit.
@@ -207,7 +126,9 @@ class CapacityCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
     """A check of whether the NodePool can get a new node now, for example within its ``spec.limits``."""
 
 
-StartCheck: TypeAlias = PoolCheck | ClaimCheck | NodeCheck | WorkloadCheck | CapacityCheck
+StartCheck: TypeAlias = (
+    PoolCheck | ClaimCheck | NodeCheck | WorkloadCheck | HealthCheck | CapacityCheck
+)
 
 
 # --- Checks of the NodePool. ---
@@ -229,6 +150,26 @@ def not_suspended(situation: Situation) -> StartBlocker | None:
     if situation.policy.suspend:
         return StartBlocker(Reason.SUSPENDED, detail=f"policy {situation.policy.name} is suspended")
     return None
+
+
+def records_are_valid(situation: Situation) -> StartBlocker | None:
+    """Return a blocker if an annotation that may record a halt or a verification is invalid, else None."""
+    pool = situation.pool
+    if not pool.invalid_records:
+        return None
+    detail = (
+        f"The annotation {pool.invalid_records[0][0]} is invalid. Run `noderotation resume"
+        f" {pool.name}` to remove it"
+    )
+    return StartBlocker(Reason.MALFORMED_STATE, detail=detail)
+
+
+def not_halted(situation: Situation) -> StartBlocker | None:
+    """Return a blocker while the NodePool is halted because rotations failed verification, else None."""
+    failures = halt_of(situation.pool, situation.policy)
+    if failures is None:
+        return None
+    return StartBlocker(Reason.HALTED, detail=describe_halt(situation.pool.name, failures))
 
 
 def not_frozen(situation: Situation) -> StartBlocker | None:
@@ -271,6 +212,29 @@ def cooldown_is_over(situation: Situation) -> StartBlocker | None:
     # Each lane (one of the NodePool's concurrent rotations) counts from its own last successful rotation.
     last, pause = situation.pool.last_rotation_at, situation.policy.cooldown_after
     return _paused(last, pause, situation.now, Reason.COOLING_DOWN, "last-rotation-at")
+
+
+def last_rotation_is_verified(situation: Situation) -> StartBlocker | None:
+    """Return a blocker until the workloads that the lane's last rotation moved have recovered, else None."""
+    move = situation.pool.verifying
+    if move is None or not blocks_lane(move, situation.policy):
+        return None
+    if move.recovered is not None:
+        return StartBlocker(Reason.AWAITING_CANARY, detail=canary_message(move.claim))
+    detail = f"The workloads that were moved off NodeClaim {move.claim} have not recovered yet"
+    return StartBlocker(Reason.AWAITING_REPLACEMENT, detail=detail)
+
+
+def no_canary_is_running(situation: Situation) -> StartBlocker | None:
+    """Return a blocker while another lane rotates a node onto an unproven revision, else None."""
+    # A rotation without a successor also runs this check before its delete. It does not wait for a canary
+    # that started later, because the delete guard puts the two in order.
+    pool = situation.pool
+    started = pool.delete_decided and pool.anchor is not None
+    canary = running_canary(pool) if situation.policy.safety.enforce and not started else None
+    if canary is None:
+        return None
+    return StartBlocker(Reason.AWAITING_CANARY, detail=canary_message(canary))
 
 
 def failure_pause_is_over(situation: Situation) -> StartBlocker | None:
@@ -412,10 +376,25 @@ def new_node_can_run_the_pods(candidate: Candidate) -> StartBlocker | None:
 def drain_can_end(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker if the Node has a Pod that Karpenter could never evict, else None."""
     surge = candidate.mode is Mode.SURGE
-    problem = why_drain_cannot_finish(candidate.reader, candidate.claim, before_cordon=surge)
+    problem = why_drain_cannot_finish(
+        candidate.reader, candidate.situation.policy.safety, candidate.claim, before_cordon=surge
+    )
     if problem is None:
         return None
     return StartBlocker(Reason.DRAIN_CANNOT_END, detail=problem, skip=SkipReason.ENDLESS_DRAIN)
+
+
+def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker for a node that drifted early while another such node is rotated as a probe."""
+    situation = candidate.situation
+    probe = situation.pool.drift_probe
+    if probe is None or probe.claim not in situation.claims_of_other_lanes:
+        return None
+    suspect = candidate.only_drifted and drifted_early(candidate.reader, candidate.claim)
+    if not suspect or not situation.policy.safety.enforce:
+        return None
+    detail = f"the rotation of NodeClaim {probe.claim} first tests whether new nodes drift too"
+    return StartBlocker(Reason.OTHER_SURGES_FIRST, situation.now + POLL_DELAY, detail)
 
 
 # --- Checks of the Node's workloads. ---
@@ -458,10 +437,56 @@ def no_unscheduled_pods(candidate: Candidate) -> StartBlocker | None:
     Only policies with the Recreate strategy, which deletes the old node first, are blocked.
     """
     situation = candidate.situation
-    blocker = unscheduled_pod_blocker(
-        situation.policy, candidate.reader, candidate.workloads, situation.now
-    )
+    # An older release recorded no more of its last rotation than these hashes, so no verification runs.
+    workloads = candidate.workloads | situation.pool.last_workloads
+    blocker = unscheduled_pod_blocker(situation.policy, candidate.reader, workloads, situation.now)
     return None if blocker is None else replace(blocker, skip=SkipReason.WORKLOAD_BUSY)
+
+
+def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if this node's placeholder Pod and a pending one could take each other's node."""
+    obs, policy, claim = candidate.obs, candidate.situation.policy, candidate.claim
+    sizes = {
+        lane.anchor: lane.successor_size
+        for lane in obs.pool.siblings
+        if lane.successor_size and may_take_each_others_node(lane.successor_size, candidate.size)
+    }
+    # A surge that is taking unusually long may get no node at all, so it is not waited for.
+    usual = policy.provisioning_estimate or DEFAULT_PROVISIONING_ESTIMATE
+    rivals = [
+        other
+        for other in (other_claims_awaiting_successor(obs) if sizes and candidate.size else ())
+        if other.name in sizes
+        and not (isinstance(other.started_at, datetime) and obs.now - other.started_at > usual)
+    ]
+    if not rivals:
+        return None
+    # In a node's last window, a spare node is the smaller risk.
+    expiry, longest = deadline(claim), max_rotation_time(policy, claim.termination_grace_period)
+    near = expiry is not None and expiry - obs.now < HORIZON
+    if expiry and near and chances_between(policy, obs.now, expiry - longest, longest) <= 1:
+        return None
+    detail = f"NodeClaim {rivals[0].name} first needs a successor of another size"
+    return StartBlocker(Reason.OTHER_SURGES_FIRST, obs.now + POLL_DELAY, detail)
+
+
+# --- Checks of the health of the Node's Pods. ---
+
+
+def drain_harms_no_pod(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if a drain would force-delete a Pod or hurt a degraded workload, else None."""
+    situation, safety = candidate.situation, candidate.situation.policy.safety
+    if not safety.enforce:
+        return None
+    hazards = find_hazards(candidate.reader, safety, candidate.claim, situation.now)
+    hazard = blocking_hazard(hazards, safety, last_chance=bool(hazards) and candidate.last_chance)
+    if hazard is None:
+        return None
+    # Right after a rotation, a PodDisruptionBudget's status may only be catching up.
+    ends = (lane.last_rotation_at for lane in lanes_of(situation.pool))
+    recent = any(isinstance(at, datetime) and situation.now - at < POLL_DELAY * 6 for at in ends)
+    delay = SHORT_RESYNC_DELAY if recent else POLL_DELAY * 3
+    return StartBlocker(hazard.reason, situation.now + delay, hazard.detail)
 
 
 # --- Checks of the capacity for the new node. ---
@@ -489,13 +514,26 @@ def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
 
 
 def last_replacement_is_ready(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker until the last rotation's new node is Ready and its evicted Pods run again, else None.
+    """Return a blocker until the last rotation's new node is Ready, else None.
 
     Only a rotation that deletes the old node before a new node exists is blocked.
     """
     if candidate.mode is Mode.SURGE:
         return None
-    return replacement_blocker(candidate.obs, candidate.situation.policy, candidate.reader)
+    return replacement_blocker(candidate.obs, candidate.situation.policy)
+
+
+def annotations_have_room(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if the records of one more lane would not fit into the NodePool's annotations."""
+    pool = candidate.obs.pool
+    if not any(lane.anchor or lane.verifying for lane in pool.siblings):
+        return None
+    record = "" if candidate.move is None else to_annotation(candidate.move)
+    needed = len(record) + len(",".join(candidate.workloads))
+    if pool.annotation_bytes + needed <= MAX_ANNOTATION_BYTES:
+        return None
+    detail = "the records of their workloads fill the NodePool's annotations"
+    return StartBlocker(Reason.OTHER_SURGES_FIRST, detail=detail)
 
 
 def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
@@ -542,11 +580,15 @@ def _with_pending_successors(obs: Observation, reader: Reader) -> Observation:
 START_CHECKS: Final[tuple[StartCheck, ...]] = (
     PoolCheck(no_fatal_finding),
     PoolCheck(not_suspended),
+    PoolCheck(records_are_valid),
+    PoolCheck(not_halted),
     PoolCheck(not_frozen),
     PoolCheck(window_is_open),
     PoolCheck(not_excluded),
     PoolCheck(no_untracked_drain),
     PoolCheck(cooldown_is_over),
+    PoolCheck(last_rotation_is_verified),
+    PoolCheck(no_canary_is_running),
     PoolCheck(failure_pause_is_over),
     PoolCheck(pool_is_ready),
     # The dry run is the last check of the NodePool, because it reports what would start otherwise.
@@ -562,13 +604,17 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     NodeCheck(not_a_successor),
     NodeCheck(new_node_can_run_the_pods),
     NodeCheck(drain_can_end),
+    NodeCheck(no_drift_probe_is_running),
     WorkloadCheck(workloads_not_reserved),
     WorkloadCheck(no_earlier_deadline_waits),
     WorkloadCheck(no_unscheduled_pods),
+    WorkloadCheck(no_other_size_awaits_a_node),
+    HealthCheck(drain_harms_no_pod),
     CapacityCheck(pool_can_surge),
     CapacityCheck(no_rollback_in_progress),
     CapacityCheck(last_replacement_is_ready),
     CapacityCheck(limits_allow_a_new_node),
+    CapacityCheck(annotations_have_room),
 )
 """All checks that a rotation must pass before it starts. The first check that fails is reported."""
 
@@ -576,6 +622,7 @@ POOL_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, 
 CLAIM_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, ClaimCheck))
 NODE_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, NodeCheck))
 WORKLOAD_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, WorkloadCheck))
+HEALTH_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, HealthCheck))
 CAPACITY_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, CapacityCheck))
 
 
@@ -600,7 +647,7 @@ def claim_blocker(
 
 
 def candidate_blocker(
-    candidate: Candidate, checks: Iterable[NodeCheck | WorkloadCheck | CapacityCheck]
+    candidate: Candidate, checks: Iterable[NodeCheck | WorkloadCheck | HealthCheck | CapacityCheck]
 ) -> StartBlocker | None:
     """Return the first reason why the node cannot be rotated now, or None if all ``checks`` pass."""
     for check in checks:
@@ -614,7 +661,9 @@ def start_blocker(candidate: Candidate) -> StartBlocker | None:
     return (
         pool_blocker(candidate.situation)
         or claim_blocker(candidate.situation, candidate.claim)
-        or candidate_blocker(candidate, (*NODE_CHECKS, *WORKLOAD_CHECKS, *CAPACITY_CHECKS))
+        or candidate_blocker(
+            candidate, (*NODE_CHECKS, *WORKLOAD_CHECKS, *HEALTH_CHECKS, *CAPACITY_CHECKS)
+        )
     )
 
 

@@ -17,6 +17,7 @@ from hooks.rotation.model.writes import PatchClaim, UnprotectNode, Write
 from hooks.rotation.state.annotations import record_attempt_end
 from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 from hooks.rotation.state.node_marks import marked_for
+from hooks.rotation.state.records import protecting_claims
 
 
 def is_orphaned_claim(claim: Claim, pools: Sequence[Pool]) -> bool:
@@ -69,9 +70,7 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
 
 
 def _has_orphaned_markers(pool: Pool, node: Node) -> bool:
-    return node.marked and not any(
-        lane.anchor and marked_for(node, lane.anchor) for lane in (pool, *pool.siblings)
-    )
+    return node.marked and not any(marked_for(node, claim) for claim in protecting_claims(pool))
 
 
 def _orphaned_claim_report(claim: Claim) -> LogLine:

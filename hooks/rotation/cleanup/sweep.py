@@ -12,6 +12,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.model.objects import Node, Pool
+from hooks.rotation.state.records import protecting_claims
 from hooks.rotation.successor.placeholder import label_value
 
 # The `freeze` annotation belongs to the user and is not listed.
@@ -23,6 +24,11 @@ POOL_KEYS: Final = (
     names.DUE_BEFORE,
     names.RENEWED_BEFORE,
     names.AWAITED,
+    names.VERIFYING,
+    names.LAST_VERIFIED,
+    names.VERIFICATION_FAILED,
+    names.DRIFT_PROBE,
+    names.REGISTERED_SINCE,
     *names.LANE_KEYS,
 )
 """The annotations that noderotation writes on NodePools."""
@@ -73,7 +79,7 @@ def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
     ``mark`` contains those annotation and label values. The caller must read ``pools`` from the API server
     after the Node or Pod, so that ``pools`` includes a rotation that has just started.
     """
-    rotating = [pool.anchor for pool in pools if pool.anchor is not None]
+    rotating = [claim for pool in pools for claim in protecting_claims(pool)]
     if mark.claim is not None:
         return mark.claim not in rotating
     if mark.label is not None:

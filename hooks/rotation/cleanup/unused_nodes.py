@@ -190,4 +190,4 @@ def _is_disposable(pod: Pod, candidate: Claim) -> bool:
         pod.name == placeholder.placeholder_name_for(candidate.name)
         and pod.surge_for == candidate.name
     )
-    return finished or pod.mirror or pod.controller_kind == "DaemonSet" or is_placeholder
+    return finished or pod.mirror or pod.is_daemon or is_placeholder

@@ -16,6 +16,7 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.objects import NodeCheckResult, ParsedTime
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Failures
 from hooks.rotation.model.writes import EmitEvent, Write
 
 DEFAULT_RESYNC_DELAY: Final = timedelta(seconds=60)
@@ -116,6 +117,11 @@ class PoolGauges:
     next_window: datetime | None = None
     slack: timedelta = ZERO
     """The time until the next NodeClaim expires. Negative if that is overdue, and zero if none expires."""
+    verifying: int = 0
+    """The number of finished rotations whose workloads have not been verified yet."""
+    halt: Failures | None = None
+    """The failures that have halted the NodePool, or None if the NodePool is not halted."""
+    drift_loop: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,6 +157,27 @@ class Decision:
     findings: tuple[Finding, ...] = ()
     figures: PoolGauges = PoolGauges()
     lane: int = 1
+
+
+@dataclass(frozen=True, slots=True)
+class Upkeep:
+    """Work that a sync does for the whole NodePool beside the steps of its rotations, such as a halt."""
+
+    annotations: Mapping[str, str | None] = field(default_factory=dict)
+    """The changes to the NodePool's annotations. The keys already have their lane's prefix."""
+    writes: tuple[Write, ...] = ()
+    reports: tuple[LogLine, ...] = ()
+    events: tuple[EmitEvent, ...] = ()
+    resync_after: timedelta = DEFAULT_RESYNC_DELAY
+
+    def __add__(self, other: Upkeep) -> Upkeep:
+        return Upkeep(
+            {**self.annotations, **other.annotations},
+            self.writes + other.writes,
+            self.reports + other.reports,
+            self.events + other.events,
+            min(self.resync_after, other.resync_after),
+        )
 
 
 def delay_until_next_sync(now: datetime, *times: datetime | None) -> timedelta:

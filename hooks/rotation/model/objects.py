@@ -7,15 +7,16 @@ annotation becomes :class:`Malformed`. Neither is the same as a value of zero.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from fractions import Fraction
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from hooks import names
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +34,9 @@ Quantity: TypeAlias = Fraction
 """An exact amount of a resource in its base unit, such as cores, bytes or a number of devices."""
 Resources: TypeAlias = Mapping[str, Quantity]
 """A mapping from a resource name, such as ``cpu``, to a quantity."""
+
+
+_BUILTIN_CONTROLLERS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job", "DaemonSet"})
 
 
 class ClaimState(StrEnum):
@@ -99,6 +103,7 @@ class Claim:
     instance_type: str = ""
     expire_after: ParsedDuration = None
     termination_grace_period: ParsedDuration = None
+    revision: Revision = Revision()  # noqa: RUF009 - a named tuple is immutable
     # None if the NodeClaim has no `state` annotation.
     state: ClaimState | Malformed | None = None
     started_at: ParsedTime = None
@@ -114,6 +119,8 @@ class Claim:
     allocatable: Resources | None = None
     conditions: tuple[tuple[str, str, str], ...] = ()
     capacity: Resources | None = None
+    drifted_at: ParsedTime = None
+    """When the ``Drifted`` condition last changed."""
 
     @property
     def initialized(self) -> bool:
@@ -158,6 +165,9 @@ class Node:
     deleting: bool = False
     taints: tuple[Taint, ...] = ()
     allocatable: Resources | None = None
+    created: ParsedTime = None
+    ready_since: ParsedTime = None
+    """When the ``Ready`` condition last changed."""
 
     @property
     def opted_out(self) -> bool:
@@ -296,6 +306,15 @@ class Pod:
     volumes: tuple[Volume, ...] = ()
     claims_devices: bool = False
     """Whether the Pod uses ResourceClaims, whose devices do not appear in its resource requests."""
+    foreign_controller: bool = False
+    """Whether the controller's API group is not Kubernetes' own, even if its kind has a familiar name."""
+    assigned_at_creation: bool = False
+    """Whether the Pod was created with ``spec.nodeName``, so that the scheduler never placed it."""
+    restarts_always: bool = True
+    grace: timedelta = timedelta(0)
+    """The Pod's ``terminationGracePeriodSeconds``."""
+    ready_since: ParsedTime = None
+    """When the ``Ready`` condition last changed."""
     unreadable: str = ""
     """A description of what could not be parsed, or empty. If this is set, only the Pod's name is known."""
 
@@ -308,6 +327,39 @@ class Pod:
     def unready(self) -> bool:
         """Whether the Pod has a ``Ready`` condition whose status is not ``True``."""
         return any(kind == "Ready" and status != "True" for kind, status, _ in self.conditions)
+
+    @property
+    def ready(self) -> bool:
+        """Whether the Pod is running, is Ready, and is not terminating."""
+        return self.phase == "Running" and not self.deleting and not self.unready
+
+    @property
+    def runs_to_completion(self) -> bool:
+        """Whether the Pod is meant to finish, as the Pod of a Job or a CI runner is."""
+        return self.controller_kind == "Job" or not self.restarts_always
+
+    @property
+    def has_builtin_controller(self) -> bool:
+        """Whether the Pod belongs to one of Kubernetes' ReplicaSets, StatefulSets, Jobs or DaemonSets."""
+        return self.controller_kind in _BUILTIN_CONTROLLERS and not self.foreign_controller
+
+    @property
+    def is_daemon(self) -> bool:
+        """Whether every node gets a Pod like this one, from a DaemonSet or from an operator."""
+        custom = self.controller_kind not in {"", "Node"} and not self.has_builtin_controller
+        per_node = custom and self.assigned_at_creation and not self.runs_to_completion
+        return self.controller_kind == "DaemonSet" or per_node
+
+
+@dataclass(frozen=True, slots=True)
+class Controller:
+    """A Deployment, ReplicaSet, StatefulSet or Job, reduced to its selector and its numbers of Pods."""
+
+    selector: Selector | None
+    wanted: int
+    # The following two numbers come from the controller's status.
+    ready: int = 0
+    unready: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -340,6 +392,23 @@ class Pool:
     due_before: ParsedTime = None
     awaited: str | None = None
     renewed_before: str | None = None
+    # The following fields are the annotations of the same names. See `hooks.names`.
+    moving: Move | None = None
+    last_chance: str | None = None
+    for_drift: str | None = None
+    successor_size: str | None = None
+    verifying: Move | None = None
+    last_verified: Move | None = None
+    failures: Failures | None = None
+    """The ``verification-failed`` annotation."""
+    drift_probe: DriftProbe | None = None
+    registered_since: ParsedTime = None
+    invalid_records: tuple[tuple[str, str], ...] = ()
+    """The key and value of each JSON annotation, in any lane, that cannot be parsed."""
+    annotation_bytes: int = field(default=0, compare=False)
+    """The total size of all annotations of the NodePool."""
+    template_hash: str = ""
+    """Karpenter's hash of the NodePool's template."""
     # A subset of `names.ACTIVE_ROTATION_KEYS`. These annotations are removed when the rotation ends.
     leftovers: frozenset[str] = frozenset()
     """The keys of this rotation's annotations that are present on the NodePool, whatever their values."""
@@ -365,6 +434,8 @@ class Pool:
     # risk, and the condition clears if the new node joins.
     not_registering: str | None = None
     """A message if the NodePool's latest nodes failed to join the cluster, and otherwise None."""
+    not_registering_since: ParsedTime = None
+    """When the ``NodeRegistrationHealthy`` condition turned False, or None if the condition is not False."""
     drift_is_held: bool = False
     """Whether the NodePool's disruption budgets never allow Karpenter to replace a drifted node."""
     # See `hooks.rotation.state.lanes`.
@@ -424,6 +495,25 @@ class Budget:
     """Whether the PDB would allow no eviction even if all of its Pods were healthy."""
     expected: int = 0
     """The total number of Pods that the PDB counts (``status.expectedPods``)."""
+    min_pods: int = 0
+    """The value of ``spec.minAvailable`` if that is a number, and otherwise 0."""
+    stale: bool = False
+    """Whether the status was computed for an earlier version of the PDB's spec."""
+    labels: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Safety:
+    """A RotationPolicy's ``spec.safety``, with defaults applied."""
+
+    enforce: bool = True
+    """False for ``workloadChecks: Warn``, which reports problems but neither waits nor halts."""
+    rotate_on_last_chance: bool = True
+    recovery_timeout: timedelta = timedelta(minutes=15)
+    canary_soak: timedelta = timedelta(minutes=5)
+    failure_threshold: int = 1
+    managed_budgets: Selector | None = None
+    """The selector of the PDBs that an operator opens during a drain, or None if there are none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -458,6 +548,7 @@ class Policy:
     parallelism: int = 1
     recreate: bool = False
     rotate_drifted: bool = False
+    safety: Safety = Safety()
 
     @property
     def may_forgo_successor(self) -> bool:
@@ -508,6 +599,23 @@ class NodeCheckResult:
     blocker: StartBlocker | None = None
     # If the Node can be rotated, this identifies the controllers and PodDisruptionBudgets of its Pods.
     workloads: frozenset[str] = frozenset()
+    size: str = ""
+    """The size class of the successor. See :mod:`hooks.rotation.successor.size_class`."""
+    hazard: StartBlocker | None = None
+    """The reason why draining the Node would harm a workload, or None if none is known."""
+
+    @property
+    def recheck_at(self) -> datetime | None:
+        """The time at which the result should be read again, or None if the blocker names no time."""
+        blocker = self.blocker or self.hazard
+        return None if blocker is None else blocker.until
+
+    def without_recheck(self) -> NodeCheckResult:
+        """Return a copy of the result whose blockers name no time at which to read the Node again."""
+        blocker, hazard = (
+            each and replace(each, until=None) for each in (self.blocker, self.hazard)
+        )
+        return replace(self, blocker=blocker, hazard=hazard)
 
     @property
     def is_opted_out(self) -> bool:

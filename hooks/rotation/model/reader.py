@@ -5,14 +5,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from typing import ParamSpec, Protocol, TypeVar
+from typing import Final, ParamSpec, Protocol, TypeVar
 
-from hooks.rotation.model.objects import Budget, Claim, Node, Pod, Pool, Volume
+from hooks.rotation.model.objects import (
+    Budget,
+    Claim,
+    Controller,
+    Node,
+    Pod,
+    Pool,
+    Selector,
+    Volume,
+)
+from hooks.rotation.model.selectors import pdb_selects_pod
 
 Asked = ParamSpec("Asked")
 Answer = TypeVar("Answer")
+
+
+LIST_LIMIT: Final = 500
+"""The size at which a list of Nodes or Pods is abandoned, to limit memory use."""
 
 
 class ReadError(Exception):
@@ -21,6 +35,10 @@ class ReadError(Exception):
 
 class ListTooLongError(ReadError):
     """Raised when a list has too many objects to be read. Retrying does not help."""
+
+
+class ReadTimeoutError(ReadError):
+    """Raised when the sync has no time left for a read. That says nothing about the object."""
 
 
 class Reader(Protocol):
@@ -51,8 +69,22 @@ class Reader(Protocol):
         A placeholder Pod reserves capacity on the new node for the old node's Pods.
         """
 
-    def budgets(self) -> tuple[Budget, ...]:
-        """Return the PodDisruptionBudgets of all namespaces."""
+    def budgets(self, namespace: str) -> tuple[Budget, ...]:
+        """Return the PodDisruptionBudgets of a namespace."""
+
+    def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
+        """Return the named Deployment, ReplicaSet, StatefulSet or Job, or None if it does not exist."""
+
+    def active_pods(
+        self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
+    ) -> tuple[Pod, ...]:
+        """Return the unfinished Pods that match ``selector``, in one namespace or (for None) in all.
+
+        Raise :class:`ListTooLongError` if there are ``most`` or more.
+        """
+
+    def daemon_set(self, namespace: str, name: str) -> Pod | None:
+        """Return the Pod that the named DaemonSet would create, or None if the DaemonSet does not exist."""
 
     def pools(self) -> tuple[Pool, ...]:
         """Return all NodePools in the cluster."""
@@ -101,6 +133,9 @@ class CachingReader:
         self.pods_on = _cached(reader.pods_on)
         self.placeholder = _cached(reader.placeholder)
         self.budgets = _cached(reader.budgets)
+        self.controller = _cached(reader.controller)
+        self.active_pods = _cached(reader.active_pods)
+        self.daemon_set = _cached(reader.daemon_set)
         self.pools = _cached(reader.pools)
         self.all_nodes = _cached(reader.all_nodes)
         self.pods_in = _cached(reader.pods_in)
@@ -119,14 +154,35 @@ def _cached(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:
     # `functools.cache` is too slow to set up. Creating its wrappers would take a sixth of the run time of a
     # small NodePool sync.
     cache: dict[object, Answer] = {}
+    # A failed read is not sent again either. Otherwise each of 250 Pods could repeat the same failing read.
+    errors: dict[object, ReadError] = {}
 
     def cached_read(*args: Asked.args, **kwargs: Asked.kwargs) -> Answer:
         key = (args, *kwargs.items())
+        if key in errors:
+            raise errors[key]
         if key not in cache:
-            cache[key] = read(*args, **kwargs)
+            try:
+                cache[key] = read(*args, **kwargs)
+            except ReadError as error:
+                errors[key] = error
+                raise
         return cache[key]
 
     return cached_read
+
+
+def budgets_of(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
+    """Return the PodDisruptionBudgets that select any of ``pods``. Only their namespaces are read."""
+    by_namespace: dict[str, list[Pod]] = {}
+    for pod in pods:
+        by_namespace.setdefault(pod.namespace, []).append(pod)
+    return [
+        budget
+        for namespace, members in sorted(by_namespace.items())
+        for budget in reader.budgets(namespace)
+        if any(pdb_selects_pod(budget, pod) for pod in members)
+    ]
 
 
 def pods_with_volumes(reader: Reader, node: str) -> tuple[Pod, ...]:

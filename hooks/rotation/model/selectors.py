@@ -35,3 +35,20 @@ def pdb_selects_pod(budget: Budget, pod: Pod) -> bool:
     if budget.selector is None or budget.namespace != pod.namespace:
         return False
     return matches(budget.selector, pod.labels)
+
+
+def format_selector(selector: Selector) -> str:
+    """Return the selector in the syntax of the API's ``labelSelector`` parameter."""
+    templates = {
+        "In": "{key} in ({values})",
+        "NotIn": "{key} notin ({values})",
+        "Exists": "{key}",
+        "DoesNotExist": "!{key}",
+    }
+    # An invalid operator is left out, so the caller must still filter the result with `matches`.
+    expressions = (
+        templates[each.operator].format(key=each.key, values=",".join(each.values))
+        for each in selector.match_expressions
+        if each.operator in templates
+    )
+    return ",".join((*(f"{key}={value}" for key, value in selector.match_labels), *expressions))

@@ -116,6 +116,17 @@ def last_chances_begin_at(
     return since if since is not None and since > after else None
 
 
+def open_periods(policy: Policy, after: datetime, until: datetime) -> list[Occurrence]:
+    """Return, in order, the periods in which a rotation may start that overlap ``after`` to ``until``."""
+    excluded = merge_exclusions(policy.exclusions)
+    return [
+        part
+        for occurrence in occurrences(policy.windows, after, max(until, after))
+        for part in _subtract_exclusions(occurrence, excluded)
+        if part.end > after
+    ]
+
+
 def time_outside_exclusions(exclusions: Exclusions, after: datetime, until: datetime) -> timedelta:
     """Return how much time between ``after`` and ``until`` lies outside the given no-rotation periods."""
     parts = _subtract_exclusions(Occurrence(after, until), merge_exclusions(exclusions))

@@ -36,7 +36,7 @@ OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
 
 def is_due(policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime) -> bool:
     """Return whether the NodeClaim needs rotation, for a reason such as age, drift or a user's request."""
-    if is_requested(pool, claim) or (claim.drifted and policy.rotate_drifted):
+    if is_requested(pool, claim) or (claim.drifted and rotates_for_drift(policy, pool)):
         return True
     # The NodeClaim must be older than, and not exactly at, the age at which the policy rotates nodes.
     since = _due_by_age_at(policy, claim, schedule)
@@ -57,7 +57,7 @@ def due_at(
 
     A time at or before ``now`` means that the NodeClaim is already due.
     """
-    if is_requested(pool, claim) or (claim.drifted and policy.rotate_drifted):
+    if is_requested(pool, claim) or (claim.drifted and rotates_for_drift(policy, pool)):
         return now
     # `by_age` is None if the NodeClaim never expires and the policy sets no explicit ageThreshold.
     by_age = _due_by_age_at(policy, claim, schedule)
@@ -67,6 +67,16 @@ def due_at(
     if by_age is None or by_exclusions is None:
         return by_age
     return min(by_age, by_exclusions)
+
+
+def rotates_for_drift(policy: Policy, pool: Pool) -> bool:
+    """Return whether drift makes the NodePool's nodes due: the policy asks for it, and there is no loop."""
+    return policy.rotate_drifted and not (policy.safety.enforce and has_drift_loop(pool))
+
+
+def has_drift_loop(pool: Pool) -> bool:
+    """Return whether a probe has shown that the NodePool's new nodes are Drifted from their creation."""
+    return pool.drift_probe is not None and bool(pool.drift_probe.looping)
 
 
 def is_requested(pool: Pool, claim: Claim) -> bool:

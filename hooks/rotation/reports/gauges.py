@@ -14,12 +14,14 @@ from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.objects import Claim
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.due import has_drift_loop
 from hooks.rotation.policy.feasibility import fatal_findings_of_policy, has_short_lead
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from hooks.rotation.selection.candidates import is_eligible
-from hooks.rotation.state.lanes import active_lanes_of
+from hooks.rotation.state.halt import halt_of
+from hooks.rotation.state.lanes import active_lanes_of, lanes_of
 
 
 def claims_with_short_lead(view: View) -> list[Claim]:
@@ -98,4 +100,9 @@ def _add_policy_figures(
         period=schedule.period,
         short_lead=len(short_lead_claims),
         next_window=next_opening(policy.windows, now),
+        verifying=sum(
+            bool(lane.verifying and lane.verifying.pending) for lane in lanes_of(obs.pool)
+        ),
+        halt=halt_of(obs.pool, policy),
+        drift_loop=policy.rotate_drifted and has_drift_loop(obs.pool),
     )

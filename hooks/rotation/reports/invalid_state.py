@@ -80,6 +80,7 @@ def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:
     for key, value in stamps:
         if isinstance(value, Malformed):
             yield key, value.text
+    yield from pool.invalid_records
 
 
 def _invalid_claim_annotations(claim: Claim) -> Iterator[tuple[str, str]]:

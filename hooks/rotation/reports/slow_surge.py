@@ -12,6 +12,7 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
@@ -25,10 +26,18 @@ from hooks.rotation.policy.schedule import (
 )
 from hooks.rotation.reports.events import attempt_event
 
-_NORMAL_AT_FIRST: Final = frozenset({Reason.SURGE_UNSCHEDULABLE, Reason.POD_DOES_NOT_FIT})
+_NORMAL_AT_FIRST: Final = frozenset(
+    {
+        Reason.SURGE_UNSCHEDULABLE,
+        Reason.POD_DOES_NOT_FIT,
+        Reason.DAEMON_SET_NOT_READY,
+        *HAZARD_REASONS,
+    }
+)
 """The reasons for waiting that are normal early in a rotation.
 
-Every new node needs time to be provisioned and to lose its startup taints.
+Every new node needs time to be provisioned and to lose its startup taints. A workload can lack a Pod for
+a moment, for example during a rollout.
 """
 _NOT_CREATED_HINT: Final = "see the SyncError Events of the NodePool (quota, LimitRange, admission)"
 

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Final, TypeVar
 
+from hooks.rotation.checks.budgets import read_budgets
 from hooks.rotation.checks.drain_blockers import (
     blocker_after_drain,
     describe_unevictable_pods,
@@ -21,7 +22,8 @@ from hooks.rotation.checks.drain_blockers import termination_progress as progres
 from hooks.rotation.context import Rotation
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.reader import Reader, ReadError
+from hooks.rotation.model.objects import Safety
+from hooks.rotation.model.reader import Reader, ReadError, budgets_of
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import attempt_event, drain_stuck_event
@@ -81,7 +83,9 @@ def _report_endless_drain(
     # noderotation also looks for such Pods before deleting a NodeClaim. This report covers a cause that
     # appeared after the drain began.
     pods = _read_or_none(lambda: reader.pods_on(claim.node_name)) or ()
-    budgets = (_read_or_none(reader.budgets) or ()) if pods else ()
+    policy = rotation.view.governance.policy
+    safety = Safety() if policy is None else policy.safety
+    budgets = _read_or_none(lambda: read_budgets(reader, safety, pods)) or []
     blocked_pods = join_first_ten(
         _read_or_none(lambda: describe_unevictable_pods(pods, budgets, reader.is_rolled)) or ()
     )
@@ -97,7 +101,7 @@ def _describe_blockers(reader: Reader, node: str, now: datetime) -> str:
     pods = _read_or_none(lambda: reader.pods_on(node))
     if pods is None:
         return f"the Pods {READ_FAILED_TEXT}"
-    budgets = _read_or_none(reader.budgets)
+    budgets = _read_or_none(lambda: budgets_of(reader, pods))
     blocked_pods = join_first_ten(blocking(pods, budgets or (), now))
     pdb_error = f"the budgets {READ_FAILED_TEXT}" if budgets is None else ""
     return "; ".join(part for part in (blocked_pods, pdb_error) if part) or "no Pod is held"

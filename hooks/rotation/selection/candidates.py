@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from datetime import datetime
 
-from hooks.rotation.checks.start import Situation, claim_blocker
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.start import claim_blocker
 from hooks.rotation.model.objects import Claim, Observation, StartBlocker
 from hooks.rotation.model.reasons import SkipReason
 from hooks.rotation.policy.due import due_at, is_due, is_due_only_to_drift, order_key

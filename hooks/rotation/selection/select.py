@@ -6,19 +6,19 @@ therefore cached, so that the next sync can continue with the remaining Nodes.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.lazy import lazy
+from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.hazards import FORCIBLE_REASONS
 from hooks.rotation.checks.start import (
+    HEALTH_CHECKS,
     NODE_CHECKS,
     WORKLOAD_CHECKS,
-    Candidate,
-    Reservations,
-    Situation,
     candidate_blocker,
 )
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, SkipCounts
@@ -26,6 +26,7 @@ from hooks.rotation.model.objects import Claim, NodeCheckResult, Observation, St
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import mode_for
+from hooks.rotation.policy.last_chance import Queued, on_last_chance
 from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.state.workloads import find_overlapping_reservation
 
@@ -44,6 +45,8 @@ class Selection:
 
     claim: Claim | None = None
     workloads: frozenset[str] = frozenset()
+    last_chance: bool = False
+    """Whether the NodeClaim was selected although its drain may harm a workload."""
     census: SkipCounts = ()
     eligible: int | None = None
     """The number of NodeClaims that qualify for rotation, or None if no search took place."""
@@ -91,10 +94,16 @@ def select(
         elif blocker.reason is Reason.AWAITING_REPLACEMENT and (obs.pool.static or obs.pool.limits):
             # The unscheduled Pod would take the next node's replacement, and the NodePool cannot grow.
             break
+    forced = search.first_on_last_chance(blocked)
+    if forced is not None:
+        workloads = search.results[forced.uid].workloads
+        found = replace(found, claim=forced, workloads=workloads, last_chance=True)
+        blocked = [(claim, blocker) for claim, blocker in blocked if claim is not forced]
     if found.partial:
         # Keep every result until the last NodeClaim of the queue has been examined.
         known = {c.uid: obs.examined[c.uid] for c in obs.claims if c.uid in obs.examined}
-        remembered = known | search.results
+        # The times of the blockers are dropped, or the first results would expire before the last is read.
+        remembered = {uid: each.without_recheck() for uid, each in (known | search.results).items()}
     else:
         lasting = {claim.uid for claim, _ in blocked}
         results = search.results.items()
@@ -137,6 +146,22 @@ class _Search:
         # again.
         return known if still_blocked else self._read_if_in_time(claim)
 
+    def first_on_last_chance(self, blocked: Sequence[tuple[Claim, StartBlocker]]) -> Claim | None:
+        """Return the most urgent of the ``blocked`` NodeClaims that must be rotated in spite of its Pods."""
+        policy, known = self._situation.policy, {**self._obs.examined, **self.results}
+        # Only the blocked nodes count. The others are not waiting, so they are rotated in the meantime.
+        queue = [
+            Queued(claim, workloads=known[claim.uid].workloads)
+            for claim, blocker in blocked
+            if blocker.reason in FORCIBLE_REASONS and policy.safety.rotate_on_last_chance
+        ]
+        pressed = on_last_chance(policy, queue, self._obs.now) if queue else frozenset()
+        for claim in (each.claim for each in queue if each.claim.name in pressed):
+            # This read must not be put off for lack of time, and a sync makes it for one node at most.
+            result = self.results[claim.uid] = self._read(claim, self._reader, pressed=True)
+            return claim if self.blocker(claim, result) is None else None
+        return None
+
     def _read_if_in_time(self, claim: Claim) -> NodeCheckResult | None:
         if not self.results:
             # The first read may use all the time of the sync, so each sync progresses or fails visibly.
@@ -146,21 +171,22 @@ class _Search:
                 self.results[claim.uid] = self._read(claim, self._brief_reader)
         return self.results.get(claim.uid)
 
-    def _read(self, claim: Claim, reader: Reader) -> NodeCheckResult:
-        candidate = self._candidate(claim, reader)
+    def _read(self, claim: Claim, reader: Reader, *, pressed: bool = False) -> NodeCheckResult:
+        candidate = replace(self._candidate(claim, reader), pressed_by_queue=pressed)
         blocker = candidate_blocker(candidate, NODE_CHECKS)
-        return (
-            NodeCheckResult(workloads=candidate.workloads)
-            if blocker is None
-            else NodeCheckResult(blocker)
-        )
+        if blocker is not None:
+            return NodeCheckResult(blocker)
+        result = NodeCheckResult(workloads=candidate.workloads, size=candidate.size)
+        if self.blocker(claim, result) is not None:
+            return result
+        return replace(result, hazard=candidate_blocker(candidate, HEALTH_CHECKS))
 
     def _candidate(
-        self, claim: Claim, reader: Reader, workloads: frozenset[str] | None = None
+        self, claim: Claim, reader: Reader, known: NodeCheckResult | None = None
     ) -> Candidate:
         obs, situation = self._obs, self._situation
         mode = mode_for(situation.policy, claim, obs.now)
-        return Candidate(obs, situation, reader, self._reservations, claim, mode, workloads)
+        return Candidate(obs, situation, reader, self._reservations, claim, mode, known)
 
     def reserve(self, claim: Claim, examined: NodeCheckResult) -> None:
         """Keep less urgent NodeClaims from overtaking ``claim`` while it waits for another rotation.
@@ -195,4 +221,5 @@ class _Search:
             and first.workloads & wanted
         ):
             wanted |= first.workloads
-        return candidate_blocker(self._candidate(claim, self._reader, wanted), WORKLOAD_CHECKS)
+        candidate = self._candidate(claim, self._reader, replace(examined, workloads=wanted))
+        return candidate_blocker(candidate, WORKLOAD_CHECKS) or examined.hazard

@@ -7,12 +7,15 @@ annotation.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Final, TypeAlias
 
 from hooks import names
 from hooks.rotation.model.durations import elapsed, format_go_duration, format_timestamp
 from hooks.rotation.model.objects import Claim, ClaimState, Mode, Policy, Pool
+from hooks.rotation.policy.schedule import is_overdue
+from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import reserved_until
 
 Changes: TypeAlias = dict[str, str | None]
@@ -55,11 +58,15 @@ def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) ->
     """Return the NodePool annotation changes that end a successful rotation and record ``now`` as its end."""
     # Recording the time starts the cooldown, which is the pause before the next rotation.
     changes = clear_rotation(pool) | {names.LAST_ROTATION_AT: format_timestamp(now)}
+    # With `workloadChecks: Warn` the lane's previous rotation may still be unverified. That verification is
+    # kept, because no verification would ever time out if each replaced the last.
+    if pool.moving is not None and not (pool.verifying is not None and pool.verifying.pending):
+        changes[names.VERIFYING] = to_annotation(replace(pool.moving, completed=now))
     # The `last-workloads` annotation remembers which workloads had Pods on the old node, so that later
-    # rotations can wait for them. It is needed only if the policy has a cooldown, or allows deleting a node
-    # before the new node is ready.
+    # rotations can wait for them. It is needed only during a verification or a cooldown, or if the policy
+    # allows deleting a node before the new node is ready.
     still_needed = policy is not None and (
-        policy.may_forgo_successor or bool(policy.cooldown_after)
+        pool.moving is not None or policy.may_forgo_successor or bool(policy.cooldown_after)
     )
     kept = pool.workloads if still_needed else frozenset()
     if kept != pool.last_workloads:
@@ -80,9 +87,15 @@ def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime
         still_needed = (
             policy is not None and policy.may_forgo_successor and lane.lane <= policy.parallelism
         )
-        if not still_needed and reserved_until(lane, policy, now) is None:
-            removals |= {names.LAST_WORKLOADS: None} if lane.last_workloads else {}
-            if lane.lane > 1 and isinstance(lane.last_rotation_at, datetime):
+        if lane.verifying is None and reserved_until(lane, policy, now) is None:
+            # Under Recreate, unscheduled Pods of the last workloads block a start for `readyTimeout`.
+            recent = (
+                policy is not None
+                and still_needed
+                and not is_overdue(policy, lane.last_rotation_at, now)
+            )
+            removals |= {names.LAST_WORKLOADS: None} if lane.last_workloads and not recent else {}
+            if not still_needed and lane.lane > 1 and isinstance(lane.last_rotation_at, datetime):
                 removals[names.LAST_ROTATION_AT] = None
                 end_times.append(lane.last_rotation_at)
         # The returned keys already have each lane's prefix.

@@ -33,6 +33,11 @@ _LANE_FIELDS: Final = (
     "workloads",
     "last_workloads",
     "last_rotation_at",
+    "moving",
+    "last_chance",
+    "for_drift",
+    "successor_size",
+    "verifying",
     "leftovers",
 )
 _EMPTY_LANE: Final = {field_name: getattr(Pool(""), field_name) for field_name in _LANE_FIELDS}
@@ -121,8 +126,13 @@ def lanes_to_sync(obs: Observation) -> list[Observation]:
     # Add one free lane for a new rotation: the lane that has been idle longest.
     if len(numbers) < max_lanes:
         last_ended = {lane.lane: lane.last_rotation_at for lane in lanes_of(pool)}
+        unverified = {
+            lane.lane for lane in lanes_of(pool) if lane.verifying and lane.verifying.pending
+        }
         free = (number for number in range(1, max_lanes + 1) if number not in numbers)
-        numbers.append(min(free, key=lambda number: idle_lane_sort_key(last_ended.get(number))))
+        numbers.append(
+            min(free, key=lambda n: (n in unverified, idle_lane_sort_key(last_ended.get(n))))
+        )
     return [replace(obs, pool=in_lane(pool, n), last_turn=n == numbers[-1]) for n in numbers]
 
 

@@ -1,8 +1,9 @@
 """Prevents two rotations from disrupting the same workload at once, even in different NodePools.
 
-A workload is a Pod's controller (such as a Deployment) or a PodDisruptionBudget. Each rotation lists the
+A workload is a Pod's controller (such as a Deployment), a PodDisruptionBudget, or a group of Pods such as a
+quorum (see :mod:`hooks.rotation.health.groups`). Each rotation lists the
 workloads of its old node in an annotation on the NodePool. Another rotation that would disrupt one of those
-workloads waits until the first rotation, and the pause after it, have ended.
+workloads waits until the first rotation has ended, its workloads have recovered, and its cooldown is over.
 
 If nodes of two NodePools share a workload, the node that expires first is rotated first.
 """
@@ -15,13 +16,16 @@ from datetime import datetime
 from hashlib import sha256
 from typing import Final
 
+from hooks.rotation.health.groups import group_labels, repelled_pods
+from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
 from hooks.rotation.model.objects import Budget, Claim, InvalidPolicy, Pod, Policy, Pool
-from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reader import Reader, budgets_of
 from hooks.rotation.model.selectors import pdb_selects_pod
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.lanes import lanes_of
+from hooks.rotation.state.records import blocks_lane
 from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
 
 _HASH_LENGTH: Final = 8
@@ -66,19 +70,24 @@ class WorkloadReservation:
 
 
 def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[str]:
-    """Return a short hash for each controller and each PodDisruptionBudget of the given Pods.
+    """Return a short hash for each controller, PodDisruptionBudget and labelled group of the given Pods.
 
     Two nodes with a hash in common run Pods of the same workload, such as one Deployment. Pods that need no
     replacement after a drain, such as DaemonSet Pods and finished Pods, are ignored.
     """
     workloads: set[str] = set()
     for pod in pods:
-        if pod_skip_reason(pod) in {None, PodSkipReason.NODE_PINNED}:
+        if _is_disrupted(pod):
             workloads |= {
                 f"{pod.namespace}/budget/{b.name}" for b in budgets if pdb_selects_pod(b, pod)
             }
             workloads |= {_controller(pod)} if pod.controller_kind else set()
+            workloads |= {f"{pod.namespace}/group/{labels}" for labels in group_labels(pod)}
     return frozenset(sha256(name.encode()).hexdigest()[:_HASH_LENGTH] for name in workloads)
+
+
+def _is_disrupted(pod: Pod) -> bool:
+    return pod_skip_reason(pod) in {None, PodSkipReason.NODE_PINNED}
 
 
 def _controller(pod: Pod) -> str:
@@ -94,7 +103,10 @@ def workloads_on(reader: Reader, node: str) -> frozenset[str]:
 
     The Pods and the PodDisruptionBudgets are read from the API server.
     """
-    return workloads_of(reader.pods_on(node), reader.budgets())
+    pods = [pod for pod in reader.pods_on(node) if _is_disrupted(pod)]
+    # No label is common to Pods that repel each other, so the node also reserves the others' controllers.
+    repelled = (other for pod in pods for other in repelled_pods(reader, pod))
+    return workloads_of(pods, budgets_of(reader, pods)) | workloads_of(repelled, ())
 
 
 def other_pools(reader: Reader, own: Pool) -> list[Pool]:
@@ -159,15 +171,18 @@ def _read_claim_workloads(reader: Reader, anchor: str) -> frozenset[str]:
 
 
 def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime | None:
-    """Return the end time of the NodePool's last rotation plus the RotationPolicy's ``cooldownAfter``.
+    """Return until when the lane's last rotation reserves its workloads, or None if it no longer does.
 
-    Return None if that time has passed, or if there is no policy or no valid end time.
+    The reservation lasts for ``cooldownAfter``, and for as long as the workloads have not recovered. In the
+    second case the end is unknown, and the result is the time at which to look again.
     """
     if policy is None or not isinstance(pool.last_rotation_at, datetime):
         return None
-    # Until this time, other rotations must not disrupt the workloads that the rotation moved.
-    until = add_clamped(pool.last_rotation_at, policy.cooldown_after)
-    return until if now < until else None
+    until, move = add_clamped(pool.last_rotation_at, policy.cooldown_after), pool.verifying
+    if now < until:
+        return until
+    recovering = move is not None and move.recovered is None and blocks_lane(move, policy)
+    return now + POLL_DELAY if recovering else None
 
 
 def find_overlapping_reservation(

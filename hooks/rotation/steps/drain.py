@@ -10,6 +10,8 @@ from datetime import timedelta
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.daemons import daemon_hazard
+from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance
 from hooks.rotation.context import GovernedRotation, Rotation
 from hooks.rotation.model.decision import (
     DEFAULT_RESYNC_DELAY,
@@ -30,6 +32,7 @@ from hooks.rotation.reports.events import (
     attempt_event,
     deleted_without_successor_event,
 )
+from hooks.rotation.reports.safety_events import forced_drain_events
 from hooks.rotation.reports.stuck_drain import report_drain_problems
 from hooks.rotation.state.annotations import (
     Changes,
@@ -55,7 +58,11 @@ def delete(rotation: GovernedRotation) -> Decision:
         Step.DELETE,
         Reason.DRAIN_STARTED,
         claim=rotation.claim.name,
-        writes=(*protect_successor(rotation), rotation.patch(MARK_DRAINING), rotation.deletion()),
+        writes=(
+            *protect_successor(rotation),
+            rotation.patch(MARK_DRAINING),
+            *_warn_and_delete(rotation),
+        ),
         reports=_drain_started_lines(rotation),
     )
 
@@ -80,7 +87,7 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
         Reason.FORCEFUL_FALLBACK if rotation.pool.mode is Mode.FALLBACK else Reason.DRAIN_STARTED,
         claim=claim.name,
         # Both writes are checked against the API server just before they are sent.
-        writes=(rotation.patch(MARK_DRAINING), rotation.deletion()),
+        writes=(rotation.patch(MARK_DRAINING), *_warn_and_delete(rotation)),
         reports=(selected_line, *_drain_started_lines(rotation)),
         events=(deleted_without_successor_event(rotation.view), *warnings),
     )
@@ -93,7 +100,7 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
             Step.RESUME_DELETE,
             Reason.DRAIN_STARTED,
             claim=rotation.claim.name,
-            writes=(*protect_successor(rotation), rotation.deletion()),
+            writes=(*protect_successor(rotation), *_warn_and_delete(rotation)),
             reports=_drain_started_lines(rotation),
             events=() if rotation.is_surge else (deleted_without_successor_event(rotation.view),),
         )
@@ -107,6 +114,21 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
         placeholder=rotation.view.kept_placeholder,
         resync_after=SHORT_RESYNC_DELAY,
     )
+
+
+def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
+    """Return the deletion of the old NodeClaim, preceded by Warnings about each Pod that it may harm."""
+    pool, claim, now, safety = rotation.pool, rotation.claim, rotation.now, rotation.policy.safety
+    if safety.enforce and not is_last_chance(rotation.policy, pool, claim, now):
+        # The delete guard refuses a harmful drain.
+        return (rotation.deletion(),)
+    hazards = find_hazards(rotation.reader, safety, claim, now)
+    if not safety.enforce and rotation.host is not None:
+        hazards += filter(None, (daemon_hazard(rotation.reader, claim.node_name, rotation.host),))
+    if blocking_hazard(hazards, safety, last_chance=True) is not None:
+        hazards = []
+    warnings = forced_drain_events(pool, claim, hazards, now, enforced=safety.enforce)
+    return (*warnings, rotation.deletion())
 
 
 def step_back(rotation: GovernedRotation) -> Decision:

@@ -42,11 +42,15 @@ def completed(view: View) -> Decision:
         return view.stop(changed)
     announce = events.completed_event(view)
     report = LogLine("rotation complete", _duration_fields(view, announce), once=announce.name)
+    policy, move = view.governance.policy, view.pool.moving
+    # The successor stays protected during the verification. Its markers are removed as orphans afterwards.
+    kept = move.successor if move and policy and policy.safety.enforce else None
+    released = (write for write in unprotect(view) if write.node != kept)
     return Decision(
         Step.COMPLETED,
         Reason.ROTATION_COMPLETED,
         claim=view.pool.anchor,
-        writes=(*unprotect(view), announce),
+        writes=(*released, announce),
         annotations=record_rotation_success(view.pool, view.governance.policy, view.now),
         reports=(report,),
         events=_fallback_events(view),

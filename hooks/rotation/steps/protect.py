@@ -22,7 +22,7 @@ from hooks.rotation.state.node_marks import marked_for, protect_change
 from hooks.rotation.successor.node_fit import AvoidReason
 
 
-def unprotect(view: View) -> tuple[Write, ...]:
+def unprotect(view: View) -> tuple[UnprotectNode, ...]:
     """Return the writes that remove noderotation's ``do-not-disrupt`` and cordon from a rotation's Nodes."""
     anchor = view.pool.anchor
     if anchor is None:

@@ -7,7 +7,8 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.pre_delete import blocking_reservation
+from hooks.rotation.checks.daemons import daemon_hazard
+from hooks.rotation.checks.pre_delete import Objection, find_reason_to_wait
 from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_node_deletions
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
@@ -20,13 +21,17 @@ from hooks.rotation.policy.schedule import backoff
 from hooks.rotation.reports import events
 from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, attempt_event, started_event
 from hooks.rotation.state.annotations import Changes, clear_rotation, record_attempt_end
-from hooks.rotation.state.workloads import WorkloadReservation
 from hooks.rotation.steps.placeholder import placeholder_creation_deadline
 from hooks.rotation.steps.protect import record_freeze, record_successor, unprotect
 from hooks.rotation.steps.wait import candidate_selected_line
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 
 ABORTED: Final = "aborted by an operator"
+_CANCELLATIONS: Final = {
+    Reason.HALTED: "The surge was rolled back, because the NodePool is halted",
+    Reason.MALFORMED_STATE: "The surge was rolled back, because a NodePool annotation is invalid",
+    Reason.NO_LONGER_DUE: "The surge was rolled back, because drift no longer makes the node due",
+}
 ASSUMED_RETRY_COUNT: Final = 4
 """The value assumed for an invalid ``retry-count`` annotation. It gives the longest backoff (8 times)."""
 MAX_RETRY_COUNT: Final = 999_999
@@ -40,7 +45,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     """
     claim = rotation.claim
     timeout_reason = Reason.FROZEN if _was_frozen(rotation) else Reason.ROTATION_FAILED
-    reason = Reason.ABORTED if rotation.aborted else timeout_reason
+    reason = Reason.ABORTED if rotation.aborted else rotation.cancellation or timeout_reason
     # The first sync only removes the placeholder Pod. A later sync deletes unused new nodes, removes
     # `do-not-disrupt` and the cordon from the Nodes, and records the failure.
     if rotation.view.kept_placeholder is not None or (
@@ -61,16 +66,21 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     if reason is Reason.FROZEN:
         text = f"{names.FREEZE} held the surge beyond readyTimeout; it begins anew after the freeze"
         return _postpone_attempt(rotation, reason, text)
-    reservation = (
-        _blocking_reservation(rotation) if claim.surge_claim and not rotation.aborted else None
-    )
-    if reservation is not None:
+    if reason in _CANCELLATIONS:
+        return _postpone_attempt(rotation, reason, _CANCELLATIONS[reason], needs_successor=False)
+    wait = _reason_to_wait(rotation) if claim.surge_claim and not rotation.aborted else None
+    if wait is not None:
         text = (
-            f"{reservation.message}, beyond readyTimeout; the surge begins anew when that is free"
+            f"{wait.detail}, beyond readyTimeout; the surge begins anew when that is free"
+            if wait.reason is Reason.WORKLOAD_BUSY
+            else f"The surge was rolled back after readyTimeout, and starts again later. {wait.detail}"
         )
-        return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, text)
+        # Only another rotation is sure to end soon. In the other cases the successor would stand idle.
+        soon = wait.reason is Reason.WORKLOAD_BUSY
+        return _postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
     waited = format_go_duration(rotation.policy.ready_timeout)
-    text = ABORTED if rotation.aborted else f"no successor was ready within {waited}"
+    timed_out = f"no successor was ready within {waited}"
+    text = ABORTED if rotation.aborted else timed_out + _describe_daemon_sets(rotation)
     return _fail_attempt(
         rotation,
         Step.ROLL_BACK,
@@ -174,21 +184,25 @@ def _fail_attempt(
     )
 
 
-def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> Decision:
+def _postpone_attempt(
+    rotation: GovernedRotation, reason: Reason, text: str, *, needs_successor: bool = True
+) -> Decision:
     """Return the changes that end the rotation attempt without counting the attempt as a failure.
 
     If the attempt already has a new node, that node stays for the next attempt, unless the node uses up the
-    NodePool's ``spec.limits``.
+    NodePool's ``spec.limits`` or ``needs_successor`` is false.
     """
     claim = rotation.claim
     event = attempt_event(rotation.pool, claim, names.ROTATION_POSTPONED, text, rotation.now)
     # Do not keep a successor that uses up the NodePool's limits, or the next attempt could not start.
-    keep_successor = claim.surge_claim and not limits_blocking_successor(
-        rotation.view.obs, rotation.reader, claim
+    keep_successor = (
+        needs_successor
+        and claim.surge_claim
+        and not limits_blocking_successor(rotation.view.obs, rotation.reader, claim)
     )
-    cleanup = (
-        () if keep_successor else unused_node_deletions(rotation.view.obs, claim, rotation.policy)
-    )
+    # A cancelled attempt need not have timed out before its new node is deleted.
+    policy = None if reason in _CANCELLATIONS else rotation.policy
+    cleanup = () if keep_successor else unused_node_deletions(rotation.view.obs, claim, policy)
     # The NodeClaim is not marked `failed`, so no backoff starts.
     end_attempt = rotation.patch(record_attempt_end(None, rotation.now))
     return Decision(
@@ -207,18 +221,25 @@ def _postpone_attempt(rotation: GovernedRotation, reason: Reason, text: str) -> 
     )
 
 
-def _blocking_reservation(rotation: GovernedRotation) -> WorkloadReservation | None:
-    """Return a record of another rotation that blocks ``rotation`` from deleting its old node, or None.
-
-    The other rotation evicts Pods of the same workload, such as a Deployment, and the two must take turns.
-    """
-    reservation, policies = None, rotation.view.obs.policies
+def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
+    """Return what keeps the old node from being drained whatever the successor is like, or None."""
     # Return None if the API server does not respond quickly, so that the rollback is not delayed.
     with suppress(ReadError):
-        reservation = blocking_reservation(
-            rotation.reader.briefly(), rotation.pool, rotation.claim, policies, rotation.now
+        return find_reason_to_wait(
+            rotation.reader.briefly(), rotation.deletion(), rotation.pool, rotation.claim
         )
-    return reservation
+    return None
+
+
+def _describe_daemon_sets(rotation: GovernedRotation) -> str:
+    """Return a sentence that names the DaemonSets that are not Ready on the successor, or "" if all are."""
+    successor = rotation.view.claim_named(rotation.claim.surge_claim)
+    reader, hazard = rotation.reader.briefly(), None
+    with suppress(ReadError):
+        host = None if successor is None else reader.node(successor.node_name)
+        if host is not None and host.ready:
+            hazard = daemon_hazard(reader, rotation.claim.node_name, host)
+    return "" if hazard is None else f". {hazard.detail}"
 
 
 def _was_frozen(rotation: GovernedRotation) -> bool:

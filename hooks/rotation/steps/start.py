@@ -7,7 +7,9 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.pods_ready import replacement_blocker, should_verify_replacement
+from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.checks.hazards import HAZARD_REASONS
+from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
 from hooks.rotation.context import Governed, GovernedRotation, View
 from hooks.rotation.model.codes import Code, Finding
@@ -16,19 +18,22 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import Claim, ClaimState, Mode, StartBlocker
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.policy.due import mode_for, next_schedule_boundary
+from hooks.rotation.policy.due import has_drift_loop, mode_for, next_schedule_boundary
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.events import claim_event, event_name, pool_event
 from hooks.rotation.selection.select import Selection, select
 from hooks.rotation.state.annotations import (
+    Changes,
     clear_rotation,
     record_rotation_start,
     reserve_workloads,
 )
 from hooks.rotation.state.lanes import active_lanes_of
+from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import WorkloadReservation, awaited_annotation_for
+from hooks.rotation.steps.drift import record_drift_start
 from hooks.rotation.steps.protect import unprotect
 
 NOT_GOVERNED: Final = {
@@ -47,6 +52,8 @@ NEEDS_USER_ACTION: Final = frozenset(
         Reason.NO_SUCCESSOR_POSSIBLE,
         Reason.DRAIN_CANNOT_END,
         Reason.NODE_POOL_NOT_READY,
+        Reason.HALTED,
+        *HAZARD_REASONS,
     }
 )
 """The reasons for not starting a rotation that persist until the user fixes something."""
@@ -71,7 +78,7 @@ def begin(view: View) -> Decision:
     selection = select(view.obs, governed.situation, view.reader)
     claim = selection.claim
     if claim is None:
-        return _idle(view, _selection_blocker(selection), selection)
+        return _idle(view, _selection_blocker(view, governed, selection), selection)
     capacity_blocker = _capacity_blocker(view, governed, claim)
     if capacity_blocker is not None:
         smaller = (
@@ -87,7 +94,7 @@ def begin(view: View) -> Decision:
         return _idle(
             view, StartBlocker(pool_blocker.reason, detail=_dry_run_message(claim, mode)), selection
         )
-    return _start(view, claim, mode, selection)
+    return _start(view, governed.candidate(view.reader, claim, mode), selection)
 
 
 def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBlocker | None:
@@ -127,8 +134,9 @@ def _select_within_limits(
         tried.append(found.claim)
 
 
-def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decision:
+def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
     """Return the changes that start a rotation, such as the NodePool's ``active-rotation`` annotation."""
+    claim, mode = candidate.claim, candidate.mode
     is_fallback = mode is Mode.FALLBACK
     # No NodeClaim or Node is changed yet, because every later step relies on the annotation being
     # persisted.
@@ -137,7 +145,8 @@ def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decisi
         Reason.FORCEFUL_FALLBACK if is_fallback else Reason.ROTATION_STARTED,
         claim=claim.name,
         annotations=record_rotation_start(view.pool, claim, mode, view.now)
-        | reserve_workloads(view.pool, selection.workloads),
+        | reserve_workloads(view.pool, selection.workloads)
+        | _record_circumstances(view, candidate, selection),
         reports=_skipped_node_lines(selection),
         events=_skipped_node_events(view, selection),
         census=selection.census,
@@ -147,13 +156,27 @@ def _start(view: View, claim: Claim, mode: Mode, selection: Selection) -> Decisi
     )
 
 
+def _record_circumstances(view: View, candidate: Candidate, selection: Selection) -> Changes:
+    """Return the annotations that record what the rotation moves, why it starts, and what node it needs."""
+    changes = record_drift_start(view, candidate.claim) if candidate.only_drifted else {}
+    if candidate.move is not None:
+        changes[names.MOVING] = to_annotation(candidate.move)
+    # The delete guard can work out a node's own last chance, but not one that the queue causes.
+    if selection.last_chance:
+        changes[names.LAST_CHANCE] = candidate.claim.name
+    if candidate.size:
+        changes[names.SUCCESSOR_SIZE] = candidate.size
+    return changes
+
+
 def give_way(rotation: GovernedRotation) -> Decision:
     """Cancel a rotation before it changes any Node, because the user paused it or another one conflicts.
 
     The user pauses rotations with the NodePool's ``freeze`` annotation. Two rotations conflict if both
     would evict Pods of the same workload, such as a Deployment.
     """
-    rivals = () if rotation.view.frozen else rotation.conflicting_reservations
+    cause = Reason.FROZEN if rotation.view.frozen else rotation.cancellation
+    rivals = () if cause is not None else rotation.conflicting_reservations
     # Two NodePools can start conflicting rotations at the same moment. Neither rotation is allowed to
     # continue while the other exists. The NodePool whose name sorts later cancels its rotation, and the
     # other NodePool waits for the cancellation.
@@ -161,7 +184,7 @@ def give_way(rotation: GovernedRotation) -> Decision:
         return rotation.view.stop(Reason.WORKLOAD_BUSY)
     return Decision(
         Step.GIVE_WAY,
-        Reason.WORKLOAD_BUSY if rivals else Reason.FROZEN,
+        cause or Reason.WORKLOAD_BUSY,
         detail=rivals[0].message if rivals else "",
         claim=rotation.claim.name,
         writes=(rotation.claim_precondition(), *unprotect(rotation.view)),
@@ -180,10 +203,12 @@ def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bo
     return claim is not None and claim.state in {None, ClaimState.FAILED}
 
 
-def _selection_blocker(selection: Selection) -> StartBlocker:
+def _selection_blocker(view: View, governed: Governed, selection: Selection) -> StartBlocker:
     """Return why the search for a NodeClaim to rotate found none, for example because none is due."""
     if not selection.blocked:
-        return StartBlocker(Reason.NO_CANDIDATE)
+        stopped = governed.policy.rotate_drifted and has_drift_loop(view.pool)
+        looping = stopped and any(claim.drifted for claim in view.obs.claims)
+        return StartBlocker(Reason.DRIFT_LOOP if looping else Reason.NO_CANDIDATE)
     # Report the first blocked NodeClaim in rotation order, and the earliest time at which any block ends.
     claim, blocker = selection.blocked[0]
     until = min((other.until for _, other in selection.blocked if other.until), default=None)
@@ -266,12 +291,12 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
     ``blocker`` is the reason to report, such as a closed maintenance window.
     """
     resync_times: list[datetime | None] = [selection.next_change, blocker.until]
-    missing, replaced = None, False
+    missing = None
     if view.governed is not None:
-        resync_times.append(next_schedule_boundary(view.governed.policy, view.now))
-        if should_verify_replacement(view.pool, view.governed.policy, view.now):
-            missing = replacement_blocker(view.obs, view.governed.policy, view.reader)
-            replaced = missing is None
+        policy = view.governed.policy
+        resync_times.append(next_schedule_boundary(policy, view.now))
+        # A missing replacement is reported even if no other node is due.
+        missing = replacement_blocker(view.obs, policy) if policy.recreate else None
     overdue_events = [
         _overdue_event(view, cause)
         for cause in (blocker, missing)
@@ -293,7 +318,6 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
         blocker.reason,
         detail=blocker.detail,
         claim=selection.claim.name if selection.claim is not None else None,
-        annotations={names.LAST_WORKLOADS: None} if replaced else {},
         resync_after=delay_until_next_sync(view.now, *resync_times),
         # Partial counts would differ at every sync, so only the sync that completes them logs the line.
         reports=_skipped_node_lines(selection) + (() if selection.partial else (line,)),

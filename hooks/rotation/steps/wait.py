@@ -8,6 +8,8 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from hooks import names
+from hooks.rotation.checks.canary import plan_move
+from hooks.rotation.checks.pre_delete import read_claim_of_node
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import (
     POLL_DELAY,
@@ -35,6 +37,7 @@ from hooks.rotation.state.annotations import (
     record_delete_decision,
     reserve_workloads,
 )
+from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_on
 from hooks.rotation.steps.placeholder import desired_placeholder, placeholder_creation_deadline
 from hooks.rotation.steps.protect import (
@@ -74,7 +77,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         _after_timeout(rotation, started_at),
         placeholder_creation_deadline(rotation),
         frozen_until,
-        now + POLL_DELAY if detail else None,
+        now + _poll_delay(rotation, reason, started_at) if detail else None,
         warning_starts_at(rotation, reason, started_at),
     )
     start_events, lines = _report_start(rotation, started_at)
@@ -95,6 +98,13 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         reports=(*lines, *delay_lines, *placeholder.reports),
         events=(*placeholder.announcements, *start_events, *warnings),
     )
+
+
+def _poll_delay(rotation: GovernedRotation, reason: Reason, started_at: datetime) -> timedelta:
+    """Return how soon to look again at Pods, whose changes cause no sync."""
+    # Nearly every surge waits a few seconds for the DaemonSets of its new node.
+    starting = rotation.now < warning_starts_at(rotation, reason, started_at)
+    return SHORT_RESYNC_DELAY if starting and reason is Reason.DAEMON_SET_NOT_READY else POLL_DELAY
 
 
 def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
@@ -127,6 +137,16 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
     reserved = reserve_workloads(
         rotation.pool, workloads_on(rotation.reader, rotation.claim.node_name)
     )
+    # Count the Ready Pods again too. The successor is known now, which decides whether this is a canary.
+    view = rotation.view
+    successor = view.claim_named(rotation.successor)
+    if successor is None and rotation.host is not None:
+        successor = read_claim_of_node(rotation.reader, rotation.host, None)
+    move = plan_move(
+        view.obs, rotation.reader, rotation.policy, rotation.claim, Mode.SURGE, successor
+    )
+    if move is not None or names.MOVING in rotation.pool.leftovers:
+        reserved[names.MOVING] = None if move is None else to_annotation(move)
     start_events, lines = (
         _report_start(rotation, started_at) if started_at is not None else ((), ())
     )
@@ -186,7 +206,7 @@ def _cancel_reason(rotation: GovernedRotation) -> Reason:
         return Reason.FROZEN
     if rotation.aborted:
         return Reason.ABORTED
-    return rotation.not_ready_reason or Reason.STATE_CHANGED
+    return rotation.cancellation or rotation.not_ready_reason or Reason.STATE_CHANGED
 
 
 def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write, ...]:

@@ -53,6 +53,8 @@ class AvoidReason(StrEnum):
     # A Pod's requests cannot ask for a higher limit of either kind.
     SMALL = "small"
     """The Node's limit on the number of Pods or attached volumes is too low."""
+    ZONE = "zone"
+    """The anti-affinity of a Pod on another node keeps a Pod out of the Node's zone."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,9 +206,7 @@ def _check_anti_affinity(
             pod, conflicting = (owner, other) if owner.key in moving_keys else (other, owner)
             # A namespace selector cannot always be evaluated. Assume no conflict with Pods that already
             # share the old node with this Pod, as DaemonSet Pods do.
-            if_unknown = (
-                conflicting.key not in moving_keys and conflicting.controller_kind != "DaemonSet"
-            )
+            if_unknown = conflicting.key not in moving_keys and not conflicting.is_daemon
             if (
                 pod.key in moving_keys
                 and pod is not conflicting
@@ -237,7 +237,7 @@ def _check_affinity_and_spread(
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
         # Every successor node runs the DaemonSets, so ignore their Pods here. If they skew the spread,
         # a PodsMayWait Event warns about it.
-        staying = (p for p in host_pods if not p.deleting and p.controller_kind != "DaemonSet")
+        staying = (p for p in host_pods if not p.deleting and not p.is_daemon)
         matching = sum(term_matches_pod(term, other) for other in staying)
         if (
             matching

@@ -160,6 +160,9 @@ def build_placeholder(
     if unknown and (old_type := require_same_instance_type(node.labels, pool.requirements)):
         requests = {name: amount for name, amount in requests.items() if name not in unknown}
         label_requirements = {**label_requirements, names.INSTANCE_TYPE_LABEL: old_type}
+    if AvoidReason.ZONE in context.avoided and names.ZONE_LABEL in node.labels:
+        old_zone = Requirement(names.ZONE_LABEL, "In", (node.labels[names.ZONE_LABEL],))
+        label_requirements = {**label_requirements, names.ZONE_LABEL: (old_zone,)}
     if AvoidReason.SMALL in context.avoided and sizing.clamped.outcome is not ClampOutcome.REFUSED:
         policy = replace(policy, required=(*policy.required, names.INSTANCE_TYPE_LABEL))
     # A node chosen by CPU and memory alone might allow too few Pods, so prefer the old instance type.
@@ -271,7 +274,7 @@ def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Ite
 
     ``pods`` are all Pods on the old node, and ``moving_pods`` are those that must move to the new node.
     """
-    daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
+    daemons = [pod for pod in pods if pod.is_daemon]
     # The placeholder Pod must follow the moving Pods' anti-affinity and topology spread rules on the
     # hostname key. A spread constraint counts only Pods in its own Pod's namespace, so it cannot be
     # copied to the placeholder Pod. It becomes an anti-affinity term instead, since a node without any

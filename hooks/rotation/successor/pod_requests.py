@@ -162,7 +162,7 @@ def daemon_requests(pods: Iterable[Pod], expected: Iterable[Pod]) -> list[Resour
     by_daemon_set: dict[tuple[str, str], Resources] = {}
     for index, pod in enumerate((*pods, *expected)):
         # A terminating Pod counts, because its DaemonSet recreates it. A finished Pod does not.
-        if pod.controller_kind == "DaemonSet" and pod.phase not in FINISHED_PHASES:
+        if pod.is_daemon and pod.phase not in FINISHED_PHASES:
             key = (pod.namespace, pod.controller_name or str(index))
             # If a DaemonSet has both a running and an expected Pod, the larger requests count, because
             # admission webhooks may add requests that the template lacks.
@@ -190,7 +190,7 @@ def pod_skip_reason(pod: Pod) -> PodSkipReason | None:
     terminating = pod.deleting and pod.controller_kind != "StatefulSet"
     reasons = (
         (pod.surge_for is not None, PodSkipReason.PLACEHOLDER),
-        (pod.controller_kind == "DaemonSet", PodSkipReason.DAEMON_SET),
+        (pod.is_daemon, PodSkipReason.DAEMON_SET),
         (pod.mirror or pod.controller_kind == "Node", PodSkipReason.MIRROR),
         (pod.phase in FINISHED_PHASES, PodSkipReason.FINISHED),
         (terminating, PodSkipReason.TERMINATING),
@@ -201,7 +201,8 @@ def pod_skip_reason(pod: Pod) -> PodSkipReason | None:
 
 def _is_node_pinned(pod: Pod) -> bool:
     """Return whether the Pod's node selector or node affinity restricts the Pod to a single named node."""
-    if names.HOSTNAME_LABEL in pod.node_selector:
+    placed_by_hand = pod.assigned_at_creation and not pod.controller_kind
+    if placed_by_hand or names.HOSTNAME_LABEL in pod.node_selector:
         return True
     # A term without expressions matches no node, so ignore it.
     terms = [_named_nodes(term) for term in pod.required_node_terms if term]

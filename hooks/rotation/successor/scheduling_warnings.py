@@ -73,7 +73,7 @@ def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
     This function checks only Pod affinity and topology spread rules whose topology key is the hostname.
     """
     moving_pods = reschedulable_pods(pods)
-    daemons = [pod for pod in pods if pod.controller_kind == "DaemonSet"]
+    daemons = [pod for pod in pods if pod.is_daemon]
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
         # Until the drained node is deleted, the scheduler counts it as a node with no matching Pods.
         matching = sum(term_matches_pod(term, other) for other in moving_pods)
@@ -95,9 +95,7 @@ def _daemon_set_spread_risks(
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
         # The selector of a spread across hostnames can also match a DaemonSet. If that DaemonSet runs
         # on the new node but not on every node, the new node can exceed `maxSkew`.
-        daemon_count = sum(
-            term_matches_pod(term, other) for other in pods if other.controller_kind == "DaemonSet"
-        )
+        daemon_count = sum(term_matches_pod(term, other) for other in pods if other.is_daemon)
         if daemon_count:
             counts = _pods_per_domain(
                 term, pod, _nodes_in_spread(term, pod, old, cluster.all_nodes()), cluster

@@ -37,13 +37,17 @@ if TYPE_CHECKING:
     from simulator.cluster.store.store import ObjectStore
 
 READY_AFTER: Final = "sandbox.noderotation.io/ready-after"
-"""On a Pod: a Go duration from Running to Ready, or ``never``."""
+"""A Go duration from Running to Ready, or ``never``.
+
+On a Node, the value applies to all Pods of ReplicaSets, StatefulSets and Jobs. That simulates a bad image.
+"""
 STOP_AFTER: Final = "sandbox.noderotation.io/stop-after"
 """On a Pod: a Go duration from its deletion to its end, if its grace period allows that much."""
 KUBELET: Final = "sandbox.noderotation.io/kubelet"
 """On a Node: with the value ``dead`` its Pods stay as they are."""
 DEAD: Final = "dead"
 _NEVER: Final = "never"
+_WORKLOAD_KINDS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job"})
 
 
 class Kubelets(LevelTriggeredController):
@@ -79,7 +83,7 @@ class Kubelets(LevelTriggeredController):
         key = (uid_of(pod), stage)
         due = self._timers.get(key)
         if due is None:
-            span = self._span(pod, stage)
+            span = self._span(pod, node, stage)
             if span is None:
                 return
             due = now + span
@@ -91,14 +95,14 @@ class Kubelets(LevelTriggeredController):
             return
         self._advance(pod, node, stage, now)
 
-    def _span(self, pod: Obj, stage: str) -> timedelta | None:
+    def _span(self, pod: Obj, node: Obj, stage: str) -> timedelta | None:
         """Return how long a stage takes, None for ever."""
         annotations = annotations_of(pod)
         if stage == "stop":
             after = annotations.get(STOP_AFTER)
             return self._varied(self._pace.pod_stop) if after is None else _duration(after)
         if stage == "ready":
-            after = annotations.get(READY_AFTER, "0s")
+            after = _ready_after(pod, node) or "0s"
             return None if after == _NEVER else _duration(after)
         return self._varied(self._pace.pod_start) / 2
 
@@ -110,7 +114,7 @@ class Kubelets(LevelTriggeredController):
         if stage == "stop":
             self.store.delete(*where, uid=uid_of(pod), grace_seconds=0)
             return
-        waits = READY_AFTER in annotations_of(pod)
+        waits = _ready_after(pod, node) is not None
 
         def moved(it: Obj) -> None:
             if stage == "create":
@@ -121,6 +125,13 @@ class Kubelets(LevelTriggeredController):
                 ready(it, now)
 
         self.store.modify(*where, moved, "status")
+
+
+def _ready_after(pod: Obj, node: Obj) -> str | None:
+    """Return how long the Pod takes from Running to Ready on the Node, or None if it is Ready at once."""
+    owners = {owner["kind"] for owner in metadata_of(pod).get("ownerReferences") or ()}
+    of_node = annotations_of(node).get(READY_AFTER) if owners & _WORKLOAD_KINDS else None
+    return of_node or annotations_of(pod).get(READY_AFTER)
 
 
 def _stage(pod: Obj) -> str | None:

@@ -11,6 +11,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from hooks import names
+from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.guards import (
     STEP_BACK_REASONS,
     claim_guard,
@@ -20,7 +21,6 @@ from hooks.rotation.checks.guards import (
     may_delete_without_successor,
     surge_ready,
 )
-from hooks.rotation.checks.start import Situation
 from hooks.rotation.model.objects import (
     Budget,
     Claim,
@@ -99,7 +99,18 @@ class Live:
     def briefly(self) -> Live:
         return self
 
-    def budgets(self) -> tuple[Budget, ...]:
+    def controller(self, _namespace: str, _kind: str, _name: str) -> None:
+        return None
+
+    def active_pods(
+        self, _namespace: str | None, _selector: Selector, _most: int = 0
+    ) -> tuple[Pod, ...]:
+        return ()
+
+    def daemon_set(self, _namespace: str, _name: str) -> None:
+        return None
+
+    def budgets(self, _namespace: str) -> tuple[Budget, ...]:
         return ()
 
     def pools(self) -> tuple[Pool, ...]:

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.guards import delete_guard
 from hooks.rotation.checks.start import (
     CAPACITY_CHECKS,
@@ -18,7 +19,6 @@ from hooks.rotation.checks.start import (
     POOL_CHECKS,
     START_CHECKS,
     WORKLOAD_CHECKS,
-    Situation,
     pool_blocker,
 )
 from hooks.rotation.model.decision import Decision, Step

@@ -1,0 +1,80 @@
+"""Parsing of Deployments, ReplicaSets, StatefulSets and Jobs into the numbers that show their health."""
+
+from __future__ import annotations
+
+from typing import Final, NotRequired
+
+from pydantic import StrictBool, StrictInt, TypeAdapter
+from typing_extensions import TypedDict
+
+from hooks.protocol import placement
+from hooks.protocol.common_fields import ConditionShape, is_condition_true
+from hooks.protocol.core_shapes import SelectorShape
+from hooks.protocol.validation import from_object
+from hooks.rotation.model.objects import Controller
+
+_JOB_ENDINGS: Final = ("Complete", "Failed", "FailureTarget", "SuccessCriteriaMet")
+
+
+class _Meta(TypedDict, total=False):
+    deletionTimestamp: str | None
+
+
+class _Spec(TypedDict, total=False):
+    selector: SelectorShape | None
+    replicas: StrictInt | None
+    parallelism: StrictInt | None
+    completions: StrictInt | None
+    suspend: StrictBool | None
+
+
+class _Status(TypedDict, total=False):
+    replicas: StrictInt | None
+    readyReplicas: StrictInt | None
+    active: StrictInt | None
+    ready: StrictInt | None
+    succeeded: StrictInt | None
+    conditions: list[ConditionShape] | None
+
+
+class _Shape(TypedDict):
+    metadata: _Meta
+    spec: _Spec
+    status: NotRequired[_Status | None]
+
+
+_CONTROLLER: Final = TypeAdapter(_Shape)
+
+
+def parse_controller(kind: str, value: object) -> Controller:
+    """Parse a Deployment, ReplicaSet, StatefulSet or Job, or raise ShapeError if ``value`` is invalid."""
+    shape = from_object(_CONTROLLER, value)
+    spec, status = shape["spec"], shape.get("status") or {}
+    if kind == "Job":
+        wanted, ready, existing = _job_size(spec, status), status.get("ready"), status.get("active")
+    else:
+        wanted = _one_if_unset(spec.get("replicas"))
+        ready, existing = status.get("readyReplicas"), status.get("replicas")
+    return Controller(
+        selector=placement.selector(spec.get("selector")),
+        wanted=0 if shape["metadata"].get("deletionTimestamp") else wanted,
+        ready=ready or 0,
+        unready=max((existing or 0) - (ready or 0), 0),
+    )
+
+
+def _job_size(spec: _Spec, status: _Status) -> int:
+    """Return the number of Pods that the Job wants to run now."""
+    conditions = status.get("conditions")
+    if spec.get("suspend") or any(is_condition_true(conditions, kind) for kind in _JOB_ENDINGS):
+        return 0
+    parallelism, succeeded = _one_if_unset(spec.get("parallelism")), status.get("succeeded") or 0
+    completions = spec.get("completions")
+    if completions is None:
+        # A work queue starts no more Pods once one Pod has succeeded.
+        return status.get("active") or 0 if succeeded else parallelism
+    return max(min(parallelism, completions - succeeded), 0)
+
+
+def _one_if_unset(count: int | None) -> int:
+    return 1 if count is None else count

@@ -1,0 +1,47 @@
+"""Parsing of the JSON records that workload safety stores in NodePool annotations.
+
+:mod:`hooks.rotation.model.records` defines the records. Unknown JSON members are ignored, so that a later
+release can add some.
+"""
+
+from __future__ import annotations
+
+from dataclasses import fields, is_dataclass
+from datetime import datetime
+from functools import lru_cache
+from typing import Any, Final, TypeVar
+
+from pydantic import TypeAdapter, ValidationError
+
+from hooks.rotation.model.objects import Malformed
+from hooks.rotation.model.records import DriftProbe, Failures, Move
+
+Record = TypeVar("Record", Move, Failures, DriftProbe)
+
+_ADAPTERS: Final[dict[str, TypeAdapter[Any]]] = {
+    kind.__name__: TypeAdapter(kind) for kind in (Move, Failures, DriftProbe)
+}
+_YEARS: Final = range(1970, 9000)
+"""The years that a stored time may have. The range leaves room to add any duration to the time."""
+
+
+def parse_record(kind: type[Record], text: str | None) -> Record | Malformed | None:
+    """Parse an annotation's value as a record. Return None if it is missing, and ``Malformed`` if invalid."""
+    record: Record | Malformed | None = None if text is None else _parse(kind.__name__, text)
+    return record
+
+
+# A sync reads the same NodePool several times, and each lane's record can list 250 workloads.
+@lru_cache(maxsize=128)
+def _parse(kind: str, text: str) -> Any:  # noqa: ANN401 - the cache cannot be generic
+    try:
+        record = _ADAPTERS[kind].validate_json(text, strict=True)
+    except ValidationError:
+        return Malformed(text)
+    return record if _has_valid_times(record) else Malformed(text)
+
+
+def _has_valid_times(value: object) -> bool:
+    if is_dataclass(value):
+        return all(_has_valid_times(getattr(value, field.name)) for field in fields(value))
+    return not isinstance(value, datetime) or (value.tzinfo is not None and value.year in _YEARS)

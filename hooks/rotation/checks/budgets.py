@@ -1,0 +1,100 @@
+"""Reads the PodDisruptionBudgets (PDBs) of a node's Pods, and recognizes those that open during a drain.
+
+Some PDBs allow no disruption until the drain has begun. An operator opens them after the cordon or after
+the first eviction attempt, or the graceful drain replaces the Pod without an eviction. Waiting for such a
+PDB before the drain would never end.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from hooks.rotation.model.objects import Budget, Pod, Safety
+from hooks.rotation.model.reader import ListTooLongError, Reader, budgets_of
+from hooks.rotation.model.selectors import matches, pdb_selects_pod
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES
+
+
+def read_budgets(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> list[Budget]:
+    """Return the PDBs that select any of ``pods``, with ``never_allows`` corrected where necessary."""
+    return [
+        replace(budget, never_allows=False)
+        if is_operator_managed(safety, budget)
+        else _without_finished_pods(reader, budget)
+        for budget in budgets_of(reader, pods)
+    ]
+
+
+def is_operator_managed(safety: Safety, budget: Budget) -> bool:
+    """Return whether the policy's ``operatorManagedBudgets`` selects the PDB."""
+    return safety.managed_budgets is not None and matches(safety.managed_budgets, budget.labels)
+
+
+def _without_finished_pods(reader: Reader, budget: Budget) -> Budget:
+    """Return the PDB as it would be without finished Pods, which it expects but which never get healthy."""
+    # Only a `minAvailable` that is a number makes Kubernetes count Pods instead of replicas.
+    if budget.allowed or budget.never_allows or not budget.min_pods or budget.selector is None:
+        return budget
+    try:
+        active = len(reader.active_pods(budget.namespace, budget.selector))
+    except ListTooLongError:
+        return budget
+    # The status may also count a Pod that has only just been deleted, so look for a finished one.
+    if active >= budget.expected or not _may_select_finished_pod(reader, budget):
+        return budget
+    return replace(budget, expected=active, never_allows=active <= budget.min_pods)
+
+
+def _may_select_finished_pod(reader: Reader, budget: Budget) -> bool:
+    with suppress(ListTooLongError):
+        pods = reader.pods_in(budget.namespace)
+        return any(pod.phase in FINISHED_PHASES and pdb_selects_pod(budget, pod) for pod in pods)
+    return True
+
+
+def opens_during_drain(reader: Reader, safety: Safety, budget: Budget, pod: Pod) -> bool:
+    """Return whether a PDB that allows no disruption now is expected to let the Pod go during a drain."""
+    return is_operator_managed(safety, budget) or (
+        budget.never_allows
+        and (
+            is_replaced_by_rollout(budget, pod, reader.is_rolled)
+            or is_role_pdb(reader, budget, pod)
+        )
+    )
+
+
+def is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
+    """Return whether the PodDisruptionBudget selects ``pod`` but none of the other Pods of its controller.
+
+    Such a budget usually protects a Pod with a special role, such as a database's primary.
+    """
+    alone = budget.expected == 1 and pdb_selects_pod(budget, pod)
+    # A Pod of a ReplicaSet, or a Pod without a controller, is assumed to have no special role.
+    if not alone or pod.controller_kind in {"", "ReplicaSet"}:
+        return False
+    try:
+        others = reader.pods_in(pod.namespace)
+    except ListTooLongError:
+        # The namespace has too many Pods to list, so assume that the Pod has no special role.
+        return False
+    return any(
+        (other.controller_kind, other.controller_name) == (pod.controller_kind, pod.controller_name)
+        and not pdb_selects_pod(budget, other)
+        for other in others
+    )
+
+
+def is_replaced_by_rollout(budget: Budget, pod: Pod, is_rolled: Callable[[str, str], bool]) -> bool:
+    """Return whether the graceful drain replaces the PDB's only Pod with a rollout, which ignores PDBs.
+
+    ``is_rolled(namespace, deployment)`` returns whether the graceful drain applies to that Deployment.
+    """
+    # Pods of an Argo Rollout also belong to a ReplicaSet, but have no Deployment to restart.
+    in_deployment = (
+        pod.controller_kind == "ReplicaSet" and "rollouts-pod-template-hash" not in pod.labels
+    )
+    # The webhook is not called for kube-system.
+    eligible = budget.expected == 1 and in_deployment and pod.namespace != "kube-system"
+    return eligible and is_rolled(pod.namespace, pod.controller_name.rpartition("-")[0])

@@ -1,0 +1,81 @@
+"""Records what a rotation moves, and lets only one node at a time be drained onto an unproven revision.
+
+A rotation onto an unproven revision is a canary. From the decision to delete the canary's node until its
+verification has ended, no other node of the NodePool is drained. No other rotation starts beside a canary
+either, so that few successors stand idle in the meantime.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from hooks.rotation.health.recovery import count_before_drain
+from hooks.rotation.health.revisions import expected_revision, proven_at
+from hooks.rotation.model.objects import Claim, ClaimState, Mode, Observation, Policy, Pool
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.records import Move
+
+
+def plan_move(
+    obs: Observation,
+    reader: Reader,
+    policy: Policy,
+    claim: Claim,
+    mode: Mode,
+    successor: Claim | None = None,
+) -> Move | None:
+    """Return the workloads that a drain of the NodeClaim's Node would move, or None if there are none.
+
+    Without ``successor``, the record assumes the revision that the NodePool's next node is expected to have.
+    """
+    workloads = tuple(count_before_drain(reader, claim.node_name))
+    if not workloads:
+        return None
+    revision = expected_revision(obs) if successor is None else successor.revision
+    soak = policy.safety.canary_soak
+    proven = proven_at(reader, obs.claims, revision, soak, obs.now, first=claim.name)
+    # After a failed verification, nodes are drained one at a time until a rotation succeeds.
+    unproven = proven is None or proven > obs.now or obs.pool.failures is not None
+    started = claim.started_at if successor is not None else None
+    return Move(
+        claim=claim.name,
+        started=(started if isinstance(started, datetime) else obs.now).replace(microsecond=0),
+        workloads=workloads,
+        old=claim.revision,
+        new=None if successor is None else revision,
+        successor="" if successor is None else successor.node_name,
+        template=obs.pool.template_hash,
+        surge=mode is Mode.SURGE,
+        canary=unproven and policy.safety.enforce,
+    )
+
+
+def running_canary(pool: Pool) -> str | None:
+    """Return the old NodeClaim's name if another lane rotates or verifies a canary, and otherwise None."""
+    moves = (move for lane in pool.siblings for move in (lane.moving, lane.verifying))
+    return next((move.claim for move in moves if move is not None and move.canary), None)
+
+
+def canary_ahead(reader: Reader, pool: Pool) -> str | None:
+    """Return the old NodeClaim's name of a canary that must be verified before this lane's drain, or None."""
+    is_decided_canary = pool.delete_decided and pool.moving is not None and pool.moving.canary
+    for lane in pool.siblings:
+        if lane.verifying is not None and lane.verifying.canary:
+            return lane.verifying.claim
+        if lane.moving is None or not (lane.moving.canary and lane.delete_decided):
+            continue
+        # Two lanes can decide in the same sync. The lower lane then goes first, unless the other lane's
+        # delete may have happened already.
+        if not is_decided_canary or lane.lane < pool.lane or _is_taken(reader, lane.moving.claim):
+            return lane.moving.claim
+    return None
+
+
+def _is_taken(reader: Reader, name: str) -> bool:
+    claim = reader.claim(name)
+    return claim is None or claim.state is ClaimState.DRAINING
+
+
+def canary_message(claim: str) -> str:
+    """Return the explanation for a rotation that waits for the canary whose old NodeClaim is ``claim``."""
+    return f"The rotation of NodeClaim {claim} must first prove that new nodes can run workloads"

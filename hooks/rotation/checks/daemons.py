@@ -1,0 +1,49 @@
+"""Checks that the DaemonSets that work on the old node also work on the successor."""
+
+from __future__ import annotations
+
+from hooks.rotation.checks.drain_blockers import join_first_ten
+from hooks.rotation.checks.hazards import Hazard, health_unknown
+from hooks.rotation.model.objects import Node, Pod
+from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.successor.pod_constraints import node_constraints_of
+from hooks.rotation.successor.taints import first_untolerated_taint
+
+
+def daemon_hazard(reader: Reader, old_node: str, host: Node) -> Hazard | None:
+    """Return a hazard if a DaemonSet is Ready on the old node but not on the new Node ``host``, else None."""
+    working = {_owner(pod): pod for pod in reader.pods_on(old_node) if pod.is_daemon and pod.ready}
+    on_host = [pod for pod in reader.pods_on(host.name) if pod.is_daemon] if working else []
+    present, ready = set(map(_owner, on_host)), {_owner(pod) for pod in on_host if pod.ready}
+    try:
+        failing = [
+            f"{pod.controller_kind} {pod.namespace}/{pod.controller_name}"
+            for owner, pod in sorted(working.items())
+            if owner not in ready and (owner in present or _belongs_on(reader, pod, host))
+        ]
+    except ReadTimeoutError:
+        raise
+    except ReadError as error:
+        return health_unknown(f"the DaemonSets on Node {host.name}", error)
+    if not failing:
+        return None
+    where = f"is Ready on Node {old_node}, but not on the new Node {host.name}"
+    return Hazard(Reason.DAEMON_SET_NOT_READY, f"The Pod of {join_first_ten(failing)} {where}")
+
+
+def _owner(pod: Pod) -> tuple[str, str, str]:
+    return pod.namespace, pod.controller_kind, pod.controller_name
+
+
+def _belongs_on(reader: Reader, pod: Pod, host: Node) -> bool:
+    """Return whether the DaemonSet of ``pod`` should run a Pod on the Node ``host``."""
+    # The Pod's own node affinity names its node, so the DaemonSet's template has to be read.
+    is_daemon_set = pod.controller_kind == "DaemonSet"
+    template = reader.daemon_set(pod.namespace, pod.controller_name) if is_daemon_set else None
+    return (
+        template is not None
+        and not template.deleting
+        and first_untolerated_taint(template, host.taints) is None
+        and all(constraint.is_met(host) for constraint in node_constraints_of(template, host))
+    )

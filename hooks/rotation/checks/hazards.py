@@ -1,0 +1,171 @@
+"""Finds the Pods that a drain of their node would harm if it began now.
+
+A drain is harmful if Karpenter would have to force-delete a Pod, or if the drain would take Pods from a
+workload that is already degraded. Such a node is skipped until its last chance. The checks run before a
+rotation starts, and again immediately before the old NodeClaim is deleted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from fractions import Fraction
+from typing import Final
+
+from hooks.rotation.checks.budgets import opens_during_drain, read_budgets
+from hooks.rotation.checks.drain_blockers import (
+    do_not_disrupt_blocker,
+    join_first_ten,
+    pods_to_drain,
+)
+from hooks.rotation.health.controllers import (
+    belongs_to,
+    read_health,
+    ready_pods_to_move,
+    workloads_of_pods,
+)
+from hooks.rotation.health.groups import peers_of
+from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.objects import Budget, Claim, Pod, Policy, Pool, Safety
+from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.selectors import pdb_selects_pod
+from hooks.rotation.policy.last_chance import Queued, on_last_chance
+
+HAZARD_REASONS: Final = (
+    Reason.JOB_PROTECTED,
+    Reason.DISRUPTION_NOT_ALLOWED,
+    Reason.POD_PROTECTED,
+    Reason.WORKLOAD_DEGRADED,
+    Reason.HEALTH_UNKNOWN,
+)
+"""The reasons why a drain is harmful. If several apply to a node, the first one is reported."""
+FORCIBLE_REASONS: Final = frozenset(HAZARD_REASONS) - {Reason.JOB_PROTECTED}
+"""The reasons that stop blocking a node on its last chance."""
+_TOLERATED_SHARE: Final = Fraction(1, 4)
+"""The share of a workload's Pods that may be unavailable, as in a rolling update with default settings."""
+
+
+@dataclass(frozen=True, slots=True)
+class Hazard:
+    """One reason why a drain would be harmful. ``detail`` names the Pod and explains the reason."""
+
+    reason: Reason
+    detail: str
+
+
+def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) -> list[Hazard]:
+    """Return every reason why draining the NodeClaim's Node now would harm a Pod, most serious first."""
+    pods = [pod for pod in pods_to_drain(reader.pods_on(claim.node_name)) if not pod.deleting]
+    budgets = read_budgets(reader, safety, pods)
+    found: list[Hazard] = []
+    for pod in (pod for pod in pods if pod.surge_for is None):
+        found += _protection_hazards(pod, claim, now)
+        try:
+            found += _eviction_hazards(reader, safety, pod, pods, budgets)
+        except ReadTimeoutError:
+            raise
+        except ReadError as error:
+            found.append(health_unknown(f"the workload of Pod {pod.key}", error))
+    return sorted(found, key=lambda hazard: HAZARD_REASONS.index(hazard.reason))
+
+
+def health_unknown(subject: str, error: ReadError) -> Hazard:
+    """Return the hazard that reports a failed attempt to read the health of ``subject``."""
+    return Hazard(Reason.HEALTH_UNKNOWN, f"the health of {subject} cannot be determined: {error}")
+
+
+def blocking_hazard(
+    hazards: Sequence[Hazard], safety: Safety, *, last_chance: bool
+) -> Hazard | None:
+    """Return one summary of the hazards that block the drain under the policy, or None if none does."""
+    forced = last_chance and safety.rotate_on_last_chance
+    blocking = [each for each in hazards if not (forced and each.reason in FORCIBLE_REASONS)]
+    if not blocking or not safety.enforce:
+        return None
+    reason = blocking[0].reason
+    if reason is Reason.JOB_PROTECTED:
+        outlook = (
+            "The node is not drained until the Pod has finished, even if the node expires first"
+        )
+    elif safety.rotate_on_last_chance:
+        outlook = "The node is skipped until that changes, or until its last chance"
+    else:
+        outlook = (
+            "The node is skipped until that changes, even if it expires (onLastChance: Expire)"
+        )
+    return Hazard(reason, f"{join_first_ten([each.detail for each in blocking])}. {outlook}")
+
+
+def is_last_chance(policy: Policy, pool: Pool, claim: Claim, now: datetime) -> bool:
+    """Return whether the NodeClaim is on its last chance, now or as recorded at its start."""
+    # The record also covers the queue behind the node, which only the selection can see.
+    return pool.last_chance == claim.name or bool(on_last_chance(policy, (Queued(claim),), now))
+
+
+def _protection_hazards(pod: Pod, claim: Claim, now: datetime) -> Iterator[Hazard]:
+    grace = claim.termination_grace_period
+    # Without a terminationGracePeriod, the drain waits for as long as the Pod is protected.
+    if not isinstance(grace, timedelta):
+        return
+    # Karpenter deletes a Pod early enough for the Pod's own grace period to end with the node's.
+    protection = do_not_disrupt_blocker(pod, add_clamped(now, max(grace - pod.grace, ZERO)))
+    if protection:
+        reason = Reason.JOB_PROTECTED if pod.runs_to_completion else Reason.POD_PROTECTED
+        yield Hazard(reason, f"Pod {pod.key} has {protection}")
+
+
+def _eviction_hazards(
+    reader: Reader, safety: Safety, pod: Pod, pods: Sequence[Pod], budgets: Sequence[Budget]
+) -> Iterator[Hazard]:
+    """Yield the reasons why evicting ``pod`` would fail, or would hurt its workload.
+
+    ``pods`` are all Pods that the drain would evict.
+    """
+    if not pod.ready:
+        return
+    matching = [budget for budget in budgets if pdb_selects_pod(budget, pod)]
+    binding = [pdb for pdb in matching if not opens_during_drain(reader, safety, pdb, pod)]
+    refusal = Reason.JOB_PROTECTED if pod.runs_to_completion else Reason.DISRUPTION_NOT_ALLOWED
+    if len(matching) > 1:
+        pdb_names = ", ".join(sorted(budget.name for budget in matching))
+        why = f"matches {len(matching)} PodDisruptionBudgets ({pdb_names}) and cannot be evicted"
+        yield Hazard(refusal, f"Pod {pod.key} {why}")
+    elif binding and binding[0].stale:
+        why = f"the status of PodDisruptionBudget {binding[0].name} is out of date"
+        yield Hazard(Reason.HEALTH_UNKNOWN, f"Pod {pod.key} cannot be judged, because {why}")
+    elif binding and binding[0].allowed <= 0:
+        why = f"PodDisruptionBudget {binding[0].name}, which allows no disruption"
+        yield Hazard(refusal, f"Pod {pod.key} is covered by {why}")
+    elif ready_pods_to_move((pod,)) and (pod.has_builtin_controller or not pod.runs_to_completion):
+        yield from _degradation_hazards(reader, pod, pods, binding)
+
+
+def _degradation_hazards(
+    reader: Reader, pod: Pod, pods: Sequence[Pod], budgets: Sequence[Budget]
+) -> Iterator[Hazard]:
+    """Yield a hazard if the Pod's workload is degraded, and the drain would leave too few of its Pods."""
+    members = [pod, *(peer for peer in peers_of(reader, pod) if not peer.runs_to_completion)]
+    workloads = workloads_of_pods(members)
+    # The health is read even if it is not needed here, because it must be known after the drain.
+    healths = [read_health(reader, workload) for workload in workloads]
+    # A PDB over the whole workload is the user's own limit. One PDB for each member of a quorum is not.
+    covered = any(all(pdb_selects_pod(pdb, member) for member in members) for pdb in budgets)
+    if covered or pod.runs_to_completion:
+        return
+    wanted = sum(health.size for health in healths)
+    ready = sum(min(health.ready, health.size) for health in healths)
+    surplus = sum(health.ready for health in healths) - ready
+    here = [other for other in pods if any(belongs_to(other, each) for each in workloads)]
+    evicted = sum(other.ready for other in here)
+    # A Pod that is not Ready never blocks its own node, because the rotation may be what repairs the Pod.
+    degraded = wanted - ready > len(here) - evicted
+    if degraded and wanted - ready + evicted - surplus > max(
+        Fraction(1), wanted * _TOLERATED_SHARE
+    ):
+        title = (
+            workloads[0].title if len(workloads) == 1 else f"a group of {len(workloads)} workloads"
+        )
+        why = f"{title}, which has only {ready} of {wanted} Pods Ready"
+        yield Hazard(Reason.WORKLOAD_DEGRADED, f"Pod {pod.key} belongs to {why}")

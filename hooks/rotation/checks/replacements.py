@@ -1,0 +1,109 @@
+"""Keeps a node from being deleted without a successor while earlier replacements are still missing.
+
+These checks cover the nodes, and Pods that have no node. :mod:`hooks.rotation.steps.verify` waits until the
+moved Pods are Ready, after rotations of every kind.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks.rotation.model.decision import POLL_DELAY
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.objects import Mode, Observation, Pod, Policy, Pool, StartBlocker
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.schedule import is_overdue, max_rotation_time
+from hooks.rotation.state.lanes import lanes_of
+from hooks.rotation.state.workloads import workloads_of
+from hooks.rotation.successor.pod_requests import reschedulable_pods
+
+_REPLACEMENT_DELAY: Final = timedelta(minutes=2)
+"""How long after a rotation ends a new node still counts as the replacement of the old node."""
+
+
+@dataclass(frozen=True, slots=True)
+class PendingReplacement:
+    """A node or Pod that must start up before the next rotation begins, such as a recreated Pending Pod.
+
+    ``what`` describes the problem to the user, and ``since`` is when the wait began.
+    """
+
+    what: str
+    since: datetime
+
+
+def replacement_blocker(obs: Observation, policy: Policy) -> StartBlocker | None:
+    """Return a blocker until the nodes that replace those of the latest rotations are Ready, else None."""
+    missing = (each for lane in lanes_of(obs.pool) for each in _missing_in_lane(obs, lane, policy))
+    return _to_start_blocker(missing, policy, obs.now)
+
+
+def unscheduled_pod_blocker(
+    policy: Policy, reader: Reader, workloads: frozenset[str], now: datetime
+) -> StartBlocker | None:
+    """Return a reason not to rotate a node while one of its workloads has an unscheduled Pod, else None.
+
+    ``workloads`` holds the IDs of the workloads, such as Deployments, with Pods on that node. The result is
+    always None unless the policy uses the Recreate strategy, which deletes the old node first.
+    """
+    # Recreate deletes a node before a new node exists. A workload with an unscheduled Pod must not lose
+    # another Pod, whatever made the first Pod unschedulable.
+    pods = _pending_pods(reader, workloads) if policy.recreate else ()
+    missing = (
+        PendingReplacement(f"Pod {p.key} has no node", _created_at(p, now))
+        for p in pods
+        if not p.node_name
+    )
+    return _to_start_blocker(missing, policy, now)
+
+
+def _to_start_blocker(
+    missing: Iterable[PendingReplacement], policy: Policy, now: datetime
+) -> StartBlocker | None:
+    oldest = min(missing, key=lambda each: each.since, default=None)
+    if oldest is None:
+        return None
+    late = is_overdue(policy, oldest.since, now)
+    return StartBlocker(Reason.AWAITING_REPLACEMENT, now + POLL_DELAY, oldest.what, overdue=late)
+
+
+def _missing_in_lane(obs: Observation, pool: Pool, policy: Policy) -> Iterator[PendingReplacement]:
+    # Also wait for a concurrent rotation that deletes its old node before a new node exists.
+    if pool.anchor is not None and pool.mode is not Mode.SURGE:
+        yield PendingReplacement(
+            f"NodeClaim {pool.anchor} goes without a successor already", obs.now
+        )
+        return
+    ended = pool.last_rotation_at
+    if not isinstance(ended, datetime):
+        return
+    began = add_clamped(ended, -max_rotation_time(policy, pool.termination_grace_period))
+    settled = add_clamped(ended, _REPLACEMENT_DELAY)
+    remaining_claims = [claim for claim in obs.claims if not claim.deleting]
+    new_claims = [claim for claim in remaining_claims if claim.created >= began]
+    # Once one new node is Ready, nodes created after `settled` count as scale-up, not as replacements.
+    later_nodes_are_growth = not pool.static and any(claim.ready for claim in new_claims)
+    for claim in new_claims:
+        if not claim.ready and not (later_nodes_are_growth and claim.created > settled):
+            yield PendingReplacement(
+                f"NodeClaim {claim.name} isn't Ready yet", max(ended, claim.created)
+            )
+    if len(remaining_claims) < pool.replicas:
+        yield PendingReplacement(
+            f"{len(remaining_claims)} of {pool.replicas} nodes are there", ended
+        )
+
+
+def _pending_pods(reader: Reader, workloads: frozenset[str]) -> list[Pod]:
+    """Return the Pending Pods of ``workloads``, leaving out Pods tied to one node, such as DaemonSet Pods."""
+    pending = reader.pending_pods() if workloads else ()
+    movable_pods = reschedulable_pods(sorted(pending, key=lambda pod: pod.key))
+    return [pod for pod in movable_pods if workloads_of((pod,), ()) & workloads]
+
+
+def _created_at(pod: Pod, default: datetime) -> datetime:
+    return pod.created if isinstance(pod.created, datetime) else default

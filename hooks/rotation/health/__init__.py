@@ -1,0 +1,1 @@
+"""Reads how healthy workloads are, and which node revisions have proven that they can run workloads."""

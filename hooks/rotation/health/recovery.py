@@ -1,0 +1,122 @@
+"""Decides whether the workloads that a rotation moved have recovered, and whose fault it is if not."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks import names
+from hooks.rotation.health.controllers import (
+    belongs_to,
+    read_health,
+    read_pods,
+    ready_pods_to_move,
+    workloads_of_pods,
+)
+from hooks.rotation.model.objects import Claim, Pod
+from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.records import Move, Workload
+
+_TEMPLATE_LABELS: Final = (names.POD_TEMPLATE_HASH_LABEL, "controller-revision-hash")
+_MAX_PODS_EXAMINED: Final = 100
+
+
+def count_before_drain(reader: Reader, node: str) -> Iterator[Workload]:
+    """Yield each workload that has a Ready Pod on the Node, with its current numbers of Pods."""
+    # A Pod whose template names its node cannot recover anywhere else.
+    pods = (p for p in ready_pods_to_move(reader.pods_on(node)) if not p.assigned_at_creation)
+    for workload in workloads_of_pods(pods):
+        try:
+            health = read_health(reader, workload)
+        except ReadTimeoutError:
+            raise
+        except ReadError:
+            # The error blocks the drain as a hazard. If the node is drained anyway, on its last chance,
+            # there is no count to compare with afterwards.
+            continue
+        if health.size:
+            yield workload._replace(ready=max(health.ready, 1), unready=health.unready)
+
+
+def missing_pods(reader: Reader, workload: Workload, since: datetime) -> int:
+    """Return how many more Ready Pods the workload needs in order to have recovered from a drain.
+
+    A workload has recovered when it has as many Ready Pods as before, or as many as it now wants. ``since``
+    is the start of the rotation.
+    """
+    health = read_health(reader, workload)
+    # An operator may be slow to recreate a Pod, so fewer Pods do not yet mean that fewer are wanted.
+    unknown = health.wanted is None and not workload.finite
+    missing = min(workload.ready, workload.ready if unknown else health.size) - health.ready
+    if missing > 0 and workload.finite:
+        # Short-lived Pods are never all Ready at the same time. One new Pod that runs is enough.
+        with suppress(ListTooLongError):
+            if any(pod.ready and _is_newer(pod, since) for pod in read_pods(reader, workload)):
+                return 0
+    return max(missing, 0)
+
+
+def has_scaled_down(reader: Reader, workload: Workload) -> bool:
+    """Return whether a custom controller has fewer Pods than before, all of which are Ready.
+
+    Ask this only after the controller has had ample time to recreate its Pods.
+    """
+    return workload.labels is not None and not read_health(reader, workload).unready
+
+
+def fails_by_itself(
+    reader: Reader,
+    claims: Sequence[Claim],
+    move: Move,
+    workload: Workload,
+    now: datetime,
+    timeout: timedelta,
+) -> bool:
+    """Return whether a workload that has not recovered fails for a reason other than the new nodes.
+
+    That is the case if its Pods fail on old nodes too, for example because of a broken rollout.
+    """
+    try:
+        pods = read_pods(reader, workload)
+    except ListTooLongError:
+        # The workload is very large, so the successor's Pods have to stand for it.
+        return not any(
+            not pod.ready and belongs_to(pod, workload) for pod in reader.pods_on(move.successor)
+        )
+    unready = [pod for pod in pods if not pod.ready][:_MAX_PODS_EXAMINED]
+    on_old = [pod for pod in unready if _is_on_old_node(reader, claims, move, pod)]
+    on_new = [pod for pod in unready if pod not in on_old]
+    if workload.finite:
+        # A Job always has Pods that are just starting. Only a Pod that has been stuck is evidence.
+        return all(_is_newer(pod, now - timeout / 2) for pod in on_new)
+    if not on_new:
+        # Pods are missing. A StatefulSet, for one, creates none while an earlier Pod is not Ready.
+        return bool(on_old)
+    broken_templates = {_template_of(pod) for pod in on_old} - {
+        _template_of(pod) for pod in pods if pod.ready
+    }
+    # A Pod that was failing on an old node before the drain excuses nothing, unless its whole rollout fails.
+    return len(on_old) > workload.unready or all(
+        _template_of(pod) in broken_templates - {None} for pod in on_new
+    )
+
+
+def _is_on_old_node(reader: Reader, claims: Sequence[Claim], move: Move, pod: Pod) -> bool:
+    if pod.node_name in {"", move.successor}:
+        return False
+    claim = next((claim for claim in claims if claim.node_name == pod.node_name), None)
+    if claim is not None:
+        has_new_revision = move.new != move.old and claim.revision == move.new
+        return claim.created < move.started and not has_new_revision
+    node = reader.node(pod.node_name)
+    return node is not None and isinstance(node.created, datetime) and node.created < move.started
+
+
+def _template_of(pod: Pod) -> str | None:
+    return next((pod.labels[key] for key in _TEMPLATE_LABELS if key in pod.labels), None)
+
+
+def _is_newer(pod: Pod, than: datetime) -> bool:
+    return isinstance(pod.created, datetime) and pod.created >= than

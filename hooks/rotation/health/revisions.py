@@ -1,0 +1,71 @@
+"""Decides whether a node revision is proven, which means that it has been seen to run workloads.
+
+A revision is a NodeClaim's image together with the hashes of its NodePool and its node class. It is proven
+when a Ready node of that revision has run a Ready workload Pod for the policy's ``canarySoak``. The proof is
+read from the cluster each time, and is not stored.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks.rotation.health.controllers import ready_pods_to_move
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.objects import Claim, Observation, Pod
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.records import Revision
+
+_NODES_TO_READ: Final = 4
+"""How many of the oldest nodes, and how many of the newest, are read in search of a proof."""
+
+
+def expected_revision(obs: Observation) -> Revision | None:
+    """Return the revision that the NodePool's next node will probably have, or None if no node has it yet."""
+    template = obs.pool.template_hash
+    current = (
+        claim
+        for claim in obs.claims
+        if claim.registered
+        and not claim.drifted
+        and (not template or claim.revision.nodepool_hash in {"", template})
+    )
+    newest = max(current, key=lambda claim: (claim.created, claim.name), default=None)
+    return None if newest is None else newest.revision
+
+
+def proven_at(
+    reader: Reader,
+    claims: Iterable[Claim],
+    revision: Revision | None,
+    soak: timedelta,
+    now: datetime,
+    *,
+    first: str = "",
+) -> datetime | None:
+    """Return when the revision was or will be proven, or None if none of its nodes runs a Ready workload Pod.
+
+    The NodeClaim named ``first`` is examined first. Name one whose Pods the sync has read already.
+    """
+    nodes = sorted(
+        (c for c in claims if c.revision == revision and c.ready and not c.deleting),
+        key=lambda claim: (claim.name != first, claim.created, claim.name),
+    )
+    earliest = None
+    for claim in (*nodes[:_NODES_TO_READ], *nodes[_NODES_TO_READ:][-_NODES_TO_READ:]):
+        node = reader.node(claim.node_name)
+        pods = reader.pods_on(claim.node_name) if node is not None and node.ready else ()
+        for pod in ready_pods_to_move(pods):
+            at = add_clamped(_running_since(pod, claim), soak)
+            earliest = min(at, earliest or at)
+        if earliest is not None and earliest <= now:
+            break
+    return earliest
+
+
+def _running_since(pod: Pod, claim: Claim) -> datetime:
+    # No single Pod of a CI or batch node may last as long as the soak, so the node's age counts for those.
+    if pod.runs_to_completion or not isinstance(pod.ready_since, datetime):
+        return claim.created
+    return pod.ready_since

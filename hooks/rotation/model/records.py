@@ -1,0 +1,108 @@
+"""Defines the records that workload safety stores as JSON in NodePool annotations.
+
+The field names are the JSON member names, and a named tuple is stored as an array. Both are therefore part
+of the stored format. :mod:`hooks.rotation.state.records` writes the JSON, and :mod:`hooks.protocol.records`
+parses it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import NamedTuple
+
+
+class Revision(NamedTuple):
+    """The image and settings from which Karpenter launched a node. An unknown part is empty."""
+
+    image: str = ""
+    """The NodeClaim's ``status.imageID``."""
+    nodepool_hash: str = ""
+    nodeclass_hash: str = ""
+
+
+class Workload(NamedTuple):
+    """A controller of Pods, such as a Deployment, with the number of its Pods before a drain."""
+
+    namespace: str
+    kind: str
+    name: str
+    ready: int = 0
+    unready: int = 0
+    labels: tuple[tuple[str, str], ...] | None = None
+    """For a custom controller, the labels by which its Pods are listed. None for a built-in controller."""
+    finite: bool = False
+    """Whether the Pods run to completion, as the Pods of a Job do."""
+
+    @property
+    def identity(self) -> tuple[str, str, str]:
+        """The namespace, kind and name, which together identify the controller."""
+        return self.namespace, self.kind, self.name
+
+    @property
+    def title(self) -> str:
+        """The controller's name for messages, such as "Deployment shop/web"."""
+        return f"{self.kind} {self.namespace}/{self.name}"
+
+
+@dataclass(frozen=True, slots=True)
+class Move:
+    """The workloads that one rotation moves off a node, and how far they have recovered afterwards."""
+
+    claim: str
+    """The name of the old NodeClaim."""
+    started: datetime
+    workloads: tuple[Workload, ...] = ()
+    """The workloads that must recover. The tuple is emptied when the rotation has been verified."""
+    old: Revision = Revision()  # noqa: RUF009 - a named tuple is immutable
+    new: Revision | None = None
+    """The revision of the successor, or None while the successor is unknown."""
+    successor: str = ""
+    """The name of the successor's Node, or empty while the successor is unknown."""
+    template: str = ""
+    """The NodePool's template hash at the time of the rotation."""
+    surge: bool = True
+    """Whether the successor was ready before the old node was deleted."""
+    canary: bool = False
+    """Whether the Pods move onto an unproven revision. No other node is drained in the meantime."""
+    completed: datetime | None = None
+    """When the old NodeClaim was gone. ``recoveryTimeout`` counts from then."""
+    recovered: datetime | None = None
+    """When the workloads of a canary had recovered. The canary soaks from then."""
+
+    @property
+    def pending(self) -> bool:
+        """Whether the rotation has not been verified yet."""
+        return bool(self.workloads)
+
+
+@dataclass(frozen=True, slots=True)
+class Failures:
+    """The number of consecutive rotations that failed verification, and the details of the last one."""
+
+    count: int
+    at: datetime
+    move: Move
+    """The last rotation that failed. Its ``workloads`` are those that have not recovered."""
+    node_failed: bool = False
+    """Whether the successor turned NotReady."""
+    instance_type: str = ""
+    """The instance type of the successor."""
+    drifted: bool = False
+    """Whether the successor was Drifted already at the time of the failure."""
+    deadline: datetime | None = None
+    """When the next node of the NodePool expires. The RotationPolicy's status shows this time."""
+
+
+@dataclass(frozen=True, slots=True)
+class DriftProbe:
+    """A rotation that tests whether the NodePool's new nodes are Drifted from their creation."""
+
+    claim: str
+    started: datetime
+    template: str = ""
+    """The NodePool's template hash at the time of the rotation."""
+    ended: datetime | None = None
+    """When the rotation of ``claim`` ended, or None while it is in progress."""
+    looping: str = ""
+    """The name of the new NodeClaim that drifted too. If this is set, drift makes no node due."""

@@ -1,0 +1,86 @@
+"""Computes when a node that is waiting for its rotation reaches its last chance.
+
+A node is on its last chance when waiting longer would make it, or a node queued behind it, miss its
+deadline. A node without a deadline never has a last chance.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.objects import Claim, Policy
+from hooks.rotation.policy.chances import MIN_OPEN_TIME, open_periods
+from hooks.rotation.policy.due import order_key
+from hooks.rotation.policy.schedule import deadline, expected_rotation_time, max_rotation_time
+from hooks.rotation.policy.windows import HORIZON, Occurrence
+
+_LOOKAHEAD: Final = 2 * HORIZON
+"""The time beyond which a deadline is too far away to cause a last chance."""
+
+
+@dataclass(frozen=True, slots=True)
+class Queued:
+    """A NodeClaim that waits for its rotation."""
+
+    claim: Claim
+    blocked: bool = True
+    """Whether a workload blocks the drain, so that the rotation would take as long as a rotation can."""
+    workloads: frozenset[str] = frozenset()
+    """The workloads on the node. Nodes that share a workload are rotated one after another."""
+
+
+def last_chances(policy: Policy, queue: Iterable[Queued], now: datetime) -> dict[str, datetime]:
+    """Return the time at which each node's last chance begins, by NodeClaim name.
+
+    A time at or before ``now`` means that the node is on its last chance. Nodes without one are left out.
+    """
+    horizon = add_clamped(now, _LOOKAHEAD)
+    waiting = [
+        (each, add_clamped(expiry, -max_rotation_time(policy, each.claim.termination_grace_period)))
+        for each in sorted(queue, key=lambda each: order_key(each.claim), reverse=True)
+        if (expiry := deadline(each.claim)) is not None and expiry < horizon
+    ]
+    periods = open_periods(policy, now, max((latest for _, latest in waiting), default=now))
+    # Schedule backwards from the last deadline. Each node gets the latest start at which a lane and its
+    # workloads are free for long enough. The values are the times from which those are taken.
+    lanes, workloads = [horizon] * policy.parallelism, dict[str, datetime]()
+    begins = {}
+    for each, latest in waiting:
+        lanes.sort()
+        taken = min((lanes[-1], *(workloads.get(name, horizon) for name in each.workloads)))
+        latest_start = min(latest, add_clamped(taken, -_time_in_lane(policy, each)))
+        period = _last_period_before(periods, latest_start)
+        if period is None:
+            begins[each.claim.name] = now
+            # The node cannot be saved by waiting, but it takes none of the later capacity.
+            continue
+        start = max(period.start, min(latest_start, period.end - MIN_OPEN_TIME))
+        lanes[-1] = start
+        workloads |= dict.fromkeys(each.workloads, start)
+        # Begin one rotation early, because another node may have just taken the lane.
+        margin = _time_in_lane(policy, Queued(each.claim, blocked=False))
+        begins[each.claim.name] = max(period.start, add_clamped(start, -margin))
+    return begins
+
+
+def on_last_chance(policy: Policy, queue: Iterable[Queued], now: datetime) -> frozenset[str]:
+    """Return the names of the queue's NodeClaims that are on their last chance at ``now``."""
+    return frozenset(name for name, at in last_chances(policy, queue, now).items() if at <= now)
+
+
+def _time_in_lane(policy: Policy, queued: Queued) -> timedelta:
+    grace = queued.claim.termination_grace_period
+    if not queued.blocked:
+        return expected_rotation_time(policy, grace) + policy.cooldown_after
+    afterwards = max(policy.cooldown_after, policy.safety.recovery_timeout)
+    return max_rotation_time(policy, grace) + afterwards
+
+
+def _last_period_before(periods: Sequence[Occurrence], at: datetime) -> Occurrence | None:
+    index = bisect_right(periods, at, key=lambda period: period.start)
+    return periods[index - 1] if index else None

@@ -1,0 +1,113 @@
+"""Builds the Events of workload safety: harmful drains, failed verifications, halts and drift loops."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
+from typing import Final
+
+from hooks import names
+from hooks.rotation.checks.hazards import Hazard
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.objects import Claim, Pool
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Workload
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, claim_event, event_name, pool_event
+from hooks.rotation.state.halt import describe_failure, describe_halt, name_workloads
+
+_MAX_DETAILS_LENGTH: Final = 850
+"""The length of the details in one Event. The API server limits the whole message to 1,024 bytes."""
+
+
+def forced_drain_events(
+    pool: Pool, claim: Claim, hazards: Sequence[Hazard], now: datetime, *, enforced: bool
+) -> Iterator[EmitEvent]:
+    """Yield the Warnings that name every Pod that the drain of ``claim`` is expected to harm.
+
+    With ``enforced``, the node is on its last chance. Otherwise the policy only warns, and each Event has
+    the reason for which the node would have been skipped.
+    """
+    cause = "this is its last chance" if enforced else "safety.workloadChecks is Warn"
+    by_reason: dict[str, list[str]] = {}
+    for hazard in hazards:
+        reason = names.LAST_CHANCE_TAKEN if enforced else hazard.reason
+        by_reason.setdefault(reason, []).append(hazard.detail)
+    for reason, details in by_reason.items():
+        for text in _join_into_parts(details):
+            note = f"Node {claim.node_name[:64]} is drained anyway, because {cause}: {text}"
+            yield claim_event(
+                claim, event_name(pool.uid, claim.uid, reason, text), reason, note, now
+            )
+
+
+def _join_into_parts(details: Iterable[str]) -> list[str]:
+    parts: list[str] = []
+    for detail in details:
+        if parts and len(parts[-1]) + len(detail) < _MAX_DETAILS_LENGTH:
+            parts[-1] += f"; {detail}"
+        else:
+            parts.append(detail)
+    return parts
+
+
+def move_event(pool: Pool, move: Move, reason: str, note: str, now: datetime) -> EmitEvent:
+    """Return an Event about a finished rotation. Each rotation gets one Event for each reason."""
+    name = event_name(pool.uid, move.claim, format_timestamp(move.started), reason)
+    return pool_event(pool, name, reason, note, now)
+
+
+def failed_verification_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
+    """Return the Warning that a rotation has failed verification."""
+    return move_event(
+        pool, failures.move, names.VERIFICATION_HAS_FAILED, describe_failure(failures), now
+    )
+
+
+def not_recovered_event(
+    pool: Pool, move: Move, workloads: Sequence[Workload], now: datetime
+) -> EmitEvent:
+    """Return the Warning about workloads that have not recovered, for a cause other than the new nodes."""
+    note = (
+        f"{name_workloads(workloads)} did not recover after the rotation of NodeClaim {move.claim}."
+        " Nothing points to the new node as the cause, so the NodePool is not halted. Check the"
+        " workload's Pods and its latest rollout."
+    )
+    return move_event(pool, move, names.WORKLOAD_NOT_RECOVERED, note, now)
+
+
+def halted_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
+    """Return the Warning that the NodePool is halted."""
+    note = describe_halt(pool.name, failures)
+    return _repeated_event(pool, names.ROTATION_HALTED, failures.at, note, now)
+
+
+def resumed_event(pool: Pool, failures: Failures, why: str, now: datetime) -> EmitEvent:
+    """Return the Event that reports that a halt has ended by itself, because of ``why``."""
+    note = f"Rotations resume, because {why}."
+    return move_event(pool, failures.move, names.ROTATION_RESUMED, note, now)
+
+
+def drift_loop_event(pool: Pool, probe: DriftProbe, now: datetime, *, enforced: bool) -> EmitEvent:
+    """Return the Warning that the NodePool's new nodes are Drifted from their creation."""
+    effect = (
+        "No more nodes are rotated for drift until the template changes, or until you run"
+        f" `noderotation resume {pool.name}`."
+        if enforced
+        else "Rotations for drift continue, because safety.workloadChecks is Warn."
+    )
+    note = (
+        f"NodeClaim {probe.claim} drifted right after its creation, and so did NodeClaim"
+        f" {probe.looping}, which was created to replace it. {effect} The reason of the NodeClaim's"
+        " Drifted condition shows what Karpenter compares."
+    )
+    return _repeated_event(pool, Reason.DRIFT_LOOP, probe.started, note, now)
+
+
+def _repeated_event(
+    pool: Pool, reason: str, since: datetime, note: str, now: datetime
+) -> EmitEvent:
+    # Events expire after an hour. A new name every half hour keeps one visible while the problem lasts.
+    period = str((now - since) // EVENT_REPEAT_PERIOD)
+    name = event_name(pool.uid, reason, format_timestamp(since), period)
+    return pool_event(pool, name, reason, note, now)

@@ -1,0 +1,62 @@
+"""Decides whether a NodePool is halted, and describes the failed rotation that halted it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.records import Failures, Revision, Workload
+
+_MAX_NAMES_LENGTH: Final = 300
+"""The length at which a list of workloads is cut, so that the rest of the message fits into an Event."""
+
+
+def halt_of(pool: Pool, policy: Policy) -> Failures | None:
+    """Return the failed verifications that have halted the NodePool, or None if it is not halted."""
+    safety, failures = policy.safety, pool.failures
+    halted = safety.enforce and failures is not None and failures.count >= safety.failure_threshold
+    return failures if halted else None
+
+
+def name_workloads(workloads: Sequence[Workload]) -> str:
+    """Return the workloads' names for a message, followed by "and N more" if there are many."""
+    titles: list[str] = []
+    for workload in workloads:
+        if titles and sum(map(len, (*titles, workload.title))) > _MAX_NAMES_LENGTH:
+            return f"{', '.join(titles)} and {len(workloads) - len(titles)} more"
+        titles.append(workload.title)
+    return ", ".join(titles)
+
+
+def name_image(revision: Revision | None) -> str:
+    """Return a revision's image ID for a message, or "unknown" if the provider reports none."""
+    return "unknown" if revision is None or not revision.image else revision.image
+
+
+def describe_failure(failures: Failures) -> str:
+    """Return sentences that say how the last rotation failed verification, and on which image."""
+    move, workloads = failures.move, name_workloads(failures.move.workloads)
+    what = f"{workloads} did not recover"
+    if failures.node_failed:
+        what = f"the new Node {move.successor} turned NotReady"
+        what += f", which affects {workloads}" if workloads else ""
+    return (
+        f"After the rotation of NodeClaim {move.claim}, {what}. The new image is"
+        f" {name_image(move.new)}, and the last good image is {name_image(move.old)}."
+    )
+
+
+def describe_halt(pool: str, failures: Failures) -> str:
+    """Return the message that explains why the NodePool is halted, what is at stake, and what to do."""
+    deadline = (
+        ""
+        if failures.deadline is None
+        else f" The first deadline that will be missed is {format_timestamp(failures.deadline)}."
+    )
+    return (
+        f"Rotations are halted. {describe_failure(failures)}{deadline} The halt stops neither expiry"
+        " nor scale-ups, and both use the new image. Fix the image or the template, or run"
+        f" `noderotation resume {pool}`."
+    )

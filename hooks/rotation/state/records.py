@@ -1,0 +1,51 @@
+"""Converts the records of workload safety into annotation values, and answers questions about them."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from dataclasses import fields
+from datetime import datetime
+
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
+from hooks.rotation.state.lanes import lanes_of
+
+
+def to_annotation(record: Move | Failures | DriftProbe) -> str:
+    """Return the record as compact JSON, without the fields that have their default values."""
+    return json.dumps(_to_json(record), separators=(",", ":"))
+
+
+def _to_json(value: object) -> object:
+    if isinstance(value, Move | Failures | DriftProbe):
+        members = ((field, getattr(value, field.name)) for field in fields(value))
+        return {field.name: _to_json(part) for field, part in members if part != field.default}
+    if isinstance(value, Workload | Revision):
+        parts = list(zip(value._fields, value, strict=True))
+        while parts and value._field_defaults.get(parts[-1][0], ...) == parts[-1][1]:
+            parts.pop()
+        return [part for _, part in parts]
+    if isinstance(value, tuple):
+        return [_to_json(part) for part in value]
+    return format_timestamp(value) if isinstance(value, datetime) else value
+
+
+def blocks_lane(move: Move | None, policy: Policy) -> bool:
+    """Return whether the next rotation must wait for the verification of the finished rotation ``move``."""
+    # A rotation without a successor waits for its Pods even with `workloadChecks: Warn`. Otherwise Recreate
+    # would delete one node after another, whether or not any replacement works.
+    return move is not None and move.pending and (policy.safety.enforce or not move.surge)
+
+
+def protecting_claims(pool: Pool) -> Iterator[str]:
+    """Yield the old NodeClaim's name for each rotation whose markers belong on the NodePool's Nodes.
+
+    These are the rotations in progress, and the finished ones whose successor is still protected.
+    """
+    for lane in lanes_of(pool):
+        if lane.anchor is not None:
+            yield lane.anchor
+        if lane.verifying is not None:
+            yield lane.verifying.claim

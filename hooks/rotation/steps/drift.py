@@ -1,0 +1,66 @@
+"""Stops drift loops, in which every new node is Drifted from its creation and is rotated again at once.
+
+The first rotation of a node that drifted early is a probe, which is recorded in the NodePool's
+``drift-probe`` annotation. If a node that is created during the probe drifts early too, drift no longer
+makes the NodePool's nodes due.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+
+from hooks import names
+from hooks.rotation.checks.drift import EARLY_DRIFT, drifted_early
+from hooks.rotation.context import View
+from hooks.rotation.model.decision import LogLine, Upkeep
+from hooks.rotation.model.objects import Claim
+from hooks.rotation.model.records import DriftProbe
+from hooks.rotation.policy.schedule import SYNC_MARGIN
+from hooks.rotation.reports.safety_events import drift_loop_event
+from hooks.rotation.state.annotations import Changes
+from hooks.rotation.state.lanes import active_lanes_of
+from hooks.rotation.state.records import to_annotation
+
+
+def record_drift_start(view: View, claim: Claim) -> Changes:
+    """Return the annotations for a rotation that starts only because the NodeClaim has drifted."""
+    changes: Changes = {names.FOR_DRIFT: claim.name}
+    if view.pool.drift_probe is None and drifted_early(view.reader, claim):
+        probe = DriftProbe(claim.name, view.now.replace(microsecond=0), view.pool.template_hash)
+        changes[names.DRIFT_PROBE] = to_annotation(probe)
+    return changes
+
+
+def review_drift_probe(view: View) -> Upkeep:
+    """Return the changes that record the result of the NodePool's drift probe, and report a drift loop."""
+    probe, policy = view.pool.drift_probe, view.governance.policy
+    if probe is None:
+        return Upkeep()
+    updated = _advance(view, probe) if probe.template == view.pool.template_hash else None
+    if updated != probe:
+        return Upkeep({names.DRIFT_PROBE: None if updated is None else to_annotation(updated)})
+    if not probe.looping or policy is None or not policy.rotate_drifted:
+        return Upkeep()
+    event = drift_loop_event(view.pool, probe, view.now, enforced=policy.safety.enforce)
+    line = LogLine("drift loop", (("detail", event.note),), once=event.name, warning=True)
+    return Upkeep(reports=(line,), events=(event,))
+
+
+def _advance(view: View, probe: DriftProbe) -> DriftProbe | None:
+    """Return the probe with what this sync has learned, or None if the record is no longer needed."""
+    newer = [claim for claim in view.obs.claims if claim.created >= probe.started]
+    if probe.looping:
+        # A change of the node class does not change the template's hash, but it shows in the next node.
+        fixed = any(c.ready and not c.drifted and view.now - c.created > EARLY_DRIFT for c in newer)
+        return None if fixed else probe
+    # Under Recreate, the successor can be created shortly after the rotation has ended.
+    age = timedelta(0) if probe.ended is None else view.now - probe.ended - SYNC_MARGIN
+    for claim in newer:
+        if claim.created <= view.now - max(age, timedelta(0)) and drifted_early(view.reader, claim):
+            return replace(probe, looping=claim.name)
+    if probe.ended is None and all(
+        lane.anchor != probe.claim for lane in active_lanes_of(view.pool)
+    ):
+        return replace(probe, ended=view.now.replace(microsecond=0))
+    return None if age > EARLY_DRIFT else probe

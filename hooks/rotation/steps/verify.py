@@ -1,0 +1,251 @@
+"""Verifies finished rotations: waits until the moved workloads have recovered and a canary has soaked.
+
+A verification begins when the old NodeClaim is gone, and is stored in the lane's ``verifying`` annotation.
+Each sync reviews the verifications of all lanes together, because they share one count of failures.
+:mod:`hooks.rotation.steps.halt` acts on that count.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks import names
+from hooks.rotation.checks.guards import is_being_removed
+from hooks.rotation.checks.start import claim_is_due
+from hooks.rotation.context import View
+from hooks.rotation.health.controllers import read_pods
+from hooks.rotation.health.recovery import fails_by_itself, has_scaled_down, missing_pods
+from hooks.rotation.health.revisions import proven_at
+from hooks.rotation.model.decision import POLL_DELAY, LogLine, Upkeep, delay_until_next_sync
+from hooks.rotation.model.durations import ZERO, add_clamped, elapsed, format_go_duration
+from hooks.rotation.model.objects import Policy, Pool, Selector
+from hooks.rotation.model.reader import ListTooLongError, ReadError
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.policy.last_chance import Queued, on_last_chance
+from hooks.rotation.policy.schedule import is_overdue
+from hooks.rotation.reports.safety_events import move_event, not_recovered_event
+from hooks.rotation.selection.candidates import rotation_queue
+from hooks.rotation.state.lanes import active_lanes_of, lanes_of
+from hooks.rotation.state.records import blocks_lane, to_annotation
+
+_NO_POLICY: Final = Policy("", Selector(), (), cooldown_after=ZERO)
+"""The settings by which a verification ends if no valid RotationPolicy applies any more."""
+
+
+@dataclass(frozen=True, slots=True)
+class Review:
+    """What one sync found out about the NodePool's finished rotations."""
+
+    upkeep: Upkeep = field(default_factory=Upkeep)
+    failed: tuple[tuple[Move, bool], ...] = ()
+    """Each rotation that has just failed verification, and whether its successor turned NotReady."""
+    succeeded: bool = False
+    """Whether a rotation has just shown that new nodes can run workloads."""
+
+    def __add__(self, other: Review) -> Review:
+        return Review(
+            self.upkeep + other.upkeep,
+            self.failed + other.failed,
+            self.succeeded or other.succeeded,
+        )
+
+
+def review_rotations(view: View, *, rotating: bool) -> Review:
+    """Advance the verification of each lane's last rotation, and watch the successor of a verified one.
+
+    ``rotating`` is whether a rotation is in progress or is about to start.
+    """
+    policy = view.governance.policy or _NO_POLICY
+    review = Review()
+    lanes = [(lane, lane.verifying) for lane in lanes_of(view.pool) if lane.verifying is not None]
+    for lane, move in lanes:
+        review += _Verification(view, policy, lane, move).review()
+    watched = view.pool.last_verified
+    if watched is None:
+        return review
+    forget = Upkeep({names.LAST_VERIFIED: None})
+    if view.now >= _deadline(watched, policy) or not _has_more_to_rotate(view):
+        return Review(forget) + review
+    # The result matters only to further rotations, so an idle NodePool reads nothing.
+    reported = any(move.claim == watched.claim for _, move in lanes)
+    if rotating and not reported and _successor_has_failed(view, watched):
+        return review + Review(forget, ((watched, True),))
+    return review
+
+
+def _has_more_to_rotate(view: View) -> bool:
+    governed = view.governed
+    return bool(active_lanes_of(view.pool)) or (
+        governed is not None
+        and any(claim_is_due(governed.situation, claim) is None for claim in view.obs.claims)
+    )
+
+
+def _deadline(move: Move, policy: Policy) -> datetime:
+    return add_clamped(move.completed or move.started, policy.safety.recovery_timeout)
+
+
+def _successor_has_failed(view: View, move: Move) -> bool:
+    """Return whether the successor is NotReady. A node that is being removed has not failed."""
+    known = view.node_named(move.successor)
+    if not move.successor or (known is not None and known.ready):
+        return False
+    node = view.reader.node(move.successor)
+    return node is not None and not node.ready and not is_being_removed(node, view.claim_of(node))
+
+
+class _Verification:
+    """The verification of one lane's last rotation, as one sync sees it."""
+
+    def __init__(self, view: View, policy: Policy, lane: Pool, move: Move) -> None:
+        self._view = view
+        self._policy = policy
+        self._move = move
+        self._key = names.lane_key(lane.lane, names.VERIFYING)
+        self._completed = move.completed or move.started
+
+    def review(self) -> Review:
+        """Return what the sync should change and report."""
+        view, move = self._view, self._move
+        try:
+            watchable = move.pending or view.node_named(move.successor) is not None
+            if watchable and _successor_has_failed(view, move):
+                return self._fail(move.workloads, node_failed=True)
+            return self._await_workloads() if move.pending else Review(self._store(move))
+        except ReadError as error:
+            # Without a result the lane stays taken, even beyond recoveryTimeout.
+            note = (
+                f"The workloads that were moved off NodeClaim {move.claim} cannot be verified, so the"
+                f" next rotation waits: {error}"
+            )
+            # A short API outage needs no Event.
+            lasting = view.now - self._completed > POLL_DELAY * 6
+            return self._wait(Reason.HEALTH_UNKNOWN, note, warn=lasting)
+
+    def _await_workloads(self) -> Review:
+        view, move, policy = self._view, self._move, self._policy
+        lagging = (each for each in move.workloads if missing_pods(view.reader, each, move.started))
+        first = next(lagging, None)
+        if first is None:
+            return self._soak()
+        soak = ZERO if move.recovered is None else policy.safety.canary_soak
+        if view.now >= add_clamped(_deadline(move, policy), soak):
+            return self._judge([first, *lagging])
+        return self._wait_for(first)
+
+    def _wait_for(self, workload: Workload) -> Review:
+        move = self._move
+        note = f"{workload.title} has fewer Ready Pods than before the rotation of NodeClaim {move.claim}."
+        late = not move.surge and is_overdue(self._policy, self._completed, self._view.now)
+        if late:
+            with suppress(ListTooLongError):
+                unready = [p.key for p in read_pods(self._view.reader, workload) if not p.ready]
+                note += f" Pod {min(unready)} is not Ready." if unready else ""
+        return self._wait(Reason.AWAITING_REPLACEMENT, note, warn=late)
+
+    def _wait(self, reason: Reason, note: str, *, warn: bool) -> Review:
+        view, move = self._view, self._move
+        fields = (("nodeclaim", move.claim), ("reason", reason.value), ("detail", note))
+        line = LogLine("verification waits", fields, on_change=True, about=move.claim, warning=warn)
+        events = (move_event(view.pool, move, reason, note, view.now),) if warn else ()
+        # Changes to Pods cause no sync. Most Pods are Ready soon, so look often at first.
+        delay = min(max(elapsed(self._completed, view.now) / 5, timedelta(seconds=1)), POLL_DELAY)
+        return Review(Upkeep(reports=(line,), events=events, resync_after=delay))
+
+    def _judge(self, lagging: list[Workload]) -> Review:
+        """End a verification that has timed out. It fails unless the workloads' own faults explain that."""
+        view, move = self._view, self._with_successor()
+        timeout = self._policy.safety.recovery_timeout
+        broken = [each for each in lagging if not has_scaled_down(view.reader, each)]
+        if not broken:
+            return self._soak()
+        blamed = [
+            each
+            for each in broken
+            if not fails_by_itself(view.reader, view.obs.claims, move, each, view.now, timeout)
+        ]
+        if not blamed:
+            event = not_recovered_event(view.pool, move, broken, view.now)
+            return Review(Upkeep({self._key: None}, writes=(event,)))
+        failure = self._fail(tuple(blamed), node_failed=False)
+        if move.surge:
+            return failure
+        waiting = self._wait_for(blamed[0])
+        # With `workloadChecks: Warn` no halt follows, so the lane of a Recreate stays taken instead.
+        return waiting + (failure if self._policy.safety.enforce else Review(failed=failure.failed))
+
+    def _fail(self, workloads: tuple[Workload, ...], *, node_failed: bool) -> Review:
+        move = replace(self._with_successor(), workloads=workloads)
+        changes: dict[str, str | None] = {self._key: None}
+        watched = self._view.pool.last_verified
+        if watched is not None and watched.claim == move.claim:
+            changes[names.LAST_VERIFIED] = None
+        return Review(Upkeep(changes), ((move, node_failed),))
+
+    def _with_successor(self) -> Move:
+        """Return the record with a successor. For a rotation without a surge, that is the first new node."""
+        move = self._move
+        new_claims = (
+            c for c in self._view.obs.claims if c.created >= move.started and not c.deleting
+        )
+        first = min(new_claims, key=lambda c: (not c.ready, c.created, c.name), default=None)
+        if move.successor or first is None:
+            return move
+        return replace(move, successor=first.node_name if first.ready else "", new=first.revision)
+
+    def _soak(self) -> Review:
+        """Finish the verification of recovered workloads, unless a changed revision must soak first."""
+        view, move, safety = self._view, self._with_successor(), self._policy.safety
+        may_be_unproven = safety.enforce and (move.canary or not move.surge)
+        proof = (
+            proven_at(view.reader, view.obs.claims, move.new, safety.canary_soak, view.now)
+            if may_be_unproven
+            else None
+        )
+        recovered = move.recovered or view.now.replace(microsecond=0)
+        # Pods that landed on old nodes prove nothing, so there is nothing to wait for. The next rotation is
+        # then a canary again. Nor does a soak add anything if the old node had the same revision.
+        if proof is not None and move.new != move.old:
+            until = min(proof, add_clamped(recovered, safety.canary_soak))
+            if view.now < until and not self._is_pressed_for_time():
+                soaking = replace(move, canary=True, recovered=recovered)
+                delay = delay_until_next_sync(view.now, until)
+                return Review(self._store(soaking) + Upkeep(resync_after=delay))
+        verified = replace(move, workloads=(), canary=False, recovered=None)
+        took = format_go_duration(elapsed(self._completed, view.now))
+        fields = (("nodeclaim", move.claim), ("took", took))
+        line = LogLine(
+            "rotation verified", fields, on_change=True, about=move.claim, change_key="1"
+        )
+        upkeep = self._store(verified) + self._watch(verified) + Upkeep(reports=(line,))
+        return Review(upkeep, succeeded=proof is not None)
+
+    def _is_pressed_for_time(self) -> bool:
+        """Return whether a node would miss its deadline if the NodePool waited for the soak."""
+        governed = self._view.governed
+        queue = [] if governed is None else rotation_queue(self._view.obs, governed.situation)[0]
+        waiting = (Queued(claim, blocked=False) for claim in queue)
+        return bool(on_last_chance(self._policy, waiting, self._view.now))
+
+    def _watch(self, move: Move) -> Upkeep:
+        """Return the change that keeps watching the successor, unless an earlier one is still watched."""
+        # One successor is enough. A fault that all new nodes share shows on the oldest of them first.
+        now, watched = self._view.now, self._view.pool.last_verified
+        busy = watched is not None and now < _deadline(watched, self._policy)
+        over = now >= _deadline(move, self._policy) or not _has_more_to_rotate(self._view)
+        if busy or over or not move.successor:
+            return Upkeep()
+        return Upkeep({names.LAST_VERIFIED: to_annotation(move)})
+
+    def _store(self, move: Move) -> Upkeep:
+        """Return the change that stores ``move``, or removes it once it no longer protects the successor."""
+        cooldown_end = add_clamped(self._completed, self._policy.cooldown_after)
+        protects = self._policy.safety.enforce and move.surge and self._view.now < cooldown_end
+        if not protects and not blocks_lane(move, self._policy):
+            return Upkeep({self._key: None})
+        changes = {} if move == self._move else {self._key: to_annotation(move)}
+        return Upkeep(changes, resync_after=delay_until_next_sync(self._view.now, cooldown_end))
