@@ -135,7 +135,12 @@ class _Verification:
         soak = ZERO if move.recovered is None else policy.safety.canary_soak
         if view.now >= add_clamped(_deadline(move, policy), soak):
             return self._judge([first, *lagging])
-        return self._wait_for(first)
+        waiting = self._wait_for(first)
+        if move.recovered is None or view.now - move.recovered < POLL_DELAY:
+            return waiting
+        # Pods that crash a while after each start must not pass the soak between two crashes.
+        restarted = replace(move, recovered=view.now.replace(microsecond=0))
+        return waiting + Review(Upkeep({self._key: to_annotation(restarted)}))
 
     def _wait_for(self, workload: Workload) -> Review:
         move = self._move
@@ -213,7 +218,7 @@ class _Verification:
             until = min(proof, add_clamped(recovered, safety.canary_soak))
             if view.now < until and not self._is_pressed_for_time():
                 soaking = replace(move, canary=True, recovered=recovered)
-                delay = delay_until_next_sync(view.now, until)
+                delay = delay_until_next_sync(view.now, until, view.now + POLL_DELAY * 2)
                 return Review(self._store(soaking) + Upkeep(resync_after=delay))
         verified = replace(move, workloads=(), canary=False, recovered=None)
         took = format_go_duration(elapsed(self._completed, view.now))
