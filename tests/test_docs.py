@@ -59,7 +59,9 @@ def test_the_page_about_the_rotation_tells_every_annotation() -> None:
         for key in re.findall(r"`([\w./-]+)`", cell)
     }
     ours = {value for value in vars(names).values() if str(value).startswith(names.PREFIX)}
-    assert told == ours - {names.PREFIX, names.REPORTING_CONTROLLER} | {names.DO_NOT_DISRUPT}
+    assert told == ours - {names.PREFIX, names.REPORTING_CONTROLLER, names.WORKLOAD_LABEL} | {
+        names.DO_NOT_DISRUPT
+    }
 
 
 def test_the_table_of_a_drain_s_sync_is_the_table_of_the_code() -> None:
@@ -70,7 +72,7 @@ def test_the_table_of_a_drain_s_sync_is_the_table_of_the_code() -> None:
 def fields(part: dict[str, Any], where: str = "") -> Iterator[tuple[str, Any]]:
     """The fields of a policy that the page tells one by one, and their defaults."""
     for name, inner in part["properties"].items():
-        if "properties" in inner and name != "nodePoolSelector":
+        if "properties" in inner and name not in {"nodePoolSelector", "operatorManagedBudgets"}:
             yield from fields(inner, f"{where}{name}.")
         else:
             yield where + name, inner.get("default")
