@@ -12,7 +12,15 @@ from datetime import UTC, datetime
 from functools import partial
 
 from simulator.verdict.history import Change
-from simulator.verdict.queries import ANCHOR, POOL_LABEL, STATE, annotation, is_leaving, label
+from simulator.verdict.queries import (
+    ANCHOR,
+    POOL_LABEL,
+    STATE,
+    annotation,
+    is_leaving,
+    label,
+    verified_claims,
+)
 from tests.e2e.history import Recorder
 from tests.e2e.invariants import checked_on_timeout
 from tests.e2e.world import World
@@ -64,7 +72,7 @@ class Story:
     def block_each_drain(self, seconds: float) -> None:
         """Let the budget refuse each drain for ``seconds``; returns when the last one is let go."""
         for number in range(1, self.world.size + 1):
-            self.world.require_available(self.world.size)
+            self.world.block_drains()
             deleted = self.nth_delete(number)
             time.sleep(max(0.0, deleted.at + seconds - time.monotonic()))
             self.world.require_available(self.world.size - 1)
@@ -80,7 +88,8 @@ class Story:
             left = set(originals) & set(self.world.claims())
             pool = self.world.api.get("NodePool", self.world.name)
             last.append(int(pool["metadata"]["resourceVersion"]))
-            return not left and annotation(pool, ANCHOR) is None and self.world.is_settled()
+            idle = annotation(pool, ANCHOR) is None and not verified_claims(pool)
+            return not left and idle and self.world.is_settled()
 
         # Seldom: what is measured meanwhile shares the processors with this.
         with checked_on_timeout(lambda: self.history.of(self.world.name)):

@@ -71,7 +71,7 @@ def run(
     world.create()
     installation.govern(world.name)
     if mutant.blocked:
-        world.require_available(world.size)
+        world.block_drains()
     story.begin()
     if mutant.takes_over:
         with installation.hooks(pools=world.name) as original:

@@ -13,7 +13,9 @@ from tests.scenarios.stage import Object
 DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 ALWAYS_OPEN: Object = {"timezone": "UTC", "days": list(DAYS), "start": "00:00", "end": "24:00"}
 SURGE: Object = {"cooldownAfter": "0s", "readyTimeout": "5m", "failurePause": "0s"}
-SAFETY: Object = {"canarySoak": "0s"}
+OPERATOR_MANAGED: Object = {"noderotation-e2e/managed": "true"}
+"""The labels of a PDB that a scenario opens during the drain."""
+SAFETY: Object = {"canarySoak": "0s", "operatorManagedBudgets": {"matchLabels": OPERATOR_MANAGED}}
 """The nodes of a scenario are seconds old, so with the default soak no revision would be proven yet."""
 
 

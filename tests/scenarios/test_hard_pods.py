@@ -50,7 +50,7 @@ def test_recreate_stops_when_the_pods_crash_on_the_new_node(stage: Pools) -> Non
             stage.api.patch("Pod", name_of(pod), {"metadata": NEVER_READY}, NAMESPACE)
     (crashing,) = (name_of(pod) for pod in stage.pods("Running") if not is_ready(pod))
     (warning,) = stage.told("AwaitingReplacement")
-    assert (f"{crashing} isn't Ready" in warning, len(stage.told("RotationStarted"))) == (True, 1)
+    assert (f"{crashing} is not Ready" in warning, len(stage.told("RotationStarted"))) == (True, 1)
     stage.api.delete("Pod", crashing, NAMESPACE)
     stage.pause(300)
     assert len(stage.told("RotationCompleted")) == 3

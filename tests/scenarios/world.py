@@ -21,6 +21,7 @@ from tests.scenarios.manifests import (
     node_pool,
     workloads,
 )
+from tests.scenarios.policies import OPERATOR_MANAGED
 from tests.scenarios.stage import Api, Object
 from tests.scenarios.wishes import rule
 
@@ -133,6 +134,11 @@ class World:
         self.api.patch(
             "PodDisruptionBudget", self.name, {"spec": {"minAvailable": pods}}, NAMESPACE
         )
+
+    def block_drains(self) -> None:
+        """Close the PDB as an operator does that opens it during the drain, so rotations still start."""
+        change = {"metadata": {"labels": OPERATOR_MANAGED}, "spec": {"minAvailable": self.size}}
+        self.api.patch("PodDisruptionBudget", self.name, change, NAMESPACE)
 
     def register_after(self, delay: str) -> None:
         """How long nodes that are launched from now on take to register (a Go duration)."""

@@ -132,7 +132,7 @@ def the_api_server_restarts(stage: Stage) -> None:
     world = driver.world
     driver.hold_with_a_successor()
     stage.restart_api_server()
-    world.require_available(world.size)
+    world.block_drains()
     driver.thaw()
     driver.deleted()
     stage.wait_until("the placeholder is gone", driver.no_placeholder)

@@ -17,7 +17,7 @@ def a_budget_blocks(stage: Stage) -> None:
     """A PodDisruptionBudget holds the drain up, and nothing else is deleted meanwhile."""
     driver = begin(stage)
     world = driver.world
-    world.require_available(world.size)
+    world.block_drains()
     driver.govern()
     driver.ask()
     first = driver.deleted().name

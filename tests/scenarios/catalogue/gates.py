@@ -163,7 +163,7 @@ def _in_each_phase(stage: Stage, gate: Gate, *, holds: bool) -> None:
 def _while_draining(driver: RotationDriver, shut: Turn) -> str:
     """It goes on, whatever the gate; afterwards the gate is shut."""
     world = driver.world
-    world.require_available(world.size)
+    world.block_drains()
     driver.ask()
     claim = driver.deleted().name
     shut(driver)

@@ -128,10 +128,10 @@ def a_fixed_pool_is_recreated(stage: Stage) -> None:
     assert len(driver.world.claims()) == 2
 
 
-@scenario(takes=70)
+@scenario(takes=90)
 def drift_waits_for_the_window(stage: Stage) -> None:
     """Nodes that Karpenter finds drifted are renewed while the window is open, and only then."""
-    driver = begin_apps(stage, (1, 1))
+    driver = begin_apps(stage, (1, 1, 1))
     world, shut = driver.world, [closed_window(stage.now())]
     budgets = [{"nodes": "0", "reasons": ["Drifted"]}, {"nodes": "100%"}]
     stage.api.patch("NodePool", driver.pool, {"spec": {"disruption": {"budgets": budgets}}})
@@ -151,3 +151,6 @@ def drift_waits_for_the_window(stage: Stage) -> None:
     driver.amend(maintenanceWindows=[ALWAYS_OPEN])
     _each_went_at_the_first_try(driver, at_once=2)
     assert drifted() == []
+    # The changed template is a new revision, so the first node is rotated alone, as a canary.
+    canary, second, _ = driver.rotations()
+    assert driver.gone(canary.claim).revision < second.anchored.revision

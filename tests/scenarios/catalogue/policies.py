@@ -26,7 +26,7 @@ def a_policy_goes_while_draining(stage: Stage) -> None:
     """A drain goes on without its policy and is counted; nothing else starts."""
     driver = begin(stage)
     world = driver.world
-    world.require_available(world.size)
+    world.block_drains()
     driver.govern()
     driver.ask()
     first = driver.deleted().name

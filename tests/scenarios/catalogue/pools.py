@@ -53,7 +53,7 @@ def a_pool_is_deleted(stage: Stage) -> None:
     driver = begin(stage)
     world, api = driver.world, stage.api
     world.register_after("20s")
-    world.require_available(world.size)
+    world.block_drains()
     driver.govern()
     driver.ask()
     driver.placeholder()

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from simulator.verdict.case import Case
 from simulator.verdict.checks import SINGLETONS, complaints, violations
 from simulator.verdict.history import Change
-from simulator.verdict.queries import ANCHOR, POOL_LABEL, annotation
+from simulator.verdict.queries import ANCHOR, POOL_LABEL, annotation, verified_claims
 from simulator.verdict.singletons import ready_endpoint_remains, ready_pod_remains
 from tests.e2e.drain.scene import LONGEST, Scene, node_of, uid
 from tests.e2e.drain.scenes.drains import one_graceful_rollout
@@ -86,7 +86,8 @@ def _rotate(scene: Scene) -> Told:
 
     def is_over() -> bool:
         pool = scene.api.get("NodePool", scene.name)
-        return claim not in _claims(scene) and annotation(pool, ANCHOR) is None
+        idle = annotation(pool, ANCHOR) is None and not verified_claims(pool)
+        return claim not in _claims(scene) and idle
 
     wait_until(f"{claim} is rotated", is_over, ROTATION, every=1)
     assert node_of(scene.only_pod()) != left
