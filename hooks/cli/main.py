@@ -32,6 +32,7 @@ COMMANDS: Final = MappingProxyType(
         "page": "Serve the plan as a live page on 127.0.0.1.",
         "rotate": "Ask for nodes to be renewed in the coming windows.",
         "abort": "Roll back a rotation that hasn't deleted anything yet.",
+        "resume": "Let a halted NodePool rotate again.",
         "sweep": "Remove everything that this software left behind.",
     }
 )

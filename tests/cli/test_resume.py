@@ -1,0 +1,179 @@
+"""Tests for ``noderotation resume``."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from datetime import UTC, datetime
+
+import pytest
+
+from hooks import names
+from hooks.cluster.responses import Json
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
+from hooks.rotation.state.records import to_annotation
+from tests.cli.conftest import Run
+from tests.cluster.interference import annotations_of, forbidding, moving
+from tests.cluster.standin import Seen, StandIn
+from tests.cluster.things import POOLS, ours, pool
+
+POOL = f"{POOLS}/api"
+POLICIES = "/apis/noderotation.io/v1alpha1/rotationpolicies"
+THEN = datetime(2026, 11, 29, 21, tzinfo=UTC)
+MOVE = Move(
+    "api-1",
+    THEN,
+    (Workload("shop", "Deployment", "web", 3),),
+    old=Revision("ami-good"),
+    new=Revision("ami-bad"),
+)
+LANE_2, LANE_3 = (names.lane_key(lane, names.VERIFYING) for lane in (2, 3))
+FAILED = {names.VERIFICATION_FAILED: to_annotation(Failures(1, THEN, MOVE))}
+WATCHED = {names.LAST_VERIFIED: to_annotation(Move("api-0", THEN))}
+PENDING = {LANE_2: to_annotation(replace(MOVE, claim="api-2"))}
+COOLING_DOWN = {LANE_3: to_annotation(Move("api-3", THEN))}
+PROBING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN))}
+LOOPING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN, looping="api-5"))}
+UNRELATED = {**ours(freeze="2027-01-01T00:00:00Z"), "example.com/team": "shop"}
+CAUSE = (
+    "Rotations were halted. After the rotation of NodeClaim api-1, Deployment shop/web did not"
+    " recover. The new image is ami-bad, and the last good image is ami-good."
+)
+
+
+def policy(**safety: object) -> Json:
+    window = {"timezone": "UTC", "days": ["Sat"], "start": "02:00", "end": "06:00"}
+    return {
+        "apiVersion": "noderotation.io/v1alpha1",
+        "kind": "RotationPolicy",
+        "metadata": {"name": "weekly"},
+        "spec": {"nodePoolSelector": {}, "maintenanceWindows": [window], "safety": safety},
+    }
+
+
+@pytest.fixture(autouse=True)
+def _world(server: StandIn) -> None:
+    server.put(POOLS, pool("api", dict(UNRELATED)))
+    server.put(POLICIES, policy())
+
+
+def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
+    server: StandIn, run: Run
+) -> None:
+    annotations_of(server, POOL).update(FAILED | WATCHED | PENDING | COOLING_DOWN | PROBING)
+    done = run("resume", "api")
+    assert (done.exit_code, done.stderr) == (0, "")
+    assert done.stdout.splitlines() == [
+        f"NodePool api: {CAUSE}",
+        "Skipped the verification of the rotation of NodeClaim api-2.",
+        "Removed the annotation lane-2.noderotation.io/verifying.",
+        "Removed the annotation noderotation.io/last-verified.",
+        "Removed the annotation noderotation.io/verification-failed.",
+        (
+            "If the image and the template are still unproven, the next rotation is a canary: one"
+            " node is drained, and the NodePool halts if its workloads do not recover."
+        ),
+    ]
+    assert annotations_of(server, POOL) == UNRELATED | COOLING_DOWN | PROBING
+
+
+def test_a_dry_run_reports_the_same_annotations_and_changes_nothing(
+    server: StandIn, run: Run
+) -> None:
+    annotations_of(server, POOL).update(FAILED | PENDING)
+    assert f"Would remove the annotation {LANE_2}." in run("resume", "api", "--dry-run").stdout
+    dry = json.loads(run("resume", "api", "--dry-run", "--output", "json").stdout)
+    assert server.writes() == []
+    assert dry == {
+        "nodePool": "api",
+        "dryRun": True,
+        "halted": True,
+        "causes": [CAUSE],
+        "removedAnnotations": [LANE_2, names.VERIFICATION_FAILED],
+        "skippedVerifications": ["api-2"],
+    }
+    assert json.loads(run("resume", "api", "--output", "json").stdout) == dry | {"dryRun": False}
+
+
+@pytest.mark.parametrize("safety", [{"failureThreshold": 2}, {"workloadChecks": "Warn"}])
+def test_a_nodepool_that_is_not_halted_is_left_unchanged(
+    server: StandIn, run: Run, safety: dict[str, object]
+) -> None:
+    server.put(POLICIES, policy(**safety))
+    annotations_of(server, POOL).update(FAILED | WATCHED | PENDING | PROBING)
+    done = run("resume", "api")
+    assert (done.exit_code, server.writes()) == (0, [])
+    assert done.stdout.splitlines() == [
+        "NodePool api is not halted, so nothing was changed.",
+        (
+            "The rotation of NodeClaim api-2 is still being verified. To stop waiting for its"
+            " workloads, add --skip-verification."
+        ),
+        "If no rotation starts, `noderotation status api` shows why.",
+    ]
+
+
+def test_skip_verification_removes_only_the_pending_verifications(
+    server: StandIn, run: Run
+) -> None:
+    first_lane = {names.VERIFYING: to_annotation(MOVE)}
+    annotations_of(server, POOL).update(first_lane | PENDING | COOLING_DOWN | WATCHED)
+    done = run("resume", "api", "--skip-verification")
+    assert (done.exit_code, done.stdout.splitlines()[0]) == (0, "NodePool api is not halted.")
+    assert annotations_of(server, POOL) == UNRELATED | COOLING_DOWN | WATCHED
+
+
+def test_a_drift_loop_is_removed_and_verifications_continue(server: StandIn, run: Run) -> None:
+    annotations_of(server, POOL).update(LOOPING | PENDING)
+    done = run("resume", "api")
+    assert "drifted right after its creation, and so did its successor api-5." in done.stdout
+    assert annotations_of(server, POOL) == UNRELATED | PENDING
+
+
+@pytest.mark.parametrize(
+    "key",
+    [names.VERIFICATION_FAILED, names.LAST_VERIFIED, names.DRIFT_PROBE, names.VERIFYING, LANE_3],
+)
+def test_an_invalid_record_is_removed(server: StandIn, run: Run, key: str) -> None:
+    annotations_of(server, POOL).update({key: "{"} | PENDING)
+    done = run("resume", "api")
+    assert done.stdout.startswith(f"NodePool api: The annotation {key} was invalid.\n")
+    assert annotations_of(server, POOL) == UNRELATED | PENDING
+
+
+def test_a_halt_is_removed_while_the_policy_is_invalid(server: StandIn, run: Run) -> None:
+    server.put(POLICIES, policy(failureThreshold="many"))
+    annotations_of(server, POOL).update(FAILED)
+    assert run("resume", "api").exit_code == 0
+    assert annotations_of(server, POOL) == UNRELATED
+
+
+def test_a_nodepool_that_changes_before_the_patch_is_judged_again(
+    server: StandIn, run: Run
+) -> None:
+    annotations_of(server, POOL).update(FAILED | PENDING)
+
+    def end_the_halt(seen: Seen) -> None:
+        if seen.method == "PATCH":
+            annotations_of(server, POOL).pop(names.VERIFICATION_FAILED)
+
+    server.rules += [moving(server, POOL, times=1), end_the_halt]
+    done = run("resume", "api")
+    assert (done.exit_code, "is not halted" in done.stdout) == (0, True)
+    assert annotations_of(server, POOL) == UNRELATED | PENDING
+
+
+def test_a_refused_patch_is_an_error_and_reports_no_success(server: StandIn, run: Run) -> None:
+    annotations_of(server, POOL).update(FAILED)
+    server.rules.append(forbidding("PATCH", POOL))
+    done = run("resume", "api")
+    assert (done.exit_code, done.stdout) == (1, "")
+
+
+def test_an_unknown_nodepool_is_an_error(run: Run) -> None:
+    done = run("resume", "nope")
+    assert (done.exit_code, done.stdout, done.stderr) == (
+        1,
+        "",
+        'Error: nodepools "nope" not found: kubectl get nodepools lists them\n',
+    )
