@@ -49,6 +49,30 @@ NEXT_WINDOW: Final = _gauge("next_window_timestamp", "When a window opens next (
 DEADLINE_SLACK: Final = _gauge(
     "deadline_slack_seconds", "Time left until the nearest deadline (negative: it is over)."
 )
+HALTED: Final = _gauge(
+    "halted", "1 while the NodePool is halted because rotations failed verification."
+)
+VERIFYING: Final = _gauge(
+    "verifying", "Finished rotations whose workloads have not been verified yet."
+)
+VERIFICATIONS_OVERDUE: Final = _gauge(
+    "verifications_overdue", "Verifications that have outlasted recoveryTimeout and canarySoak."
+)
+CANARY: Final = _gauge(
+    "canary_active", "1 while a rotation onto an unproven revision runs or is being verified."
+)
+DRIFT_LOOP: Final = _gauge(
+    "drift_loop", "1 while the NodePool's new nodes are known to be Drifted from their creation."
+)
+HEALTH_UNKNOWN: Final = _gauge(
+    "health_unknown", "1 while a rotation waits because a workload's health cannot be determined."
+)
+HALT_INFO: Final = Metric(
+    "noderotation_halt_info",
+    "gauge",
+    ("nodepool", "workloads", "new_image", "last_good_image", "first_deadline"),
+    "1, with the details of the halt in the labels. Absent unless the NodePool is halted.",
+)
 REASON: Final = Metric(
     "noderotation_reason",
     "gauge",
@@ -66,6 +90,18 @@ FALLBACKS: Final = Metric(
     "counter",
     ("nodepool",),
     "Nodes deleted without a successor, because a surge could no longer be in time.",
+)
+FAILED_VERIFICATIONS: Final = Metric(
+    "noderotation_verification_failed_total",
+    "counter",
+    ("nodepool",),
+    "Completed rotations whose workloads did not recover, or whose successor turned NotReady.",
+)
+LAST_CHANCE_DRAINS: Final = Metric(
+    "noderotation_last_chance_total",
+    "counter",
+    ("nodepool",),
+    "Nodes that were drained on their last chance, although the drain could harm a Pod.",
 )
 DURATION: Final = Metric(
     "noderotation_duration_seconds",
@@ -130,13 +166,22 @@ POOL_GAUGES: Final = (
     RETRY_COUNT,
     NEXT_WINDOW,
     DEADLINE_SLACK,
+    HALTED,
+    VERIFYING,
+    VERIFICATIONS_OVERDUE,
+    CANARY,
+    DRIFT_LOOP,
+    HEALTH_UNKNOWN,
 )
 """The gauges that are recomputed in every sync of a NodePool."""
 HOOK_SERVER_METRICS: Final = (
     *POOL_GAUGES,
+    HALT_INFO,
     REASON,
     COMPLETED,
     FALLBACKS,
+    FAILED_VERIFICATIONS,
+    LAST_CHANCE_DRAINS,
     DURATION,
     HOOK_DURATION,
     HOOK_BYTES,

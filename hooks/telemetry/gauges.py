@@ -1,17 +1,25 @@
 """Converts the state of a NodePool into the numbers that its Prometheus gauges export.
 
-Durations become seconds, times become Unix timestamps, and booleans become 0 or 1.
+Durations become seconds, times become Unix timestamps, and booleans become 0 or 1. The details of a
+halt become label values.
 """
 
 from __future__ import annotations
 
 from datetime import datetime
 from math import inf
+from typing import Final
 
 from hooks.rotation.model.decision import PoolGauges
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import Malformed, ParsedTime
+from hooks.rotation.model.records import Failures
+from hooks.rotation.state.halt import name_image, name_workloads
 from hooks.telemetry import definitions
 from hooks.telemetry.definitions import Metric
+
+MAX_LABEL_LENGTH: Final = 512
+"""The length at which a label value is cut. The values come from an annotation, which can hold any text."""
 
 
 def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
@@ -33,7 +41,25 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.RETRY_COUNT: figures.retry_count,
         definitions.NEXT_WINDOW: _unix_timestamp(figures.next_window),
         definitions.DEADLINE_SLACK: figures.slack.total_seconds(),
+        definitions.HALTED: figures.halt is not None,
+        definitions.VERIFYING: figures.verifying,
+        definitions.VERIFICATIONS_OVERDUE: figures.verifications_overdue,
+        definitions.CANARY: figures.canary,
+        definitions.DRIFT_LOOP: figures.drift_loop,
+        definitions.HEALTH_UNKNOWN: figures.health_unknown,
     }
+
+
+def halt_labels_of(halt: Failures) -> tuple[str, ...]:
+    """Return the values of the labels of ``noderotation_halt_info`` that follow ``nodepool``."""
+    # Prometheus drops a label whose value is empty, so a missing value is spelled out.
+    values = (
+        name_workloads(halt.move.workloads) or "none",
+        name_image(halt.move.new),
+        name_image(halt.move.old),
+        "none" if halt.deadline is None else format_timestamp(halt.deadline),
+    )
+    return tuple(value[:MAX_LABEL_LENGTH] for value in values)
 
 
 def _unix_timestamp(stamp: ParsedTime) -> float:

@@ -11,7 +11,7 @@ completed rotation, is counted only once.
 from __future__ import annotations
 
 import time
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
@@ -24,13 +24,14 @@ from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
 from typing_extensions import override
 
+from hooks import names
 from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, FALLBACK, SUCCESS, SURGE_WAIT
 from hooks.telemetry import definitions
 from hooks.telemetry.families import Distribution, Labels, counter_of, histogram_of
-from hooks.telemetry.gauges import gauge_values_of
+from hooks.telemetry.gauges import gauge_values_of, halt_labels_of
 
 POOL_METRICS_TTL: Final = 600.0
 """The number of seconds without a sync (ten resync periods) after which a NodePool's series are dropped."""
@@ -39,6 +40,8 @@ PHASE_BOUNDS: Final = tuple(30.0 * 2**step for step in range(10))
 HOOK_BOUNDS: Final = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 BYTE_BOUNDS: Final = tuple(1024.0 * 4**step for step in range(9))
 """The histogram buckets for the size of a hook request, from 1 KiB to 64 MiB."""
+_REMEMBERED_LAST_CHANCES: Final = 100
+"""How many NodeClaims of a NodePool are remembered as counted. This is more than can rotate at once."""
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
 
 
@@ -54,6 +57,11 @@ class _PoolMetrics:
     reason: Reason | None = None
     completed: Counter[str] = field(default_factory=Counter)
     fallbacks: int = 0
+    failed_verifications: int = 0
+    last_chances: int = 0
+    last_chance_uids: deque[str] = field(
+        default_factory=lambda: deque(maxlen=_REMEMBERED_LAST_CHANCES)
+    )
     durations: dict[str, Distribution] = field(
         default_factory=lambda: {phase: Distribution(PHASE_BOUNDS) for phase in (SURGE_WAIT, DRAIN)}
     )
@@ -63,8 +71,17 @@ class _PoolMetrics:
             self.fallbacks += 1
         elif event.outcome:
             self.completed[event.outcome] += 1
+        if event.reason == names.VERIFICATION_HAS_FAILED:
+            self.failed_verifications += 1
         for phase, duration in event.durations:
             self.durations[phase].observe(duration.total_seconds())
+
+    def add_last_chance(self, claim_uid: str) -> None:
+        """Count the drain of a NodeClaim on its last chance, unless it has been counted already."""
+        # A repeated delete emits a new Event if the Pods at risk have changed in the meantime.
+        if claim_uid not in self.last_chance_uids:
+            self.last_chance_uids.append(claim_uid)
+            self.last_chances += 1
 
 
 class Metrics(Collector):
@@ -117,11 +134,16 @@ class Metrics(Collector):
         # The caller names only the Events that are new in this sync, so no rotation is counted twice.
         events = [write for write in decision.writes if isinstance(write, EmitEvent)]
         events += decision.events
+        # One drain has several LastChance Events if its Pods do not fit into one message. Only the first
+        # counts, because two replicas can each create some of them.
+        forced = next((event for event in events if event.reason == names.LAST_CHANCE_TAKEN), None)
         with self._lock:
             pool_metrics = self._touch_pool(pool)
             for event in events:
                 if event.name in counted:
                     pool_metrics.add(event)
+            if forced is not None and forced.name in counted:
+                pool_metrics.add_last_chance(forced.regarding_uid)
 
     def observe_hook_call(self, hook: str, status: int, seconds: float, size: int | None) -> None:
         """Record the duration and the request size of a hook call.
@@ -198,6 +220,12 @@ def _gauge_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
         for name, values in values_by_pool.items():
             family.add_metric((name,), values[metric])
         yield family
+    info = definitions.HALT_INFO
+    family = GaugeMetricFamily(info.name, info.help_text, labels=info.labels)
+    for name, pool in pools.items():
+        if pool.figures.halt is not None:
+            family.add_metric((name, *halt_labels_of(pool.figures.halt)), 1.0)
+    yield family
     reason = definitions.REASON
     family = GaugeMetricFamily(reason.name, reason.help_text, labels=reason.labels)
     for name, pool in pools.items():
@@ -217,6 +245,13 @@ def _rotation_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
     yield counter_of(definitions.COMPLETED, completed)
     yield counter_of(
         definitions.FALLBACKS, {(name,): pool.fallbacks for name, pool in pools.items()}
+    )
+    yield counter_of(
+        definitions.FAILED_VERIFICATIONS,
+        {(name,): pool.failed_verifications for name, pool in pools.items()},
+    )
+    yield counter_of(
+        definitions.LAST_CHANCE_DRAINS, {(name,): pool.last_chances for name, pool in pools.items()}
     )
     durations: dict[Labels, Distribution] = {
         (name, phase): distribution

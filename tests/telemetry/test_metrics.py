@@ -9,10 +9,12 @@ from typing import Any
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from hooks import names
 from hooks.drain.reasons import Outcome
 from hooks.rotation.model.decision import Decision, PoolGauges, Step
 from hooks.rotation.model.objects import Malformed
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Move, Revision, Workload
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import (
     DRAIN,
@@ -25,8 +27,9 @@ from hooks.rotation.reports.events import (
 )
 from hooks.telemetry import definitions
 from hooks.telemetry.drain_metrics import RolloutMetrics
-from hooks.telemetry.gauges import gauge_values_of
+from hooks.telemetry.gauges import MAX_LABEL_LENGTH, gauge_values_of
 from hooks.telemetry.metrics import Metrics
+from tests.telemetry.halts import HALT
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 WHOLE = PoolGauges(
@@ -46,6 +49,12 @@ WHOLE = PoolGauges(
     retry_count=5,
     next_window=NOW + timedelta(hours=1),
     slack=timedelta(seconds=-30),
+    verifying=6,
+    verifications_overdue=2,
+    canary=True,
+    health_unknown=True,
+    halt=HALT,
+    drift_loop=True,
 )
 
 
@@ -136,6 +145,12 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_retry_count": 5,
         "noderotation_next_window_timestamp": NOW.timestamp() + 3600,
         "noderotation_deadline_slack_seconds": -30,
+        "noderotation_halted": 1,
+        "noderotation_verifying": 6,
+        "noderotation_verifications_overdue": 2,
+        "noderotation_canary_active": 1,
+        "noderotation_drift_loop": 1,
+        "noderotation_health_unknown": 1,
     }
     assert tuple(gauge_values_of(WHOLE)) == definitions.POOL_GAUGES
 
@@ -179,6 +194,62 @@ def test_only_what_is_counted_counts() -> None:
         ("web", "expired"): 0,
     }
     assert samples(metrics, "noderotation_forceful_fallback_total") == {("api",): 1, ("web",): 0}
+
+
+def test_the_details_of_a_halt_are_exported_only_while_the_halt_lasts() -> None:
+    metrics = busy()
+    workloads = "Deployment shop/web, StatefulSet shop/db"
+    assert samples(metrics, "noderotation_halt_info") == {
+        ("api", workloads, "ami-bad", "ami-good", "2026-12-02T03:00:00Z"): 1
+    }
+    metrics.set_pool_gauges("api", replace(WHOLE, halt=None), Reason.NO_CANDIDATE)
+    assert samples(metrics, "noderotation_halt_info") == {}
+    assert samples(metrics, "noderotation_halted") == {("api",): 0}
+
+
+def halt_labels(move: Move) -> tuple[str, ...]:
+    metrics = Metrics(Clock())
+    halt = replace(HALT, move=move, deadline=None)
+    metrics.set_pool_gauges("api", PoolGauges(halt=halt), Reason.HALTED)
+    (labels,) = samples(metrics, "noderotation_halt_info")
+    return labels[1:]
+
+
+def test_a_missing_detail_of_a_halt_is_spelled_out() -> None:
+    assert halt_labels(Move("old", NOW)) == ("none", "unknown", "unknown", "none")
+
+
+def test_the_labels_of_a_halt_are_bounded_and_survive_any_text() -> None:
+    many = tuple(Workload("shop", "Deployment", f"web-{number}") for number in range(250))
+    odd = Revision('a"b\\c\n' * 1000)
+    workloads, new_image, *_ = halt_labels(Move("old", NOW, many, new=odd))
+    assert workloads.endswith("Deployment shop/web-13 and 236 more")
+    assert new_image == odd.image[:MAX_LABEL_LENGTH]
+
+
+def warning(name: str, reason: str, uid: str = "uid") -> EmitEvent:
+    return replace(event(name, NOT_COUNTED), reason=reason, regarding_uid=uid)
+
+
+def test_a_failed_verification_is_counted_once_and_is_no_failed_attempt() -> None:
+    metrics = Metrics(Clock())
+    failed = told(*(warning(name, names.VERIFICATION_HAS_FAILED) for name in "ab"))
+    metrics.count("api", failed, {"a", "b"})
+    metrics.count("api", failed, frozenset())
+    assert samples(metrics, "noderotation_verification_failed_total") == {("api",): 2}
+    assert set(samples(metrics, "noderotation_completed_total").values()) == {0}
+
+
+def test_a_last_chance_is_counted_once_for_each_node_however_many_events_it_has() -> None:
+    metrics, other_replica = Metrics(Clock()), Metrics(Clock())
+    parts = told(*(warning(name, names.LAST_CHANCE_TAKEN) for name in "abc"))
+    metrics.count("api", parts, {"a", "b"})
+    other_replica.count("api", parts, {"c"})
+    metrics.count("api", told(warning("reworded", names.LAST_CHANCE_TAKEN)), {"reworded"})
+    assert samples(metrics, "noderotation_last_chance_total") == {("api",): 1}
+    assert samples(other_replica, "noderotation_last_chance_total") == {("api",): 0}
+    metrics.count("api", told(warning("d", names.LAST_CHANCE_TAKEN, "next-node")), {"d"})
+    assert samples(metrics, "noderotation_last_chance_total") == {("api",): 2}
 
 
 def test_phases_are_counted_in_buckets_that_double_from_thirty_seconds() -> None:

@@ -119,6 +119,12 @@ class PoolGauges:
     """The time until the next NodeClaim expires. Negative if that is overdue, and zero if none expires."""
     verifying: int = 0
     """The number of finished rotations whose workloads have not been verified yet."""
+    verifications_overdue: int = 0
+    """The number of those rotations that have outlasted ``recoveryTimeout`` and ``canarySoak``."""
+    canary: bool = False
+    """Whether a rotation onto an unproven revision is in progress or is being verified."""
+    health_unknown: bool = False
+    """Whether a rotation or a verification waits because the health of a workload cannot be determined."""
     halt: Failures | None = None
     """The failures that have halted the NodePool, or None if the NodePool is not halted."""
     drift_loop: bool = False

@@ -19,9 +19,14 @@ from hooks.rotation.policy.feasibility import fatal_findings_of_policy, has_shor
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from hooks.rotation.reports.verifications import (
+    canary_of,
+    is_verification_overdue,
+    pending_verifications,
+)
 from hooks.rotation.selection.candidates import is_eligible
 from hooks.rotation.state.halt import halt_of
-from hooks.rotation.state.lanes import active_lanes_of, lanes_of
+from hooks.rotation.state.lanes import active_lanes_of
 
 
 def claims_with_short_lead(view: View) -> list[Claim]:
@@ -75,8 +80,16 @@ def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reas
     """
     stuck = any(decision.reason is Reason.DRAIN_STUCK for decision in decisions)
     reason = Reason.DRAIN_STUCK if stuck else decisions[0].reason
+    unknown = any(map(_waits_for_unknown_health, decisions))
     # The gauge values are computed only once per sync, and are in the last decision.
-    return replace(decisions[-1].figures, drain_stuck=stuck), reason
+    return replace(decisions[-1].figures, drain_stuck=stuck, health_unknown=unknown), reason
+
+
+def _waits_for_unknown_health(decision: Decision) -> bool:
+    # The decision's own reason covers neither a verification nor a skipped node other than the first. Every
+    # sync lists the Warnings about those again, although each Warning is created only once.
+    reasons = (decision.reason, *(event.reason for event in decision.events))
+    return Reason.HEALTH_UNKNOWN in reasons
 
 
 def _add_policy_figures(
@@ -87,6 +100,7 @@ def _add_policy_figures(
     eligible = decision.eligible
     if eligible is None:
         eligible = sum(is_eligible(obs, governed.situation, claim) for claim in obs.claims)
+    verifying = pending_verifications(obs.pool)
     return replace(
         base_figures,
         conflict=any(fatal_findings_of_policy(policy)),
@@ -100,9 +114,11 @@ def _add_policy_figures(
         period=schedule.period,
         short_lead=len(short_lead_claims),
         next_window=next_opening(policy.windows, now),
-        verifying=sum(
-            bool(lane.verifying and lane.verifying.pending) for lane in lanes_of(obs.pool)
+        verifying=len(verifying),
+        verifications_overdue=sum(
+            is_verification_overdue(move, policy.safety, now) for move in verifying
         ),
+        canary=canary_of(obs.pool) is not None,
         halt=halt_of(obs.pool, policy),
         drift_loop=policy.rotate_drifted and has_drift_loop(obs.pool),
     )

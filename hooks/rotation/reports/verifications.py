@@ -1,0 +1,32 @@
+"""Summarizes the verifications and the canary of a NodePool for the metrics and the policy's status.
+
+The functions read only the NodePool's annotations, so every replica computes the same result.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.objects import Pool, Safety
+from hooks.rotation.model.records import Move
+from hooks.rotation.state.lanes import lanes_of
+
+
+def pending_verifications(pool: Pool) -> list[Move]:
+    """Return the finished rotations whose workloads have not been verified yet."""
+    moves = (lane.verifying for lane in lanes_of(pool))
+    return [move for move in moves if move is not None and move.pending]
+
+
+def is_verification_overdue(move: Move, safety: Safety, now: datetime) -> bool:
+    """Return whether a pending verification has outlasted both ``recoveryTimeout`` and ``canarySoak``."""
+    timeout = add_clamped(move.completed or move.started, safety.recovery_timeout)
+    return now > add_clamped(timeout, safety.canary_soak)
+
+
+def canary_of(pool: Pool) -> str | None:
+    """Return the old NodeClaim's name if the NodePool rotates or verifies a canary, and otherwise None."""
+    rotating = (lane.moving for lane in lanes_of(pool) if lane.anchor is not None)
+    moves = (*pending_verifications(pool), *rotating)
+    return next((move.claim for move in moves if move is not None and move.canary), None)

@@ -1,0 +1,23 @@
+"""The record of a halt that the tests of the metrics, the alerts and the policy's status share."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+from hooks.rotation.model.records import Failures, Move, Revision, Workload
+
+HALT = Failures(
+    count=1,
+    at=datetime(2026, 11, 29, 19, 30, tzinfo=UTC),
+    move=Move(
+        claim="api-x7k2p",
+        started=datetime(2026, 11, 29, 19, tzinfo=UTC),
+        workloads=(
+            Workload("shop", "Deployment", "web", 2),
+            Workload("shop", "StatefulSet", "db", 3),
+        ),
+        old=Revision("ami-good"),
+        new=Revision("ami-bad"),
+    ),
+    deadline=datetime(2026, 12, 2, 3, tzinfo=UTC),
+)
