@@ -560,11 +560,35 @@ spec:
                         items:
                           type: string
                           maxLength: 64
+                      verifying:
+                        description: >-
+                          The number of finished rotations whose workloads have not been verified yet.
+                          Absent if there are none.
+                        type: integer
+                        minimum: 0
+                      canary:
+                        description: >-
+                          The name of the old NodeClaim, while a rotation onto an unproven revision runs
+                          or is being verified. No other node is drained in the meantime.
+                        type: string
+                        maxLength: 253
+                      halted:
+                        description: >-
+                          True while the NodePool is halted because rotations failed verification, and
+                          absent otherwise. The condition Halted has the details.
+                        type: boolean
+                      driftLoop:
+                        description: >-
+                          True while the NodePool's new nodes are known to be Drifted from their creation,
+                          and absent otherwise.
+                        type: boolean
                 conditions:
                   description: >-
                     Ready is True with reason Accepted when the policy is valid and uncontested. It is
                     False with Invalid when the policy, or what it means for one of its NodePools, can't
                     work, else with Conflict when another policy selects a NodePool just as specifically.
+                    Halted is present, and True with reason VerificationFailed, only while one of the
+                    policy's NodePools is halted. Its message names the workloads and the images.
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: map

@@ -4,7 +4,7 @@ The requests come from a CompositeController. :mod:`hooks.protocol.policy` and
 :mod:`hooks.protocol.karpenter` parse the objects, and :mod:`hooks.sync` builds the response.
 
 The parser ignores the request fields ``controller``, ``children`` and ``finalizing``. From the policy's
-``status`` it reads only the Ready condition, which is the only part needed to compute the new status.
+``status`` it reads only the conditions, whose transition times the new status must keep.
 
 Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 """
@@ -28,6 +28,7 @@ from hooks.protocol.policy import PolicyShape, parse_policy, policy_from
 from hooks.protocol.validation import from_bytes
 from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool, Selector
+from hooks.rotation.reports.halted_condition import HALTED
 from hooks.rotation.reports.ready_condition import PreviousCondition
 
 
@@ -45,6 +46,8 @@ class PolicyRequest:
     pools: tuple[Pool, ...]
     current_ready: PreviousCondition | None
     """The Ready condition in the policy's current status, or None if it is absent or invalid."""
+    current_halted: PreviousCondition | None
+    """The Halted condition in the policy's current status, or None if it is absent or invalid."""
 
 
 class ParentShape(PolicyShape):
@@ -102,11 +105,13 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
     # Metacontroller takes the parent and the related objects from different caches, so its two copies
     # of this policy can differ. Use the parent, because the response applies to the parent.
     others = [other for other in policies if other.name != policy.name]
+    status = shape["parent"].get("status")
     return PolicyRequest(
         policy=policy,
         policies=tuple(sorted([*others, policy], key=lambda item: item.name)),
         pools=tuple(sorted(pools, key=lambda pool: pool.name)),
-        current_ready=next(_ready_conditions(shape["parent"].get("status")), None),
+        current_ready=next(_conditions_of_type(status, READY), None),
+        current_halted=next(_conditions_of_type(status, HALTED), None),
     )
 
 
@@ -118,13 +123,13 @@ def parse_policy_customize(body: bytes) -> Selector | None:
     return parse_policy(from_bytes(_CUSTOMIZE, body)["parent"]).selector
 
 
-def _ready_conditions(status: object) -> Iterator[PreviousCondition]:
+def _conditions_of_type(status: object, condition_type: str) -> Iterator[PreviousCondition]:
     conditions = status.get("conditions") if isinstance(status, dict) else None
     for condition in conditions if isinstance(conditions, list) else ():
-        if not isinstance(condition, dict) or condition.get("type") != READY:
+        if not isinstance(condition, dict) or condition.get("type") != condition_type:
             continue
         since = condition.get("lastTransitionTime")
         transition_time = parse_timestamp(since) if isinstance(since, str) else None
-        ready_status = condition.get("status")
-        if isinstance(ready_status, str) and isinstance(transition_time, datetime):
-            yield PreviousCondition(ready_status, transition_time)
+        condition_status = condition.get("status")
+        if isinstance(condition_status, str) and isinstance(transition_time, datetime):
+            yield PreviousCondition(condition_status, transition_time)

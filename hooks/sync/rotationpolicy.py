@@ -12,9 +12,12 @@ from __future__ import annotations
 import json
 from datetime import datetime
 
+from hooks import names
 from hooks.protocol.common_fields import READY
 from hooks.protocol.policy_request import parse_policy_sync
 from hooks.rotation.model.durations import format_go_duration, format_timestamp
+from hooks.rotation.reports.halted_condition import HALTED
+from hooks.rotation.reports.ready_condition import CONDITION_TRUE
 from hooks.rotation.reports.status import PolicyStatus, PoolStatus, status_of
 from hooks.sync.nodepool import to_seconds
 
@@ -33,6 +36,7 @@ def sync(body: bytes, now: datetime, *, suspended: bool = False) -> bytes:
             request.current_ready,
             now,
             suspended=suspended,
+            shown_halted=request.current_halted,
         )
     )
 
@@ -48,20 +52,34 @@ def render(status: PolicyStatus) -> bytes:
             nextWindow=_format_optional_time(status.next_window),
             heldBy=",".join(status.held_by) or None,
             pools=[_pool_status(pool) for pool in status.pools],
-            conditions=[
-                {
-                    "type": READY,
-                    "status": status.ready.status,
-                    "reason": status.ready.reason.value,
-                    "message": status.ready.message,
-                    "lastTransitionTime": format_timestamp(status.ready.since),
-                }
-            ],
+            conditions=_conditions(status),
         ),
         "children": [],
         "resyncAfterSeconds": to_seconds(status.resync_after),
     }
     return json.dumps(response, separators=(",", ":"), ensure_ascii=False).encode()
+
+
+def _conditions(status: PolicyStatus) -> list[dict[str, str]]:
+    ready, halted = status.ready, status.halted
+    # Ready stays first, because users read it as `.status.conditions[0]`.
+    conditions = [_condition(READY, ready.status, ready.reason.value, ready.message, ready.since)]
+    if halted is not None:
+        reason = names.VERIFICATION_HAS_FAILED
+        conditions.append(_condition(HALTED, CONDITION_TRUE, reason, halted.message, halted.since))
+    return conditions
+
+
+def _condition(
+    kind: str, status: str, reason: str, message: str, since: datetime
+) -> dict[str, str]:
+    return {
+        "type": kind,
+        "status": status,
+        "reason": reason,
+        "message": message,
+        "lastTransitionTime": format_timestamp(since),
+    }
 
 
 def _pool_status(pool: PoolStatus) -> dict[str, object]:
@@ -74,6 +92,10 @@ def _pool_status(pool: PoolStatus) -> dict[str, object]:
         capacity=pool.capacity,
         lastRotationAt=_format_optional_time(pool.last_rotation_at),
         findings=list(pool.findings) or None,
+        verifying=pool.verifying or None,
+        canary=pool.canary,
+        halted=pool.halted or None,
+        driftLoop=pool.drift_loop or None,
     )
 
 

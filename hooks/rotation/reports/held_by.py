@@ -16,6 +16,7 @@ from hooks.rotation.checks.start import provisioning_problem
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import InvalidPolicy, Malformed, Policy, Pool
 from hooks.rotation.policy.due import active_exclusion
+from hooks.rotation.state.halt import halt_of
 
 SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
 
@@ -51,9 +52,16 @@ def policy_held_by(policy: Policy, now: datetime, *, suspended: bool) -> Iterato
 
 
 def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> Iterator[HeldBy]:
-    """Yield each reason why the NodePool itself blocks new rotations, such as being paused or not Ready."""
+    """Yield each reason why the NodePool itself blocks new rotations, such as a pause or a halt."""
     if pool.deleting:
         yield HeldBy("deletion", "it is being deleted")
+    resume = f"`noderotation resume {pool.name}`"
+    if pool.invalid_records:
+        key = pool.invalid_records[0][0]
+        yield HeldBy("invalidRecord", f"its annotation {key} is invalid ({resume} removes it)")
+    if isinstance(policy, Policy) and halt_of(pool, policy) is not None:
+        advice = f"fix the image or the template, or run {resume}"
+        yield HeldBy("halted", f"it is halted, because a rotation failed verification ({advice})")
     if isinstance(pool.freeze, datetime) and now < pool.freeze:
         yield HeldBy("freeze", f"it is frozen until {format_timestamp(pool.freeze)}", pool.freeze)
     for key, stamp in (

@@ -40,7 +40,7 @@ class ReadyReason(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class PreviousCondition:
-    """The Ready condition that the RotationPolicy's status had before this sync.
+    """A condition that the RotationPolicy's status had before this sync.
 
     ``status`` is ``True``, ``False`` or ``Unknown``, and ``since`` is the ``lastTransitionTime``.
     """

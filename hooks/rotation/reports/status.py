@@ -1,4 +1,4 @@
-"""Computes the status of a RotationPolicy: its NodePools, its maintenance windows and its Ready condition.
+"""Computes the status of a RotationPolicy: its NodePools, its maintenance windows and its conditions.
 
 The status depends only on RotationPolicies and NodePools, so Metacontroller does not have to send every
 NodeClaim on each change. No rotation decision depends on the status.
@@ -12,11 +12,12 @@ from enum import StrEnum
 from typing import Final
 
 from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool
-from hooks.rotation.policy.due import next_schedule_boundary
+from hooks.rotation.policy.due import has_drift_loop, next_schedule_boundary
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.unrotatable import unrotatable_findings
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from hooks.rotation.reports.halted_condition import HaltedCondition, compute_halted_condition
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 from hooks.rotation.reports.ready_condition import (
     PreviousCondition,
@@ -25,6 +26,8 @@ from hooks.rotation.reports.ready_condition import (
     compute_ready_condition,
     group_selected_pools,
 )
+from hooks.rotation.reports.verifications import canary_of, pending_verifications
+from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.lanes import active_lanes_of, lanes_of
 
 MAX_POOLS_IN_STATUS: Final = 50
@@ -68,6 +71,12 @@ class PoolStatus:
     """The codes of the configuration problems that were found for this NodePool."""
     rotations: tuple[tuple[str, Phase], ...] = ()
     """The NodeClaim name and phase of each rotation, filled in only when several rotations run at once."""
+    verifying: int = 0
+    """The number of finished rotations whose workloads have not been verified yet."""
+    canary: str | None = None
+    """The old NodeClaim's name, while a rotation onto an unproven revision runs or is being verified."""
+    halted: bool = False
+    drift_loop: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +94,7 @@ class PolicyStatus:
     resync_after: timedelta
     held_by: tuple[str, ...] = ()
     """A short name, such as "dryRun", for each obstacle that blocks rotations in the policy's NodePools."""
+    halted: HaltedCondition | None = None
 
 
 def status_of(
@@ -95,10 +105,12 @@ def status_of(
     now: datetime,
     *,
     suspended: bool = False,
+    shown_halted: PreviousCondition | None = None,
 ) -> PolicyStatus:
     """Return the status of the RotationPolicy ``policy``.
 
-    ``policies`` must contain all RotationPolicies. ``shown`` is the previous Ready condition, if any.
+    ``policies`` must contain all RotationPolicies. ``shown`` is the previous Ready condition, if any, and
+    ``shown_halted`` is the previous Halted condition.
     """
     # `pools` can be in any order, and does not need to include NodePools that the policy does not select.
     policy_standing = group_selected_pools(policy, policies, pools)
@@ -121,6 +133,7 @@ def status_of(
         pools=_pool_statuses(policy_standing, now),
         ready=compute_ready_condition(policy_standing, shown, now, suspended=suspended),
         held_by=tuple(sorted({hold.word for hold in holds})),
+        halted=compute_halted_condition(policy_standing, shown_halted, now),
         resync_after=MAX_RESYNC_DELAY
         if next_change is None
         else min(next_change - now, MAX_RESYNC_DELAY),
@@ -154,11 +167,14 @@ def _basic_pool_status(pool: Pool) -> PoolStatus:
         if lane_pool.anchor
     )
     claim, phase = rotations[0] if rotations else (None, Phase.IDLE)
+    canary = canary_of(pool)
     return PoolStatus(
         name=pool.name,
         phase=phase,
         node_claim=claim,
         rotations=rotations if len(rotations) > 1 else (),
+        verifying=len(pending_verifications(pool)),
+        canary=canary[:_MAX_NAME_LENGTH] if canary else None,
         last_rotation_at=max(
             (end for end in rotation_ends if isinstance(end, datetime)), default=None
         ),
@@ -176,4 +192,6 @@ def _full_pool_status(policy: Policy, pool: Pool, now: datetime) -> PoolStatus:
         age_threshold=schedule.age_threshold,
         capacity=schedule.capacity,
         findings=tuple(finding.code for finding in pool_findings),
+        halted=halt_of(pool, policy) is not None,
+        drift_loop=policy.rotate_drifted and has_drift_loop(pool),
     )

@@ -10,16 +10,21 @@ from typing import Any
 import pytest
 
 from hooks import names
+from hooks.cluster.errors import ClusterError
 from hooks.cluster.reader import ApiReader
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.objects import Malformed, NodeCheckResult, StartBlocker
 from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.model.records import DriftProbe, Move, Workload
 from hooks.rotation.reconcile import decide
+from hooks.rotation.reports.gauges import combine_lane_gauges
+from hooks.rotation.state.records import to_annotation
 from hooks.sync.observe import observe
 from tests.support.live import Live
 from tests.support.scene import deleted, idle, mark, named, pending, pool, where
 from tests.support.world import World, nodeclaim, nodepool, policy
+from tests.telemetry.halts import HALT
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 """In the window of every day from 18:00 to 22:00."""
@@ -41,11 +46,16 @@ UNGOVERNED = PoolGauges(slack=timedelta(hours=24))
 OPTED_OUT = StartBlocker(Reason.NO_CANDIDATE, skip=SkipReason.OPTED_OUT)
 
 
-def decided(world: World, now: datetime = NOW, opted_out: frozenset[str] = frozenset()) -> Decision:
+def decided(
+    world: World,
+    now: datetime = NOW,
+    opted_out: frozenset[str] = frozenset(),
+    live: Live | None = None,
+) -> Decision:
     body = json.dumps(world.request()).encode()
     obs = observe(parse_sync(body), now, suspended=False, namespace=names.NAMESPACE,
                   image="pause", examined=dict.fromkeys(opted_out, NodeCheckResult(OPTED_OUT)))  # fmt: skip
-    return decide(obs, ApiReader(Live(world.live()), names.NAMESPACE))
+    return decide(obs, ApiReader(live or Live(world.live()), names.NAMESPACE))
 
 
 def _opt_out(world: World) -> None:
@@ -115,3 +125,53 @@ def test_a_drain_is_stuck_when_the_pass_says_so() -> None:
     stuck = [decided(deleted(), since + timedelta(seconds=after)).figures.drain_stuck
              for after in (240, 241)]  # fmt: skip
     assert stuck == [False, True]
+
+
+def verifying(minutes_ago: int, *, canary: bool = False) -> World:
+    completed = NOW - timedelta(minutes=minutes_ago)
+    workloads = (Workload("shop", "StatefulSet", "db", 3),)
+    move = Move("gone", completed, workloads, canary=canary, completed=completed)
+    return where(idle(), pool(verifying=to_annotation(move)))
+
+
+@pytest.mark.parametrize(
+    ("world", "expected"),
+    [
+        (verifying(1), (1, 0, False)),
+        (verifying(1, canary=True), (1, 0, True)),
+        # The default recoveryTimeout and canarySoak add up to 20 minutes.
+        (verifying(20), (1, 0, False)),
+        (verifying(21), (1, 1, False)),
+    ],
+)
+def test_a_pending_verification_is_shown(world: World, expected: tuple[int, int, bool]) -> None:
+    shown = decided(world).figures
+    assert (shown.verifying, shown.verifications_overdue, shown.canary) == expected
+
+
+@pytest.mark.parametrize(("threshold", "halted"), [(1, True), (2, False)])
+def test_a_halt_is_shown_from_the_failure_threshold_on(threshold: int, *, halted: bool) -> None:
+    world = where(idle(), pool(verification_failed=to_annotation(HALT)))
+    world.policies[0]["spec"]["safety"] = {"failureThreshold": threshold}
+    assert decided(world).figures.halt == (HALT if halted else None)
+
+
+@pytest.mark.parametrize(("looping", "expected"), [("young", True), ("", False)])
+def test_a_drift_loop_is_shown_once_the_probe_has_found_it(looping: str, *, expected: bool) -> None:
+    probe = DriftProbe("gone", NOW, looping=looping)
+    world = where(idle(), pool(drift_probe=to_annotation(probe)))
+    world.policies[0]["spec"]["rotateDrifted"] = True
+    assert decided(world).figures.drift_loop is expected
+
+
+def test_a_verification_that_cannot_read_its_workload_shows_as_unknown_health() -> None:
+    def refuse(verb: str, _name: str) -> None:
+        if verb == "get statefulsets":
+            raise ClusterError("forbidden")
+
+    world = verifying(5)
+    live = Live(world.live())
+    assert not combine_lane_gauges([decided(world, live=live)])[0].health_unknown
+    live.fault = refuse
+    figures, reason = combine_lane_gauges([decided(world, live=live)])
+    assert (figures.health_unknown, reason) == (True, Reason.AWAITING_REPLACEMENT)
