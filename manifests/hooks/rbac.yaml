@@ -41,13 +41,14 @@ rules:
     verbs: [get, list, patch]
   # list: the Pods of ONE Node, by field selector: what moves, what a successor runs, before a reap;
   # pending Pods before a node goes without a successor; the start-up sweep's placeholders; those of one
-  # namespace, where a Pod that moves minds others by zone.
+  # namespace, where a Pod that moves minds others by zone; the Pods of one workload, by label selector,
+  # to count how many are Ready.
   # Cluster-wide, since RBAC knows no field selectors.
   - apiGroups: [""]
     resources: [pods]
     verbs: [list]
-  # list: which budgets two nodes share, and which hold up a drain. A Pod's budgets are found by
-  # their selectors, and any namespace may have Pods on the Node.
+  # list: which PodDisruptionBudgets two nodes share, and which allow no disruption. Each list covers
+  # one namespace, but any namespace may have Pods on the Node.
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
@@ -55,14 +56,23 @@ rules:
   - apiGroups: [apps]
     resources: [daemonsets]
     verbs: [get, list]
-  # get: how many Pods a workload wants, before and after its Pods move.
+  # get: how many Pods a Deployment wants, before and after a drain moves its Pods.
   - apiGroups: [apps]
-    resources: [deployments, replicasets, statefulsets]
+    resources: [deployments]
     verbs: [get]
+  # get: the same for a ReplicaSet that does not belong to a Deployment.
+  - apiGroups: [apps]
+    resources: [replicasets]
+    verbs: [get]
+  # get: the same for a StatefulSet.
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    verbs: [get]
+  # get: how many Pods a Job still has to run. A Job that has finished does not need to recover.
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [get]
-  # get: which volumes those Pods have.
+  # get: which volumes the Pods that move have.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get]

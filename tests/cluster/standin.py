@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import copy
 import json
-import re
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -20,6 +19,9 @@ from urllib.parse import parse_qsl, urlsplit
 import jsonpatch
 import jsonpointer
 from typing_extensions import override
+
+from simulator.cluster.store.kinds import PODS
+from simulator.cluster.store.queryselectors import matcher_from
 
 Json = dict[str, Any]
 
@@ -34,6 +36,9 @@ COLLECTIONS: Final = {
     "/apis/policy/v1/poddisruptionbudgets": "PodDisruptionBudget",
     "/apis/apps/v1/deployments": "Deployment",
     "/apis/apps/v1/replicasets": "ReplicaSet",
+    "/apis/apps/v1/daemonsets": "DaemonSet",
+    "/apis/apps/v1/statefulsets": "StatefulSet",
+    "/apis/batch/v1/jobs": "Job",
     "/apis/apps/v1/namespaces/shop/replicasets": "ReplicaSet",
     "/apis/apps/v1/namespaces/shop/deployments": "Deployment",
     "/apis/apps/v1/namespaces/lab/deployments": "Deployment",
@@ -148,11 +153,18 @@ class StandIn:
                     return reply
             return self._answer(seen)
 
+    def _serves(self, collection: str) -> bool:
+        """Return whether the path is a collection, either of the whole cluster or of one namespace."""
+        in_namespace = collection.partition("/namespaces/")[2].count("/") == 1
+        return collection in self.collections or (
+            in_namespace and _of_all_namespaces(collection) in self.collections
+        )
+
     def _answer(self, seen: Seen) -> Reply:
-        if seen.path in self.collections:
+        if self._serves(seen.path):
             return self._list(seen) if seen.method == "GET" else self._create(seen)
         collection, _, name = seen.path.rpartition("/")
-        if collection not in self.collections:
+        if not self._serves(collection):
             return self._discover(seen.path)
         if seen.path not in self.objects:
             kind = collection.rpartition("/")[2]
@@ -172,11 +184,12 @@ class StandIn:
     def _list(self, seen: Seen) -> Reply:
         start = int(seen.query.get("continue", "0"))
         size = min(int(seen.query["limit"]), self.page)
+        selectors = (seen.query.get(key, "") for key in ("labelSelector", "fieldSelector"))
+        matcher = matcher_from(PODS, *selectors)
         items = [
             item
             for path, item in self.objects.items()
-            if seen.path in {path.rpartition("/")[0], _of_all_namespaces(path)}
-            and _selected(item, seen.query.get("fieldSelector"))
+            if seen.path in _collections_of(path, item) and matcher.matches(item)
         ]
         more = {"continue": str(start + size)} if start + size < len(items) else {}
         return Reply(200, {"items": items[start : start + size], "metadata": more})
@@ -214,12 +227,12 @@ def _of_all_namespaces(path: str) -> str:
     return f"{group}/{rest.split('/')[1]}" if rest else ""
 
 
-def _selected(item: Json, selector: str | None) -> bool:
-    """Whether a Pod is on the node of a selector, the only one that is ever asked with."""
-    if selector is None:
-        return True
-    node = item.get("spec", {}).get("nodeName")
-    return re.sub(r"\\(.)", r"\1", selector) == f"spec.nodeName={node}"
+def _collections_of(path: str, item: Json) -> set[str]:
+    """Return the paths that list the object stored under ``path``: the cluster's and its namespace's."""
+    stored = path.rpartition("/")[0]
+    everywhere = _of_all_namespaces(path) or stored
+    group, _, plural = everywhere.rpartition("/")
+    return {stored, everywhere, f"{group}/namespaces/{item['metadata'].get('namespace')}/{plural}"}
 
 
 def _handler(standin: StandIn) -> type[BaseHTTPRequestHandler]:

@@ -65,7 +65,8 @@ def test_without_credentials_no_header_is_sent(server: StandIn, tmp_path: Path) 
 
 
 def test_a_list_is_read_page_by_page(server: StandIn, connection: Connection) -> None:
-    server.put(NODES, *({"metadata": {"name": f"n{i}"}} for i in range(2, 6)))
+    labelled = ({"metadata": {"name": f"n{i}", "labels": {"a/b": ""}}} for i in range(1, 6))
+    server.put(NODES, *labelled, {"metadata": {"name": "unlabelled"}})
     server.page = 2
     names = [n["metadata"]["name"] for n in connection.items(NODES, {"labelSelector": "a/b"})]
     assert names == ["n1", "n2", "n3", "n4", "n5"]

@@ -11,8 +11,14 @@ from hooks.cluster.connection import Connection
 from hooks.cluster.errors import MalformedObject, Unavailable
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import ApiClient
-from hooks.rotation.model.objects import Budget, ClaimState
-from hooks.rotation.model.reader import LIST_LIMIT, Reader, ReadError
+from hooks.rotation.model.objects import Budget, ClaimState, Controller, Requirement, Selector
+from hooks.rotation.model.reader import (
+    LIST_LIMIT,
+    ListTooLongError,
+    Reader,
+    ReadError,
+    ReadTimeoutError,
+)
 from tests.cluster.standin import LONG, Reply, StandIn, status_of
 
 POOLS = "/apis/karpenter.sh/v1/nodepools"
@@ -21,6 +27,7 @@ NODES = "/api/v1/nodes"
 PODS = "/api/v1/pods"
 BUDGETS = "/apis/policy/v1/poddisruptionbudgets"
 OURS = "/api/v1/namespaces/node-rotation-system/pods"
+WEB = Selector((("app", "web"),))
 
 
 @pytest.fixture
@@ -60,6 +67,7 @@ def test_what_is_there_is_read(server: StandIn, reader: Reader) -> None:
 def test_budgets_are_read(server: StandIn, reader: Reader) -> None:
     assert reader.budgets("x") == ()
     server.put(BUDGETS, {**thing("web", namespace="x"), "status": {"disruptionsAllowed": 2}})
+    server.put(BUDGETS, thing("db", namespace="y"))
     assert reader.budgets("x") == (Budget(name="web", namespace="x", allowed=2),)
 
 
@@ -76,12 +84,14 @@ def test_what_is_only_told_takes_a_moment_at_most(server: StandIn, reader: Reade
     brief = reader.briefly()
     with pytest.raises(Unavailable):
         brief.budgets("x")
-    with pytest.raises(ReadError):
+    with pytest.raises(ReadTimeoutError):
         brief.pods_on("n1")
     assert time.monotonic() - begun > 1.5
     assert not server.was_waited_for
     # The moment is one for all: after it nothing is sent.
-    assert [seen.path for seen in server.seen] == [BUDGETS]
+    assert [seen.path for seen in server.seen] == [
+        "/apis/policy/v1/namespaces/x/poddisruptionbudgets"
+    ]
 
 
 def test_what_is_not_there_is_none(reader: Reader) -> None:
@@ -131,3 +141,109 @@ def test_a_cluster_of_too_many_nodes_isnt_read_whole(server: StandIn, reader: Re
     server.put(NODES, thing("last"))
     with pytest.raises(ReadError, match="500 nodes or more"):
         reader.all_nodes()
+
+
+@pytest.mark.parametrize(
+    ("kind", "collection", "wanted"),
+    [
+        ("Deployment", "/apis/apps/v1/namespaces/x/deployments", 3),
+        ("ReplicaSet", "/apis/apps/v1/namespaces/x/replicasets", 3),
+        ("StatefulSet", "/apis/apps/v1/namespaces/x/statefulsets", 3),
+        ("Job", "/apis/batch/v1/namespaces/x/jobs", 2),
+    ],
+)
+def test_a_controller_is_read_by_its_kind_and_name(
+    server: StandIn, reader: Reader, kind: str, collection: str, wanted: int
+) -> None:
+    assert reader.controller("x", kind, "web") is None
+    spec = {"selector": {"matchLabels": {"app": "web"}}, "replicas": 3, "parallelism": 2}
+    server.put(collection, {**thing("web", namespace="x"), "spec": spec})
+    assert reader.controller("x", kind, "web") == Controller(
+        selector=WEB, wanted=wanted, ready=0, unready=0
+    )
+    assert reader.controller("y", kind, "web") is None
+
+
+def test_a_custom_controller_is_not_requested(server: StandIn, reader: Reader) -> None:
+    assert reader.controller("x", "Rollout", "web") is None
+    assert server.seen == []
+
+
+def test_an_invalid_controller_is_named(server: StandIn, reader: Reader) -> None:
+    server.rules.append(lambda _: Reply(200, {**thing("web"), "spec": {"replicas": "3"}}))
+    with pytest.raises(MalformedObject, match=r"^StatefulSet web .*spec\.replicas"):
+        reader.controller("x", "StatefulSet", "web")
+
+
+def test_a_forbidden_controller_does_not_count_as_deleted(server: StandIn, reader: Reader) -> None:
+    server.rules.append(lambda _: status_of(403, "Forbidden"))
+    with pytest.raises(ReadError):
+        reader.controller("x", "Deployment", "web")
+
+
+def test_a_daemon_set_is_read_as_the_pod_that_it_creates(server: StandIn, reader: Reader) -> None:
+    assert reader.daemon_set("x", "cni") is None
+    template = {"spec": {"nodeSelector": {"gpu": "true"}, "containers": [{"name": "cni"}]}}
+    daemon_set = {**thing("cni", namespace="x"), "spec": {"template": template}}
+    server.put("/apis/apps/v1/namespaces/x/daemonsets", daemon_set)
+    pod = reader.daemon_set("x", "cni")
+    assert pod is not None
+    assert pod.node_selector == {"gpu": "true"}
+
+
+def labelled_pod(key: str, phase: str = "Running", **labels: str) -> dict[str, Any]:
+    namespace, name = key.split("/")
+    return {**thing(name, namespace=namespace, labels=labels), "status": {"phase": phase}}
+
+
+def test_the_api_server_selects_the_active_pods(server: StandIn, reader: Reader) -> None:
+    server.put(
+        PODS,
+        labelled_pod("x/running", app="web"),
+        labelled_pod("x/pending", "Pending", app="web"),
+        labelled_pod("x/succeeded", "Succeeded", app="web"),
+        labelled_pod("x/failed", "Failed", app="web"),
+        labelled_pod("x/db", app="db"),
+        labelled_pod("y/elsewhere", app="web"),
+    )
+    assert [pod.name for pod in reader.active_pods("x", WEB)] == ["running", "pending"]
+    (request,) = server.seen
+    assert request.path == "/api/v1/namespaces/x/pods"
+    assert request.query["labelSelector"] == "app=web"
+    everywhere = reader.active_pods(None, WEB)
+    assert [pod.name for pod in everywhere] == ["running", "pending", "elsewhere"]
+
+
+@pytest.mark.parametrize(
+    ("expression", "sent", "selected"),
+    [
+        (Requirement("tier", "In", ("gold", "silver")), "tier in (gold,silver)", ["gold"]),
+        (Requirement("tier", "NotIn", ("gold",)), "tier notin (gold)", ["tin", "none"]),
+        (Requirement("tier", "Exists"), "tier", ["gold", "tin"]),
+        (Requirement("tier", "DoesNotExist"), "!tier", ["none"]),
+        # The query cannot express an invalid operator, so the reader filters the result itself.
+        (Requirement("tier", "Gt", ("1",)), None, []),
+    ],
+)
+def test_match_expressions_are_sent_as_a_label_selector(
+    server: StandIn, reader: Reader, expression: Requirement, sent: str | None, selected: list[str]
+) -> None:
+    tiers = (labelled_pod(f"x/{tier}", tier=tier) for tier in ("gold", "tin"))
+    server.put(PODS, *tiers, labelled_pod("x/none"))
+    pods = reader.active_pods("x", Selector(match_expressions=(expression,)))
+    assert [pod.name for pod in pods] == selected
+    assert [seen.query.get("labelSelector") for seen in server.seen] == [sent]
+
+
+def test_no_more_active_pods_are_requested_than_the_limit(server: StandIn, reader: Reader) -> None:
+    server.put(PODS, *(labelled_pod(f"x/web-{number}", app="web") for number in range(10)))
+    with pytest.raises(ListTooLongError, match="3 pods or more"):
+        reader.active_pods("x", WEB, 3)
+    assert [seen.query["limit"] for seen in server.seen] == ["3"]
+    assert len(reader.active_pods("x", WEB, 11)) == 10
+
+
+def test_the_pods_of_a_namespace_are_listed_under_its_path(server: StandIn, reader: Reader) -> None:
+    server.put(PODS, labelled_pod("x/here"), labelled_pod("y/elsewhere"))
+    assert [pod.name for pod in reader.pods_in("x")] == ["here"]
+    assert [seen.path for seen in server.seen] == ["/api/v1/namespaces/x/pods"]

@@ -203,6 +203,10 @@ def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
         "spec.surge.drainEstimate",
         "spec.surge.provisioningEstimate",
         "spec.surge.retryBackoff",
+        "spec.safety.recoveryTimeout",
+        "spec.safety.canarySoak",
+        "spec.safety.operatorManagedBudgets.matchLabels",
+        "spec.safety.operatorManagedBudgets.matchExpressions[].values",
     }
 
 

@@ -19,6 +19,7 @@ from hooks.rotation.model.objects import (
     Requirement,
     Taint,
 )
+from hooks.rotation.model.records import Move
 
 Json = dict[str, Any]
 AT = datetime(2026, 11, 29, 20, tzinfo=UTC)
@@ -205,6 +206,12 @@ def test_a_whole_pool() -> None:
             names.LAST_ROTATION_AT: "2026-11-29T20:00:00Z",
             names.LAST_FAILURE_AT: "2026-11-29T20:00:00Z",
             names.DUE_BEFORE: "2026-11-29T20:00:00Z",
+            names.MOVING: '{"claim":"api-1","started":"2026-11-29T20:00:00Z"}',
+            names.LAST_CHANCE: "api-1",
+            names.FOR_DRIFT: "api-1",
+            names.SUCCESSOR_SIZE: "a-size",
+            names.REGISTERED_SINCE: "2026-11-29T20:00:00Z",
+            names.NODEPOOL_HASH_ANNOTATION: "42",
         },
         spec={
             "limits": {"cpu": 1000, "memory": "1000Gi", "nodes": "10"},
@@ -242,6 +249,12 @@ def test_a_whole_pool() -> None:
         last_rotation_at=AT,
         last_failure_at=AT,
         due_before=AT,
+        moving=Move("api-1", AT),
+        last_chance="api-1",
+        for_drift="api-1",
+        successor_size="a-size",
+        registered_since=AT,
+        template_hash="42",
         leftovers=frozenset(names.ACTIVE_ROTATION_KEYS),
         expire_after=timedelta(days=14),
         termination_grace_period=timedelta(hours=1),

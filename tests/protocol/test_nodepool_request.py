@@ -26,6 +26,7 @@ from hooks.rotation.model.objects import (
     Selector,
     Window,
 )
+from hooks.rotation.model.records import Revision
 from tests.protocol.recorded import Json, body, exchanges, syncs
 
 CLAIMS = f"related.{names.NODECLAIM_GROUP}"
@@ -70,6 +71,7 @@ def test_a_recorded_request_is_read_whole() -> None:
         draining_at=datetime(2026, 11, 29, 19, 58, 24, tzinfo=UTC),
         surge_wait="25s",
         mode=Mode.SURGE,
+        template_hash="13670899223553331512",
         leftovers=frozenset(
             {
                 names.ACTIVE_ROTATION,
@@ -119,6 +121,7 @@ def test_a_recorded_request_is_read_whole() -> None:
         node_name="kwok-api-cqtm9-swallowbold-11-qbssucbvxk-1169460263",
         hostname="api-cqtm9",
         instance_type="c-4x-amd64-linux",
+        revision=Revision(nodepool_hash="13670899223553331512"),
         pool="api",
         expire_after=timedelta(hours=26),
         termination_grace_period=timedelta(minutes=2),

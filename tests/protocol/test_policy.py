@@ -12,6 +12,7 @@ from hooks.rotation.model.objects import (
     InvalidPolicy,
     Policy,
     Requirement,
+    Safety,
     Selector,
     Window,
 )
@@ -55,6 +56,14 @@ def test_the_two_required_fields_are_enough() -> None:
         ),
         preferred=(),
         fallback=False,
+        safety=Safety(
+            enforce=True,
+            rotate_on_last_chance=True,
+            recovery_timeout=timedelta(minutes=15),
+            canary_soak=timedelta(minutes=5),
+            failure_threshold=1,
+            managed_budgets=None,
+        ),
     )
 
 
@@ -117,6 +126,17 @@ def test_every_field_is_read() -> None:
         required=(),
         preferred=("topology.kubernetes.io/zone", "example.com/disk"),
         fallback=True,
+        safety=Safety(
+            enforce=False,
+            rotate_on_last_chance=False,
+            recovery_timeout=timedelta(minutes=45),
+            canary_soak=timedelta(0),
+            failure_threshold=100,
+            managed_budgets=Selector(
+                match_labels=(("app.kubernetes.io/managed-by", "strimzi"),),
+                match_expressions=(Requirement("example.com/strict", "DoesNotExist"),),
+            ),
+        ),
     )
 
 
@@ -165,6 +185,43 @@ def test_all_problems_are_collected() -> None:
         "spec.suspend": "must be true or false, not 'yes': write true, without quotes",
         "spec.exclusions[0].end": "must be given",
     }
+
+
+@pytest.mark.parametrize(
+    ("field", "value", "message"),
+    [
+        ("workloadChecks", "warn", "must be 'Enforce' or 'Warn', not 'warn': write Warn"),
+        ("workloadChecks", False, "must be 'Enforce' or 'Warn', not false"),
+        ("onLastChance", "Wait", "must be 'Rotate' or 'Expire', not 'Wait'"),
+        ("recoveryTimeout", "0s", "must be greater than zero, for example 15m, not '0s'"),
+        (
+            "recoveryTimeout",
+            "1d",
+            "must be a Go duration such as 15m or 1h30m, not '1d': write 24h",
+        ),
+        ("canarySoak", "-1m", "must not be negative, not '-1m'"),
+        ("failureThreshold", 0, "must be at least 1, not 0"),
+        ("failureThreshold", 101, "must be at most 100, not 101"),
+        ("failureThreshold", "2", "must be a whole number, not '2': write 2, without quotes"),
+        ("canarySoakTime", "5m", "is not a known field: write canarySoak"),
+    ],
+)
+def test_an_invalid_safety_field_is_refused_with_its_value_and_what_to_write(
+    field: str, value: object, message: str
+) -> None:
+    assert wrong(policy(safety={field: value})) == {f"spec.safety.{field}": message}
+
+
+def test_a_safety_field_in_another_section_is_pointed_to_its_place() -> None:
+    assert wrong(policy(surge={"canarySoak": "5m"})) == {
+        "spec.surge.canarySoak": "is not a field there: it belongs to spec.safety.canarySoak"
+    }
+
+
+def test_an_empty_selector_of_managed_budgets_differs_from_none() -> None:
+    read = parse_policy(policy(safety={"operatorManagedBudgets": {}}))
+    assert isinstance(read, Policy)
+    assert read.safety.managed_budgets == Selector()
 
 
 def test_one_is_no_truth_and_nothing_is_no_number() -> None:

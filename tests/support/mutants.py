@@ -78,12 +78,14 @@ MUTANTS = (
         (
             Substitution(
                 "hooks/rotation/steps/finish.py",
-                "        Reason.ROTATION_COMPLETED,\n"
-                "        claim=view.pool.anchor,\n"
-                "        writes=(*unprotect(view), announce),\n",
-                "        Reason.ROTATION_COMPLETED,\n"
-                "        claim=view.pool.anchor,\n"
+                "        writes=(*released, announce),\n",
                 "        writes=(announce,),\n",
+            ),
+            # After a verification, the successor's markers are removed as orphans.
+            Substitution(
+                "hooks/rotation/cleanup/orphans.py",
+                "    return node.marked and not any(",
+                "    return False and not any(",
             ),
         ),
     ),

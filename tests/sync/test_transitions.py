@@ -115,12 +115,15 @@ def test_a_hanging_event_api_holds_a_pass_up_for_a_second_and_soon_no_more(tmp_p
     hook = NodePoolSync(settings_from({}), ApiClient(connection).within, lambda: now)
     tried = []
     begin = monotonic()
-    for _ in range(3):
-        answer = hook(fixture.body, deadline=begin + 10 * LONG)
-        tried.append(len(server.writes()))
-        assert json.loads(answer) == fixture.expected["answer"]
-    took = monotonic() - begin
-    server.stop()
+    try:
+        for _ in range(3):
+            answer = hook(fixture.body, deadline=begin + 10 * LONG)
+            tried.append(len(server.writes()))
+            assert json.loads(answer) == fixture.expected["answer"]
+        took = monotonic() - begin
+    finally:
+        # A server that is left running keeps pytest from exiting.
+        server.stop()
     assert tried == [1, 2, 2]
     # Each had the time of an Event, not that of the pass.
     assert took >= 2 * EVENT_TIMEOUT

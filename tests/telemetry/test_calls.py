@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from hooks import names
 from hooks.cluster import errors
-from hooks.cluster.resources import PODDISRUPTIONBUDGETS
+from hooks.cluster.resources import PODDISRUPTIONBUDGETS, PODS
 from hooks.cluster.verbs import Api
 from hooks.telemetry.calls import CountedApi
 from hooks.telemetry.metrics import Metrics
@@ -50,6 +51,15 @@ def test_every_verb_is_counted_by_its_resource() -> None:
         ("create", "events", "ok"): 1,
         ("create", "events", "alreadyExists"): 1,
     }
+
+
+def test_the_namespace_and_the_selectors_of_a_list_are_passed_on() -> None:
+    api, metrics = counted(Live(running().live()))
+    (placeholder,) = api.list_all(PODS, namespace=names.NAMESPACE)
+    assert api.list_all(PODS, labels=names.SURGE_FOR) == [placeholder]
+    assert api.list_all(PODS, "spec.nodeName=node-new", labels=names.SURGE_FOR) == [placeholder]
+    assert api.list_all(PODS, "spec.nodeName=node-old", labels=names.SURGE_FOR) == []
+    assert samples(metrics, "noderotation_api_calls_total") == {("list", "pods", "ok"): 4}
 
 
 def test_an_object_that_is_not_there_is_an_answer() -> None:

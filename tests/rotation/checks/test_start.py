@@ -10,11 +10,13 @@ from typing import Any
 
 import pytest
 
+from hooks import names
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.guards import delete_guard
 from hooks.rotation.checks.start import (
     CAPACITY_CHECKS,
     CLAIM_CHECKS,
+    HEALTH_CHECKS,
     NODE_CHECKS,
     POOL_CHECKS,
     START_CHECKS,
@@ -36,6 +38,7 @@ from hooks.rotation.model.objects import (
     Window,
 )
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Failures, Move, Workload
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.reconcile import decide
 from tests.rotation.checks.test_guards import Live
@@ -53,6 +56,8 @@ LATE = replace(OLD, expire_after=10 * 24 * HOUR + timedelta(minutes=5))
 LEAVES = Claim("gone", "u-gone", NOW - 9 * 24 * HOUR, deleting_since=NOW, state=ClaimState.DRAINING)
 POOL = Pool("api", "u-api", expire_after=20 * 24 * HOUR, termination_grace_period=HOUR)
 ANCHORED = replace(POOL, anchor="old", anchor_uid="u-old")
+MOVE = Move("earlier", NOW - HOUR, (Workload("shop", "Deployment", "web", 2),), completed=NOW)
+CANARY_LANE = replace(POOL, lane=2, verifying=replace(MOVE, canary=True))
 
 OPEN = Observation(NOW, POOL, (POLICY,), (OLD,))
 Change = Callable[[Observation], Observation]
@@ -69,16 +74,21 @@ def _pool(**changes: Any) -> Change:
 SHUT: dict[Reason, Change] = {
     Reason.FATAL_FINDING: _policy(chances=0),
     Reason.SUSPENDED: _policy(suspend=True),
+    Reason.MALFORMED_STATE: _pool(invalid_records=((names.VERIFICATION_FAILED, "{"),)),
+    Reason.HALTED: _pool(failures=Failures(1, NOW, MOVE)),
     Reason.FROZEN: _pool(freeze=NOW + HOUR),
     Reason.OUTSIDE_WINDOW: _policy(windows=(MORNING,)),
     Reason.EXCLUDED: _policy(exclusions=(Exclusion(NOW - HOUR, NOW + HOUR),)),
     Reason.DRAINING: lambda obs: replace(obs, claims=(*obs.claims, LEAVES)),
     Reason.COOLING_DOWN: _pool(last_rotation_at=NOW - timedelta(minutes=1)),
+    Reason.AWAITING_REPLACEMENT: _pool(verifying=MOVE),
+    Reason.AWAITING_CANARY: _pool(siblings=(CANARY_LANE,)),
     Reason.FAILURE_PAUSE: _pool(last_failure_at=NOW - timedelta(minutes=1)),
     Reason.NODE_POOL_NOT_READY: _pool(not_ready="NodeClass is not ready"),
     Reason.DRY_RUN: _policy(dry_run=True),
 }
 """Of each gate, in their order, something that shuts it."""
+WITHDRAWING = {reason: SHUT[reason] for reason in SHUT if reason is not Reason.AWAITING_CANARY}
 
 every_gate = pytest.mark.parametrize(("reason", "shut"), SHUT.items(), ids=[*SHUT])
 
@@ -119,7 +129,8 @@ def test_it_holds_a_retry(reason: Reason, shut: Change) -> None:
     assert (held.step, held.reason) == (Step.REST, reason)
 
 
-@every_gate
+# A canary in another lane is left out. The delete guard puts two decided rotations in order instead.
+@pytest.mark.parametrize(("reason", "shut"), WITHDRAWING.items(), ids=[*WITHDRAWING])
 def test_it_holds_a_fallback_until_its_delete(reason: Reason, shut: Change) -> None:
     pool = replace(ANCHORED, mode=Mode.FALLBACK, delete_decided=True, draining_at=NOW)
     late = replace(OPEN, pool=pool, claims=(LATE,))
@@ -139,8 +150,25 @@ def test_it_holds_a_fallback_until_its_delete(reason: Reason, shut: Change) -> N
         assert held is Reason.FALLBACK_NOT_OK
 
 
+def test_a_decided_fallback_waits_for_a_canary_in_the_delete_guard() -> None:
+    pool = replace(ANCHORED, mode=Mode.FALLBACK, delete_decided=True, draining_at=NOW)
+    beside_canary = replace(pool, siblings=(CANARY_LANE,))
+    decided = _decide(replace(OPEN, pool=beside_canary, claims=(LATE,)))
+    (delete,) = (write for write in decided.writes if isinstance(write, DeleteRotatedClaim))
+    taken = replace(LATE, state=ClaimState.DRAINING)
+    refusal, _ = delete_guard(Live(the_pool=beside_canary, claims=(taken,)), delete)
+    assert refusal is Reason.AWAITING_CANARY
+
+
 def test_the_list_is_in_the_order_in_which_its_checks_run() -> None:
-    run = (*POOL_CHECKS, *CLAIM_CHECKS, *NODE_CHECKS, *WORKLOAD_CHECKS, *CAPACITY_CHECKS)
+    run = (
+        *POOL_CHECKS,
+        *CLAIM_CHECKS,
+        *NODE_CHECKS,
+        *WORKLOAD_CHECKS,
+        *HEALTH_CHECKS,
+        *CAPACITY_CHECKS,
+    )
     assert run == START_CHECKS
 
 
@@ -157,6 +185,7 @@ FOR_ARM = Pod("arm", "shop", node_name="node-old", node_selector={"team": "arm"}
         ({}, {"do_not_disrupt": "true"}, {}, None, Reason.NO_CANDIDATE),
         ({}, {"labels": {"team": "arm"}}, {}, FOR_ARM, Reason.NO_SUCCESSOR_POSSIBLE),
         ({"termination_grace_period": None}, {}, {}, PROTECTED, Reason.DRAIN_CANNOT_END),
+        ({}, {}, {}, PROTECTED, Reason.POD_PROTECTED),
         ({}, {}, {"static": True}, None, Reason.STATIC_NODE_POOL),
         ({}, {}, {"limits": {"nodes": Fraction(0)}}, None, Reason.NO_HEADROOM),
     ],

@@ -12,12 +12,14 @@ from hooks import names
 from hooks.rotation.cleanup.orphans import is_orphaned_claim
 from hooks.rotation.cleanup.sweep import CLAIM_KEYS, POOL_KEYS, RotationMarker, is_stale, marker_of
 from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Node, Pool
+from hooks.rotation.model.records import Move
 
 LONG = "api-" + "x" * 80
 
 IDLE = Pool("idle")
 API = Pool("api", anchor="api-1", anchor_uid="u1")
 CLAIM = Claim("api-1", "u1", datetime(2026, 11, 1, tzinfo=UTC), state=ClaimState.PENDING)
+VERIFYING = Pool("api", verifying=Move("api-1", CLAIM.created))
 
 
 @pytest.mark.parametrize(
@@ -32,7 +34,12 @@ CLAIM = Claim("api-1", "u1", datetime(2026, 11, 1, tzinfo=UTC), state=ClaimState
         (RotationMarker("api-1", "api-1", "api"), [IDLE], True),
         (RotationMarker("api-1", "api-1", "api"), [], True),
         (RotationMarker("", "api-1", "api"), [API], True),
+        # The successor stays protected while its rotation is verified, in any lane.
+        (RotationMarker("api-1", "api-1", "api"), [VERIFYING], False),
+        (RotationMarker("api-1", "api-1", "api"), [Pool("api", siblings=(VERIFYING,))], False),
+        (RotationMarker("api-2", "api-2", "api"), [VERIFYING], True),
         # Only the label is left.
+        (RotationMarker(None, "api-1", "api"), [VERIFYING], False),
         (RotationMarker(None, "api-1", "api"), [API], False),
         (RotationMarker(None, "api-2", "api"), [API], True),
         # Only the owned or cordoned marker is left: whatever its pool rotates may need it.
@@ -109,6 +116,15 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "due-before",
             "renewed-before",
             "awaited",
+            "moving",
+            "last-chance",
+            "for-drift",
+            "successor-size",
+            "verifying",
+            "last-verified",
+            "verification-failed",
+            "drift-probe",
+            "registered-since",
         )
     }
     assert set(CLAIM_KEYS) == {

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from hooks.rotation.model.decision import delay_until_next_sync
+from hooks.rotation.model.decision import LogLine, Upkeep, delay_until_next_sync
 from hooks.rotation.model.durations import elapsed
 
 THEN = datetime(2026, 11, 29, 20, 0, 0, tzinfo=UTC)
@@ -29,3 +29,12 @@ def test_the_next_look_is_at_the_nearest_edge_ahead(
 ) -> None:
     times = [None if edge is None else THEN + timedelta(seconds=edge) for edge in edges]
     assert delay_until_next_sync(THEN, *times) == timedelta(seconds=seconds)
+
+
+def test_combined_upkeep_keeps_the_later_annotation_and_the_shorter_delay() -> None:
+    verified, resumed = LogLine("rotation verified"), LogLine("rotations resumed")
+    first = Upkeep({"a": "1", "b": "1"}, reports=(verified,), resync_after=timedelta(seconds=5))
+    second = Upkeep({"b": None}, reports=(resumed,))
+    assert first + second == Upkeep(
+        {"a": "1", "b": None}, reports=(verified, resumed), resync_after=timedelta(seconds=5)
+    )

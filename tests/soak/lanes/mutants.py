@@ -35,8 +35,7 @@ BROKEN_PROMISES = (
         "that holds until the cooldown is over",
         "one_rotation_per_workload",
         "rotation/state/workloads",
-        "until if now < until else None",
-        "None",
+        "    if now < until:\n        return until\n",
     ),
     _without(
         "up to parallelism rotations are in flight",
@@ -45,12 +44,17 @@ BROKEN_PROMISES = (
         "else policy.parallelism",
         "else policy.parallelism + 1",
     ),
-    _without(
+    Mutant(
         "the next is recreated only when the Pods run",
         "replacement_first",
-        "rotation/checks/pods_ready",
-        "min(missing, key=lambda each: each.since, default=None)",
-        "None",
+        (
+            Substitution(
+                "hooks/rotation/checks/replacements.py",
+                "min(missing, key=lambda each: each.since, default=None)",
+                "None",
+            ),
+            Substitution("hooks/rotation/steps/verify.py", "next(lagging, None)", "None"),
+        ),
     ),
     _without(
         "a rotation starts in an open window",
