@@ -14,6 +14,7 @@ from simulator.cluster.controllers.daemonsets import DaemonSets
 from simulator.cluster.controllers.deployments import Deployments
 from simulator.cluster.controllers.endpointslices import EndpointSlices
 from simulator.cluster.controllers.garbagecollector import GarbageCollector
+from simulator.cluster.controllers.jobs import Jobs
 from simulator.cluster.controllers.kubelets import Kubelets
 from simulator.cluster.controllers.nodelifecycle import NodeLifecycle
 from simulator.cluster.controllers.quotas import Quotas
@@ -37,6 +38,7 @@ def builtin_controllers(
         ReplicaSets(store, clock),
         StatefulSets(store, clock),
         DaemonSets(store, clock),
+        Jobs(store, clock),
         NodeLifecycle(store, clock),
         TaintEviction(store, clock),
         Scheduler(store, clock, rng),

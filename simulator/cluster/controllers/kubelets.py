@@ -17,7 +17,7 @@ from typing_extensions import override
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.controllers.leveltriggered import LevelTriggeredController, varied
 from simulator.cluster.controllers.podfacts import is_ready, phase_of
-from simulator.cluster.controllers.podstatus import created, ready, running
+from simulator.cluster.controllers.podstatus import created, ready, running, succeeded
 from simulator.cluster.durations import nanoseconds
 from simulator.cluster.objects import (
     annotations_of,
@@ -41,6 +41,8 @@ READY_AFTER: Final = "sandbox.noderotation.io/ready-after"
 
 On a Node, the value applies to all Pods of ReplicaSets, StatefulSets and Jobs. That simulates a bad image.
 """
+RUN_FOR: Final = "sandbox.noderotation.io/run-for"
+"""On a Pod: a Go duration from Ready to Succeeded. Without this annotation a Pod runs for ever."""
 STOP_AFTER: Final = "sandbox.noderotation.io/stop-after"
 """On a Pod: a Go duration from its deletion to its end, if its grace period allows that much."""
 KUBELET: Final = "sandbox.noderotation.io/kubelet"
@@ -101,6 +103,8 @@ class Kubelets(LevelTriggeredController):
         if stage == "stop":
             after = annotations.get(STOP_AFTER)
             return self._varied(self._pace.pod_stop) if after is None else _duration(after)
+        if stage == "finish":
+            return _duration(annotations[RUN_FOR])
         if stage == "ready":
             after = _ready_after(pod, node) or "0s"
             return None if after == _NEVER else _duration(after)
@@ -121,6 +125,8 @@ class Kubelets(LevelTriggeredController):
                 created(it, node, now)
             elif stage == "run":
                 running(it, now, is_ready=not waits)
+            elif stage == "finish":
+                succeeded(it, now)
             else:
                 ready(it, now)
 
@@ -142,7 +148,9 @@ def _stage(pod: Obj) -> str | None:
         return None
     if phase_of(pod) == "Pending":
         return "run" if (pod.get("status") or {}).get("podIP") else "create"
-    return None if is_ready(pod) else "ready"
+    if not is_ready(pod):
+        return "ready"
+    return "finish" if RUN_FOR in annotations_of(pod) else None
 
 
 def _duration(text: str) -> timedelta:

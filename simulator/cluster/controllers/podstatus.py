@@ -64,6 +64,17 @@ def ready(pod: Obj, now: datetime) -> None:
         one["ready"] = True
 
 
+def succeeded(pod: Obj, now: datetime) -> None:
+    """Let a running Pod's containers exit with status 0."""
+    for kind in ("Ready", "ContainersReady"):
+        set_condition(pod, now, pod_condition(kind, "False", "PodCompleted"))
+    state = {"terminated": {"exitCode": 0, "reason": "Completed", "finishedAt": stamp(now)}}
+    pod["status"].update(
+        phase="Succeeded",
+        containerStatuses=[_container(one, state, is_ready=False) for one in _containers(pod)],
+    )
+
+
 def _set_readiness(pod: Obj, now: datetime, *, is_ready: bool) -> None:
     for kind in ("Ready", "ContainersReady"):
         if is_ready:

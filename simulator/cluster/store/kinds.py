@@ -32,6 +32,7 @@ STATEFULSETS: Final = Resource(
     _APPS, "statefulsets", "StatefulSet", namespaced=True, has_status=True
 )
 DAEMONSETS: Final = Resource(_APPS, "daemonsets", "DaemonSet", namespaced=True, has_status=True)
+JOBS: Final = Resource("batch/v1", "jobs", "Job", namespaced=True, has_status=True)
 PODDISRUPTIONBUDGETS: Final = Resource(
     "policy/v1", "poddisruptionbudgets", "PodDisruptionBudget", namespaced=True, has_status=True
 )
@@ -102,6 +103,7 @@ SERVED: Final = (
     REPLICASETS,
     STATEFULSETS,
     DAEMONSETS,
+    JOBS,
     PODDISRUPTIONBUDGETS,
     PRIORITYCLASSES,
     NODEPOOLS,
@@ -132,6 +134,7 @@ _BUILT_IN_GROUPS: Final = frozenset(
     {
         "",
         "apps",
+        "batch",
         "policy",
         "scheduling.k8s.io",
         "admissionregistration.k8s.io",

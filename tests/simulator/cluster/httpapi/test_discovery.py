@@ -21,6 +21,7 @@ def test_groups_and_versions_are_listed(client: Client) -> None:
     groups = client.get("/apis")["groups"]
     assert [group["preferredVersion"]["groupVersion"] for group in groups] == [
         "apps/v1",
+        "batch/v1",
         "policy/v1",
         "scheduling.k8s.io/v1",
         "karpenter.sh/v1",
