@@ -323,11 +323,15 @@ def test_the_status_has_the_fields_that_the_docs_name() -> None:
     assert status["pools"]["maxItems"] == 50
     assert sorted(status["pools"]["items"]["properties"]) == [
         "ageThreshold",
+        "canary",
         "capacity",
+        "driftLoop",
         "findings",
+        "halted",
         "lastRotationAt",
         "name",
         "nodeClaim",
         "phase",
         "rotations",
+        "verifying",
     ]
