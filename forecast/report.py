@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -11,10 +11,13 @@ from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.plan import Plan, build_plan
 from forecast.model.remedies import SHORT_OF_TIME
+from forecast.model.safety_status import drift_loop_of
 from forecast.model.simulated_node import Assumptions
 from forecast.snapshot import Snapshot
 from hooks.cli import check_report
-from hooks.rotation.model.codes import Code
+from hooks.rotation.model.codes import Code, Finding
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.state.halt import describe_halt
 
 _THROUGHPUT_CODES: Final = frozenset(
     {Code.THROUGHPUT_BELOW_ARRIVAL, Code.THROUGHPUT_BURST_SHORTFALL}
@@ -40,7 +43,7 @@ class Report:
 
     @property
     def is_bad(self) -> bool:
-        """Whether a node will expire before it is rotated, or the configuration has a fatal problem."""
+        """Whether a node will expire before it is rotated, or a finding, such as a halt, is fatal."""
         fatal = any(row.finding.severity == "fatal" for row in self.findings)
         return fatal or any(life.missed for life in self.plan.lives)
 
@@ -67,6 +70,7 @@ def build_report(
         for row in check_result.rows
         if row.finding.code not in _THROUGHPUT_CODES or row.pool not in overloaded_pools
     ]
+    findings += _safety_findings(forecast)
     planned_pools = {pool_plan.pool.name for pool_plan in forecast.pools}
     claim_count = sum(claim.pool in planned_pools for claim in cluster.inputs.claims)
     omitted_count = claim_count - sum(not life.generation for life in forecast.lives)
@@ -76,3 +80,17 @@ def build_report(
         else []
     )
     return Report(cluster.fleet, forecast, findings, [*check_result.notes, *notes])
+
+
+def _safety_findings(plan: Plan) -> Iterator[check_report.Row]:
+    """Yield a fatal finding for each halted NodePool, and a warning for each drift loop."""
+    for each in plan.pools:
+        pool, policy = each.pool, each.policy
+        if policy is None:
+            continue
+        if each.halt is not None:
+            finding = Finding("fatal", Reason.HALTED, describe_halt(pool.name, each.halt))
+            yield check_report.Row(finding, policy.name, pool.name)
+        if (loop := drift_loop_of(pool, policy, plan.now)) is not None:
+            finding = Finding("warning", Reason.DRIFT_LOOP, loop.message)
+            yield check_report.Row(finding, policy.name, pool.name)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
@@ -14,17 +15,43 @@ from typing import Any, Final
 
 from forecast.model.fleet import Fleet
 from hooks import names
-from hooks.cli.documents import Document, Json
+from hooks.cli.documents import Document, InputError, Json
 from hooks.cli.inputs import Inputs, inputs_of, parse_document
+from hooks.protocol.controllers import parse_controller
 from hooks.protocol.core import parse_daemon_set, parse_node, parse_pdb, parse_pod_leniently
 from hooks.protocol.storage import parse_volume, parse_volume_name
 from hooks.rotation.model.durations import parse_timestamp
-from hooks.rotation.model.objects import Claim, Node, Pod, Volume
+from hooks.rotation.model.objects import (
+    Budget,
+    Claim,
+    Controller,
+    Node,
+    Observation,
+    Pod,
+    Pool,
+    Volume,
+)
+from hooks.rotation.steps.registration import registers_again_since
 
+
+def _parse_pdb(value: Json) -> Budget:
+    """Parse a PodDisruptionBudget. One without a status, as in a manifest, is assumed to be healthy."""
+    budget = parse_pdb(value)
+    if value.get("status") or budget.never_allows:
+        return budget
+    return replace(budget, allowed=1, stale=False)
+
+
+_CONTROLLER_TYPES: Final = (
+    ("apps/v1", "Deployment"),
+    ("apps/v1", "ReplicaSet"),
+    ("apps/v1", "StatefulSet"),
+    ("batch/v1", "Job"),
+)
 _PARSERS: Final[Mapping[tuple[str, str], Callable[[Any], object] | None]] = {
     ("v1", "Node"): parse_node,
     ("v1", "Pod"): parse_pod_leniently,
-    ("policy/v1", "PodDisruptionBudget"): parse_pdb,
+    ("policy/v1", "PodDisruptionBudget"): _parse_pdb,
     ("apps/v1", "DaemonSet"): parse_daemon_set,
     ("v1", "PersistentVolumeClaim"): parse_volume_name,
     ("v1", "PersistentVolume"): None,
@@ -68,8 +95,11 @@ def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
         meta, kind = _mapping_at(value, "metadata"), str(value.get("kind"))
         name, type_key = str(meta.get("name")), (str(value.get("apiVersion")), kind)
         timestamps.update(_past_timestamps(value))
-        if type_key in _PARSERS:
-            parse, key = _PARSERS[type_key], (str(meta.get("namespace") or ""), name)
+        key = str(meta.get("namespace") or ""), name
+        if type_key in _CONTROLLER_TYPES and (controller := _controller_of(kind, document)):
+            by_kind[kind][key] = controller
+        elif type_key in _PARSERS:
+            parse = _PARSERS[type_key]
             by_kind[kind][key] = document if parse is None else parse_document(parse, document)
         elif kind == names.POLICY_KIND and type_key[0].startswith(names.POLICY_GROUP):
             # If two RotationPolicies have the same name, the later one wins. The user can therefore try out
@@ -80,6 +110,8 @@ def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
         else:
             others.append(document)
     inputs = inputs_of((*policies.values(), *others))
+    pools = tuple(_with_registration(pool, inputs.claims) for pool in inputs.pools)
+    inputs = replace(inputs, pools=pools)
     notes += _missing_input_notes(inputs, by_kind)
     newest = max(
         (at for at in map(parse_timestamp, timestamps) if isinstance(at, datetime)), default=None
@@ -87,6 +119,26 @@ def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
     return Snapshot(
         _build_fleet(inputs, by_kind), replace(inputs, notes=(*notes, *inputs.notes)), newest
     )
+
+
+def _controller_of(kind: str, document: Document) -> Controller | None:
+    """Return the parsed controller, or None if it is unusable and its Pods have to stand for it."""
+    with suppress(InputError):
+        controller = parse_document(partial(parse_controller, kind), document)
+        return None if controller.selector is None else controller
+    return None
+
+
+def _with_registration(pool: Pool, claims: Iterable[Claim]) -> Pool:
+    """Return the NodePool as the next sync records it, if its nodes have begun to register again."""
+    if not isinstance(pool.not_registering_since, datetime):
+        return pool
+    own = tuple(claim for claim in claims if claim.pool == pool.name)
+    since = registers_again_since(Observation(pool.not_registering_since, pool, claims=own))
+    if since is None:
+        return pool
+    lanes = tuple(replace(s, not_registering=None, registered_since=since) for s in pool.siblings)
+    return replace(pool, not_registering=None, registered_since=since, siblings=lanes)
 
 
 def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> Fleet:
@@ -121,6 +173,11 @@ def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any
         graceful_drain=has_eviction_server
         or ("", names.DRAIN_CONTROLLER) in by_kind["DecoratorController"],
         suspended=inputs.suspended,
+        controllers={
+            (namespace, kind, name): controller
+            for _, kind in _CONTROLLER_TYPES
+            for (namespace, name), controller in by_kind[kind].items()
+        },
     )
 
 

@@ -27,7 +27,9 @@ from hooks.rotation.model.objects import Policy
 if TYPE_CHECKING:
     from hooks.cluster.admin import AdminClient
 
-DUMP_COMMAND: Final = "kubectl get nodepools,nodeclaims,nodes,pods,pdb,rotationpolicies -A -o json"
+DUMP_COMMAND: Final = (
+    "kubectl get nodepools,nodeclaims,nodes,pods,pdb,deploy,sts,jobs,rotationpolicies -A -o json"
+)
 _STALE_AFTER: Final = timedelta(hours=1)
 _VALID_YEARS: Final = range(1970, 3000)
 _MIN_POLL_PAUSE: Final = 2.0
@@ -46,6 +48,11 @@ _OPTIONAL_KINDS: Final = {
     "Pod": resources.PODS,
     "PodDisruptionBudget": resources.PODDISRUPTIONBUDGETS,
     "DaemonSet": resources.DAEMONSETS,
+    # ReplicaSets are not listed, because most are old revisions of Deployments. The few that a Pod needs
+    # are inferred from the Pods.
+    "Deployment": resources.DEPLOYMENTS,
+    "StatefulSet": resources.STATEFULSETS,
+    "Job": resources.JOBS,
     "PersistentVolumeClaim": resources.PERSISTENTVOLUMECLAIMS,
     "PersistentVolume": resources.PERSISTENTVOLUMES,
     "DecoratorController": resources.DECORATORCONTROLLERS,

@@ -24,6 +24,12 @@ class ActiveRotation:
     deleted: datetime | None
     successor: Claim | None
 
+    @property
+    def is_canary(self) -> bool:
+        """Whether the rotation moves Pods onto an unproven revision."""
+        move = self.lane.moving
+        return move is not None and move.claim == self.claim.name and move.canary
+
 
 def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
     """Return the NodePool's rotations that are in progress, ordered by start time."""

@@ -5,14 +5,19 @@ This module stands in for Karpenter, which provisions the new node and drains th
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime, timedelta
 from random import Random
 from typing import Final
 
 from forecast.model.active_rotations import ActiveRotation
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.guards import cancellation
+from hooks.rotation.checks.hazards import blocking_hazard, is_last_chance
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Mode, Observation, Policy
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
 
 TICK: Final = timedelta(seconds=1)
@@ -20,6 +25,8 @@ TICK: Final = timedelta(seconds=1)
 
 An age threshold or a timeout takes effect only strictly after its exact time, so the simulation adds this.
 """
+_REFUSALS: Final = frozenset({Reason.DISRUPTION_NOT_ALLOWED, Reason.POD_PROTECTED})
+"""The hazards under which an eviction is refused, so that the drain lasts until the Pod is force-deleted."""
 
 
 class AttemptPredictor:
@@ -44,11 +51,27 @@ class AttemptPredictor:
 
     def predict_in_progress(self, node: SimulatedNode, rotation: ActiveRotation) -> Attempt:
         """Return the predicted outcome of a rotation that is already in progress when the forecast starts."""
-        if rotation.lane.abort == rotation.claim.name and not rotation.claim.deleting:
+        return replace(self._continue(node, rotation), canary=rotation.is_canary)
+
+    def is_cancelled(self, rotation: ActiveRotation) -> bool:
+        """Return whether a rotation in progress is rolled back without a failure, as it is after a halt."""
+        situation = Situation(
+            self._forecast_start, rotation.lane, self._policy, suspended=False, still_drains=None
+        )
+        return not rotation.claim.deleting and cancellation(situation, rotation.claim) is not None
+
+    def _continue(self, node: SimulatedNode, rotation: ActiveRotation) -> Attempt:
+        aborted = rotation.lane.abort == rotation.claim.name and not rotation.claim.deleting
+        if aborted or self.is_cancelled(rotation):
             return Attempt(rotation.lane.mode, rotation.start, None, self._forecast_start)
         if rotation.deleted is not None:
             return self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
-        return self._simulate_surge(node, rotation.start, fails=node.has_unmovable_pods)
+        # The hazards are checked again before the delete.
+        policy, now = self._policy, self._forecast_start
+        hazards = node.load.hazards_at(now)
+        last_chance = bool(hazards) and is_last_chance(policy, rotation.lane, rotation.claim, now)
+        blocked = blocking_hazard(hazards, policy.safety, last_chance=last_chance) is not None
+        return self._simulate_surge(node, rotation.start, fails=node.has_unmovable_pods or blocked)
 
     def _simulate_surge(self, node: SimulatedNode, start: datetime, *, fails: bool) -> Attempt:
         """Predict the outcome of a rotation attempt that provisions the new node first.
@@ -75,9 +98,12 @@ class AttemptPredictor:
         grace = node.claim.termination_grace_period
         # If a Pod cannot be evicted, the drain lasts for the whole terminationGracePeriod, or forever if
         # the NodeClaim has none.
+        # A drain that has already begun exhausts PodDisruptionBudgets by itself, which is no hazard.
+        hazards = node.load.hazards_at(deleted) if deleted >= self._forecast_start else ()
+        refused = grace is not None and any(hazard.reason in _REFUSALS for hazard in hazards)
         drain_time = (
             duration_or_none(grace)
-            if node.load.held
+            if node.load.held or refused
             else self._assumptions.drain_time(self._policy, grace)
         )
         end = (
@@ -85,4 +111,4 @@ class AttemptPredictor:
             if drain_time is None
             else max(add_clamped(deleted, drain_time), self._forecast_start)
         )
-        return Attempt(mode, start, deleted, end)
+        return Attempt(mode, start, deleted, end, last_chance=bool(hazards))

@@ -6,11 +6,14 @@ possible cause has a code, such as ``WindowsFull``.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from types import MappingProxyType
 from typing import Final
 
 from forecast.model.simulated_node import Cause
 from hooks import names
+from hooks.rotation.checks.drain_blockers import join_first_ten
+from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.reasons import Reason
 
 WINDOWS_FULL: Final = "WindowsFull"
@@ -65,6 +68,30 @@ EXPLANATIONS: Final = MappingProxyType(
             "it waits for other rotations that move the same workload",
             "lengthen maintenanceWindows, or shorten surge.cooldownAfter",
         ),
+        Reason.JOB_PROTECTED: (
+            "a Pod that runs to completion must not be evicted",
+            "let the Pod finish before the deadline; the node is rotated afterwards",
+        ),
+        Reason.DISRUPTION_NOT_ALLOWED: (
+            "a PodDisruptionBudget allows no disruption",
+            "repair the workload, relax the PDB, or select it in safety.operatorManagedBudgets",
+        ),
+        Reason.POD_PROTECTED: (
+            "a Pod is protected for longer than a drain waits",
+            f"remove {names.DO_NOT_DISRUPT} from the Pod, or give the annotation a duration",
+        ),
+        Reason.WORKLOAD_DEGRADED: (
+            "a drain would take Pods from a degraded workload",
+            "repair the workload's Pods that are not Ready",
+        ),
+        Reason.HEALTH_UNKNOWN: (
+            "the health of a workload is unknown",
+            "plan again from a new dump; if the finding stays, check the workload and its PDB",
+        ),
+        Reason.HALTED: (
+            "the NodePool is halted after a failed verification",
+            "fix the image or the template, or run noderotation resume POOL",
+        ),
         Reason.NO_HEADROOM: (
             "the NodePool's limits leave no room for a successor",
             "raise spec.limits of the NodePool by one node",
@@ -110,6 +137,11 @@ def advice(code: str) -> str:
     For example, the advice for ``NodeNotReady`` is "repair the node, or delete its NodeClaim".
     """
     return EXPLANATIONS[code][1] if code in EXPLANATIONS else "see noderotation status"
+
+
+def cause_of_hazards(hazards: Sequence[Hazard]) -> Cause:
+    """Return the most serious of a node's hazards as a cause, with a detail that names the Pods."""
+    return Cause(hazards[0].reason, join_first_ten([hazard.detail for hazard in hazards]))
 
 
 def describe_cause(cause: Cause) -> str:

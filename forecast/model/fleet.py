@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from forecast.model.fleet_index import BudgetIndex, ControllerKey, PodIndex
+from hooks.lazy import lazy
 from hooks.rotation.model.objects import (
     Budget,
     Claim,
@@ -20,11 +22,9 @@ from hooks.rotation.model.objects import (
     Volume,
 )
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError
-from hooks.rotation.model.selectors import matches
-from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Fleet:
     """The objects of a cluster at one moment, which a forecast reads in place of the API server.
 
@@ -45,6 +45,18 @@ class Fleet:
     """Volumes with their PersistentVolume details, keyed by namespace and the volume in the Pod spec."""
     graceful_drain: bool = False
     suspended: bool = False
+    controllers: Mapping[ControllerKey, Controller] = field(default_factory=dict)
+    """The Deployments, ReplicaSets, StatefulSets and Jobs in the input."""
+    pod_index: PodIndex = field(default_factory=lambda: PodIndex({}), compare=False, repr=False)
+    """The index of ``pods``. Copies that keep ``pods`` share the index, and other copies get a new one."""
+
+    def __post_init__(self) -> None:
+        if self.pod_index.by_node is not self.pods:
+            object.__setattr__(self, "pod_index", PodIndex(self.pods))
+
+    @lazy
+    def _budget_index(self) -> BudgetIndex:
+        return BudgetIndex(self.disruption_budgets)
 
     def observation(self, pool: Pool, now: datetime) -> Observation:
         """Return the objects that Metacontroller would send to the sync hook for this NodePool."""
@@ -62,20 +74,9 @@ class Fleet:
 
     def with_pdbs_for_node(self, node: str) -> Fleet:
         """Return a copy of the cluster's objects, keeping only the PDBs that might match the Node's Pods."""
-        pods = self.pods_on(node)
-        namespaces, labels = (
-            {pod.namespace for pod in pods},
-            {label for pod in pods for label in pod.labels.items()},
-        )
         # Fewer PDBs save time: the checks before a rotation compare every PDB with every Pod on the Node.
-        relevant = (
-            pdb
-            for pdb in self.disruption_budgets
-            if pdb.namespace in namespaces
-            and pdb.selector
-            and labels.issuperset(pdb.selector.match_labels)
-        )
-        return replace(self, disruption_budgets=tuple(relevant))
+        relevant = self._budget_index.possibly_selecting(self.pods_on(node))
+        return replace(self, disruption_budgets=relevant)
 
     def briefly(self) -> Fleet:
         """Return this object unchanged, because reading from memory needs no request timeout."""
@@ -108,7 +109,7 @@ class Fleet:
 
     def pods_in(self, namespace: str) -> tuple[Pod, ...]:
         """Return all Pods in the namespace."""
-        return tuple(p for pods in self.pods.values() for p in pods if p.namespace == namespace)
+        return self.pod_index.by_namespace.get(namespace, ())
 
     def pending_pods(self) -> tuple[Pod, ...]:
         """Return all Pods in the Pending phase."""
@@ -123,25 +124,21 @@ class Fleet:
 
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of a namespace."""
-        return tuple(pdb for pdb in self.disruption_budgets if pdb.namespace == namespace)
+        return tuple(self._budget_index.by_namespace.get(namespace, ()))
 
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
-        """Return None, because the forecast's input has no controllers."""
-        del namespace, kind, name
-        return None
+        """Return the named controller from the input, or else infer the controller from its Pods.
+
+        Return None if the input has neither the controller nor any of its Pods.
+        """
+        key = namespace, kind, name
+        return self.controllers.get(key) or self.pod_index.inferred_controllers.get(key)
 
     def active_pods(
         self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
     ) -> tuple[Pod, ...]:
         """Return the unfinished Pods that match ``selector``, in one namespace or (for None) in all."""
-        pods = tuple(
-            pod
-            for on_node in self.pods.values()
-            for pod in on_node
-            if namespace in {None, pod.namespace}
-            and pod.phase not in FINISHED_PHASES
-            and matches(selector, pod.labels)
-        )
+        pods = self.pod_index.active(namespace, selector)
         if len(pods) >= most:
             raise ListTooLongError(f"there are {most} pods or more")
         return pods
@@ -172,6 +169,6 @@ class Fleet:
 
         The forecast assumes that this is true for every Deployment if the eviction webhook is installed.
         """
-        # A rolling restart starts the new Pod first. The snapshot has no Deployments to inspect.
+        # A rolling restart starts the new Pod first. The snapshot does not keep a Deployment's strategy.
         del namespace, deployment
         return self.graceful_drain

@@ -5,12 +5,13 @@ A NodePool has a fixed number of slots, called lanes. Each lane runs one rotatio
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime
 from typing import TypeAlias
 
 from forecast.model.simulated_node import SimulatedNode
+from forecast.model.verification import PendingVerification
 from hooks.rotation.model.objects import Policy, Pool
 from hooks.rotation.state.lanes import idle_lane_sort_key, in_lane, lanes_of
 from hooks.rotation.state.workloads import reserved_until
@@ -25,7 +26,7 @@ class SimulatedLanes:
     The NodePool has a fixed number of slots, called lanes. Each lane runs one rotation at a time.
     """
 
-    def __init__(self, pool: Pool, policy: Policy) -> None:
+    def __init__(self, pool: Pool, policy: Policy, pending: Iterable[PendingVerification]) -> None:
         # Maps each node that is being rotated to its lane number.
         self.in_progress: dict[SimulatedNode, int] = {}
         self._policy = policy
@@ -33,14 +34,25 @@ class SimulatedLanes:
         numbers = {*self._usable_numbers, *(lane_state.lane for lane_state in lanes_of(pool))}
         # A lane's state includes its cooldown, the pause after a successful rotation. Each lane is stored
         # as a copy of the Pool with that state, because the checks before a rotation expect a Pool.
-        self._pool_by_lane = {number: in_lane(pool, number) for number in sorted(numbers)}
+        self._pool_by_lane = {
+            number: replace(in_lane(pool, number), verifying=None) for number in sorted(numbers)
+        }
+        # The verifications in the snapshot would never end, so their expected ends replace them.
+        self._recovered_at: dict[int, datetime] = {}
+        self.verified_at: dict[int, datetime] = {}
+        """When the verification of each lane's last rotation ends, by lane number."""
+        self.canary_verified_at: datetime | None = None
+        """When the verification of the last canary ends. No lane starts a rotation before that time."""
+        for each in pending:
+            self._recovered_at[each.lane] = each.recovered_by
+            self.verify_until(each.lane, each.until, canary=each.move.canary)
 
     @property
     def have_rotated(self) -> bool:
         """Whether the NodePool has completed at least one rotation, before or during the simulation."""
         return any(lane.last_rotation_at for lane in self._pool_by_lane.values())
 
-    def free(self) -> Pool | None:
+    def free(self, now: datetime) -> Pool | None:
         """Choose the slot for the next rotation, or return None if every slot already runs a rotation.
 
         A NodePool has one numbered slot for each rotation that may run concurrently. The result is a copy of
@@ -51,8 +63,14 @@ class SimulatedLanes:
             return None
         busy = set(self.in_progress.values())
         idle = (self._pool_by_lane[number] for number in self._usable_numbers if number not in busy)
-        # Choose the lane that has been idle the longest.
-        return min(idle, key=lambda lane: idle_lane_sort_key(lane.last_rotation_at))
+        # Of the lanes that await no verification, choose the one that has been idle the longest.
+        return min(
+            idle,
+            key=lambda lane: (
+                max(self.verified_at.get(lane.lane, now), now),
+                idle_lane_sort_key(lane.last_rotation_at),
+            ),
+        )
 
     def reservations(self, now: datetime) -> Iterator[SimulatedReservation]:
         """Yield the workloads, such as Deployments, whose Pods a new rotation must not move yet.
@@ -67,6 +85,15 @@ class SimulatedLanes:
         for lane in self._pool_by_lane.values():
             if lane.last_workloads and (until := reserved_until(lane, self._policy, now)):
                 yield lane.last_workloads, until
+        for number, recovered in self._recovered_at.items():
+            if now < recovered:
+                yield self._pool_by_lane[number].last_workloads, recovered
+
+    def verify_until(self, number: int, until: datetime, *, canary: bool) -> None:
+        """Record that a verification blocks the lane until the given time. A canary's blocks all lanes."""
+        self.verified_at[number] = until
+        if canary:
+            self.canary_verified_at = max(until, self.canary_verified_at or until)
 
     def cool_down(self, number: int, workloads: frozenset[str], now: datetime) -> None:
         """Record a successful rotation, which starts the policy's ``surge.cooldownAfter`` pause.

@@ -10,6 +10,7 @@ from typing import Final
 from forecast.model import causes
 from forecast.model.active_rotations import active_rotations_of
 from forecast.model.fleet import Fleet
+from forecast.model.hazards import expected_hazards
 from forecast.model.simulated_node import Cause, NodeLoad, SimulatedNode
 from forecast.model.start_checks import SNAPSHOT_CHECKS
 from hooks.rotation.checks.budgets import read_budgets
@@ -20,6 +21,7 @@ from hooks.rotation.checks.drain_blockers import (
     pdbs_after_cordon,
 )
 from hooks.rotation.checks.start import candidate_blocker
+from hooks.rotation.health.controllers import ready_pods_to_move
 from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
@@ -34,8 +36,10 @@ from hooks.rotation.model.objects import (
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.successor.nodepool_limits import instance_capacity, limits_blocking_successor
 from hooks.rotation.successor.pod_requests import sum_resources
+from hooks.rotation.successor.size_class import size_class
 
 _REGISTRATION_TIMEOUT: Final = timedelta(minutes=15)
 """How long Karpenter waits for a new node to register.
@@ -58,7 +62,7 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
     policy = resolve_governance(obs.policies, obs.pool.labels).policy or _DEFAULT_POLICY
     situation = Situation(obs.now, obs.pool, policy, obs.suspended, None)
     reservations, surging = Reservations(obs, snapshot), not policy.recreate
-    nodes = []
+    nodes, moving = [], _workloads_in_motion(snapshot)
     for claim in obs.claims:
         fleet = snapshot.with_pdbs_for_node(claim.node_name)
         mode = Mode.SURGE if surging else Mode.RECREATE
@@ -70,11 +74,19 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
             continue
         pods = fleet.pods_on(claim.node_name)
         budgets = (pdbs_after_cordon if surging else read_budgets)(fleet, policy.safety, pods)
+        jobs = (pod for pod in pods if pod.runs_to_completion)
+        disturbed = not moving.isdisjoint(candidate.workloads)
         load = NodeLoad(
             candidate.workloads,
             tuple(describe_unevictable_pods(pods, budgets, fleet.is_rolled, deadline(claim))),
             limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
             {**instance_capacity(claim), "nodes": Fraction(1)},
+            size_class=size_class(policy, claim, candidate.node, pods) if surging else "",
+            hazards=expected_hazards(fleet, policy.safety, claim, obs.now, disturbed=disturbed),
+            held_jobs=frozenset(
+                describe_unevictable_pods(jobs, budgets, fleet.is_rolled, deadline(claim))
+            ),
+            has_ready_workloads=any(pod.controller_kind for pod in ready_pods_to_move(pods)),
         )
         skip_cause = _skip_cause(obs, claim, blocker, load)
         # The hook server clears an in-progress state that no active-rotation annotation refers to.
@@ -90,6 +102,17 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
             node.fallback_skip_cause = _skip_cause(obs, claim, fallback_blocker, load)
         nodes.append(node)
     return tuple(nodes)
+
+
+def _workloads_in_motion(fleet: Fleet) -> frozenset[str]:
+    """Return the workloads whose Pods a rotation in any NodePool is evicting, or has yet to see recover."""
+    moving: set[str] = set()
+    for lane in (lane for pool in fleet.pools() for lane in lanes_of(pool)):
+        if lane.anchor is not None and lane.delete_decided:
+            moving |= lane.workloads
+        if lane.verifying is not None and lane.verifying.pending:
+            moving |= lane.last_workloads
+    return frozenset(moving)
 
 
 def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode:
@@ -110,7 +133,13 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
     )
     # The forecast assumes that all the Pods move to the new node together, so the new node inherits the old
     # node's load.
-    load = replace(old.load, held=()) if old.has_unmovable_pods else old.load
+    load = replace(old.load, held=(), hazards=()) if old.has_unmovable_pods else old.load
+    if load.held_jobs or load.hazards:
+        load = replace(
+            load,
+            held=tuple(each for each in load.held if each not in load.held_jobs),
+            hazards=tuple(each for each in load.hazards if each.moves_with_pod),
+        )
     skip_cause = _template_opt_out_cause(pool) or _endless_drain_cause(claim, load)
     return SimulatedNode(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
 

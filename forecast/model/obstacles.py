@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
 from forecast.model import causes
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.drain_blockers import join_first_ten
+from hooks.rotation.checks.hazards import Hazard, blocking_hazard
 from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.objects import Policy, Safety
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods
@@ -50,19 +53,30 @@ def single_replicas(fleet: Fleet) -> frozenset[str]:
 
 
 def find_obstacles(
-    fleet: Fleet, nodes: Sequence[SimulatedNode], single_replica_pods: frozenset[str]
+    fleet: Fleet,
+    policy: Policy | None,
+    nodes: Sequence[SimulatedNode],
+    single_replica_pods: frozenset[str],
+    until: datetime,
 ) -> Iterator[Obstacle]:
     """Yield the problems that will affect the rotation of one NodePool's existing ``nodes``.
 
-    There are three kinds of problem: the node cannot be rotated at all, its drain will delete Pods by
-    force, or a Deployment with a single replica will have downtime.
+    There are four kinds of problem: the node cannot be rotated at all, the node is skipped for the sake of
+    its Pods, its drain will delete Pods by force, or a Deployment with a single replica will have downtime.
+    ``until`` is the end of the forecast.
     """
+    safety = Safety() if policy is None else policy.safety
     for node in nodes:
         if node.skip_cause is not None:
             code, detail = node.skip_cause.code, node.skip_cause.detail
             yield Obstacle(node, code, causes.meaning(code), detail, causes.advice(code))
+        # A protection that ends before the node is due delays nothing.
+        hazards = () if node.skip_cause else node.load.hazards_at(node.due or until)
+        never_forced = blocking_hazard(hazards, safety, last_chance=True) is not None
+        if hazards and not node.claim.deleting:
+            yield _hazard_obstacle(node, hazards, never_forced=never_forced)
         grace = duration_or_none(node.claim.termination_grace_period)
-        if node.load.held and grace is not None:
+        if node.load.held and grace is not None and (node.rotation or not never_forced):
             yield Obstacle(
                 node,
                 DRAIN_FORCED,
@@ -84,3 +98,15 @@ def find_obstacles(
                 join_first_ten(single_replicas_on_node),
                 "run two replicas, or install noderotation's graceful drain, which starts the new Pod first",
             )
+
+
+def _hazard_obstacle(
+    node: SimulatedNode, hazards: Sequence[Hazard], *, never_forced: bool
+) -> Obstacle:
+    cause = causes.cause_of_hazards(hazards)
+    if node.deadline is None or never_forced:
+        outlook = "the node is skipped for as long as that lasts"
+    else:
+        outlook = "the node is skipped until that changes, or until its last chance"
+    meaning = f"{causes.meaning(cause.code)}, so {outlook}"
+    return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code))

@@ -14,9 +14,12 @@ from forecast.model.obstacles import Obstacle, find_obstacles, single_replicas
 from forecast.model.remedies import Remedy, find_remedies
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import InitialPoolState, simulate
+from forecast.model.verification import Evidence, read_evidence
 from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.records import Failures
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
+from hooks.rotation.state.halt import halt_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +34,11 @@ class PoolPlan:
     windows: Sequence[WindowDemand]
     obstacles: Sequence[Obstacle]
     remedies: Sequence[Remedy]
+
+    @property
+    def halt(self) -> Failures | None:
+        """The failed verifications that have halted the NodePool, or None if it is not halted."""
+        return None if self.policy is None else halt_of(self.pool, self.policy)
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +66,9 @@ def initial_states_of(fleet: Fleet, now: datetime) -> list[InitialPoolState]:
         governance = resolve_governance(fleet.policies, pool.labels)
         if governance.kind is not GovernanceKind.NONE and not pool.deleting:
             obs = without_surge_usage(fleet.observation(pool, now))
-            states.append(InitialPoolState(obs, governance, existing_nodes_of(fleet, obs)))
+            policy, nodes = governance.policy, existing_nodes_of(fleet, obs)
+            evidence = Evidence() if policy is None else read_evidence(fleet, obs, policy)
+            states.append(InitialPoolState(obs, governance, nodes, evidence))
     return states
 
 
@@ -92,7 +102,7 @@ def build_plan(
                 windows=[]
                 if policy is None
                 else list(demand_per_window(state.obs, policy, all_nodes, assumed)),
-                obstacles=list(find_obstacles(fleet, existing, single_replica_pods)),
+                obstacles=list(find_obstacles(fleet, policy, existing, single_replica_pods, until)),
                 remedies=remedies_by_pool.get(pool.name, ()),
             )
         )

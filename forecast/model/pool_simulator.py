@@ -19,18 +19,24 @@ from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
 from forecast.model.attempts import TICK, AttemptPredictor
 from forecast.model.event_queue import EventQueue
+from forecast.model.hazards import LastChances
 from forecast.model.lanes import SimulatedLanes
 from forecast.model.nodes import successor_of
 from forecast.model.simulated_node import Assumptions, Attempt, Cause, SimulatedNode
 from forecast.model.start_checks import (
     CAPACITY_MODELS,
     CLAIM_CHECKS,
+    HEALTH_MODELS,
+    OTHER_SIZE_FIRST,
     POOL_CHECKS,
+    POOL_MODELS,
     WORKLOAD_MODELS,
     SimulatedSync,
     modelled_blocker,
 )
+from forecast.model.verification import CanaryPredictor, Evidence
 from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.hazards import FORCIBLE_REASONS, HAZARD_REASONS, blocking_hazard
 from hooks.rotation.checks.start import claim_blocker, pool_blocker
 from hooks.rotation.model.objects import ClaimState, Mode, Observation, Policy, Pool, StartBlocker
 from hooks.rotation.model.reasons import Reason, SkipReason
@@ -58,6 +64,8 @@ _CAUSE_BY_REASON: Final = {
     Reason.DRAINING: _WINDOWS_FULL,
     Reason.COOLING_DOWN: _WINDOWS_FULL,
     Reason.AWAITING_REPLACEMENT: _WINDOWS_FULL,
+    Reason.AWAITING_CANARY: _WINDOWS_FULL,
+    Reason.HALTED: Cause(Reason.HALTED),
     Reason.OTHER_SURGES_FIRST: Cause(Reason.NO_HEADROOM, "not for all lanes at once"),
     Reason.FAILURE_PAUSE: _ATTEMPTS_FAILED,
     Reason.BACKING_OFF: _ATTEMPTS_FAILED,
@@ -73,6 +81,7 @@ class PoolSimulator:
         self,
         obs: Observation,
         policy: Policy,
+        evidence: Evidence,
         assumed: Assumptions,
         events: EventQueue,
         simulators: Sequence[PoolSimulator],
@@ -83,12 +92,15 @@ class PoolSimulator:
 
         A node of another NodePool with a later deadline must leave that workload to this node.
         """
-        self.lanes = SimulatedLanes(obs.pool, policy)
+        self.lanes = SimulatedLanes(obs.pool, policy, evidence.pending)
         self._obs, self._pool, self._policy = obs, obs.pool, policy
         # The simulators of all NodePools share one event queue and can see each other, because two
         # rotations must not move Pods of the same workload at once, even in different NodePools.
         self._events, self._simulators = events, simulators
         self._attempts = AttemptPredictor(obs, policy, assumed)
+        self._canaries = CanaryPredictor(obs, policy, evidence)
+        self._last_chances = LastChances(policy)
+        self._cancelled: set[SimulatedNode] = set()
         self._schedules: dict[date, Schedule] = {}
         self._queue = RotationQueue(obs.now)
         self._sync_times: set[datetime] = set()
@@ -163,6 +175,7 @@ class PoolSimulator:
         node.missed, node.cause = True, self._why_late(node)
         self._queue.leave(node)
         self._add_successor(node)
+        self._canaries.record_new_node(node, self._all_ready_at)
         self.schedule_sync(self._events.now)
 
     def _why_late(self, node: SimulatedNode) -> Cause:
@@ -174,7 +187,16 @@ class PoolSimulator:
             _cause_of_blocker(blocker) if blocker is not None and blocker.until is None else None
         )
         skip_cause = node.skip_cause or node.fallback_skip_cause
-        return skip_cause or lasting_cause or self._queue.why_late(node, self._events.now)
+        return skip_cause or lasting_cause or self._why_waited(node)
+
+    def _why_waited(self, node: SimulatedNode) -> Cause:
+        """Return what has kept the node from being rotated so far: its own Pods, or the queue's delays."""
+        now = self._events.now
+        delay, hazards = self._queue.why_late(node, now), node.load.hazards_at(now)
+        never_forced = blocking_hazard(hazards, self._policy.safety, last_chance=True) is not None
+        if hazards and (never_forced or delay.code in HAZARD_REASONS):
+            return causes.cause_of_hazards(hazards)
+        return delay
 
     def _add_successor(self, node: SimulatedNode) -> None:
         """Add the new node that Karpenter provisions to replace this node, unless one was already added."""
@@ -208,7 +230,7 @@ class PoolSimulator:
         )
         while self._queue and blocker is None:
             self.waiting_for_workload = None
-            lane = self.lanes.free()
+            lane = self.lanes.free(now)
             blocker = self._all_lanes_busy_blocker() if lane is None else self._start_next(lane)
         for simulator in (
             self._simulators if previously_waiting not in {None, self.waiting_for_workload} else ()
@@ -266,11 +288,18 @@ class PoolSimulator:
             self._pool,
             self._policy,
             self.lanes,
+            lane.lane,
             self._all_ready_at,
             reserved=set[str]().union(*(workloads for workloads, _ in reservations)),
             waiting_elsewhere=[node for node in waiting if node and not node.load.exceeded_limits],
         )
-        node = self._select(situation, sync)
+        blocker = modelled_blocker(sync, next(iter(self._queue)), POOL_MODELS)
+        if blocker is not None:
+            return blocker
+        skipped: list[tuple[SimulatedNode, StartBlocker]] = []
+        node = self._select(situation, sync, skipped)
+        if node is not None:
+            node = self._first_on_last_chance(sync, skipped) or node
         if self.waiting_for_workload is not None:
             self.schedule_sync(min((until for _, until in reservations if until), default=None))
         if not isinstance(node, SimulatedNode):
@@ -278,24 +307,48 @@ class PoolSimulator:
         blocker = modelled_blocker(sync, node, CAPACITY_MODELS)
         if blocker is None:
             mode = sync.mode(node)
-            node.cause = self._queue.why_late(node, now) if mode is Mode.FALLBACK else None
-            self._start_attempt(node, lane, self._attempts.predict_new(node, mode, now))
+            node.cause = self._why_waited(node) if mode is Mode.FALLBACK else None
+            attempt = self._attempts.predict_new(node, mode, now)
+            if self._canaries.is_canary(node, now):
+                attempt = replace(attempt, canary=True)
+            self._start_attempt(node, lane, attempt)
         return blocker
 
+    def _first_on_last_chance(
+        self, sync: SimulatedSync, skipped: Sequence[tuple[SimulatedNode, StartBlocker]]
+    ) -> SimulatedNode | None:
+        """Return the most urgent of the ``skipped`` nodes that must be rotated in spite of its Pods."""
+        if not self._policy.safety.rotate_on_last_chance:
+            return None
+        forcible = [node for node, blocker in skipped if blocker.reason in FORCIBLE_REASONS]
+        begins = self._last_chances.of(forcible, sync.now)
+        pressed = (node for node, at in begins.items() if at <= sync.now)
+        self.schedule_sync(min((at for at in begins.values() if at > sync.now), default=None))
+        # A node for which the NodePool's limits leave no room must not keep smaller nodes waiting.
+        return next(
+            (n for n in pressed if not n.load.exceeded_limits or sync.mode(n) is Mode.FALLBACK),
+            None,
+        )
+
     def _select(
-        self, situation: Situation, sync: SimulatedSync
+        self,
+        situation: Situation,
+        sync: SimulatedSync,
+        harmful: list[tuple[SimulatedNode, StartBlocker]],
     ) -> SimulatedNode | StartBlocker | None:
         """Return the next queued node to rotate, or the reason why no node can be rotated now.
 
         If a queued node turns out to be no longer due, remove that node from the queue and return None.
-        The caller must then call this method again.
+        The caller must then call this method again. Each node that is skipped because its drain would harm
+        a Pod is appended to ``harmful``.
         """
         too_large: SimulatedNode | None = None
         skipped: StartBlocker | None = None
         for node in self._queue:
             if node.fallback_skip_cause and sync.mode(node) is Mode.FALLBACK:
                 continue
-            busy = modelled_blocker(sync, node, WORKLOAD_MODELS) is not None
+            wait = modelled_blocker(sync, node, WORKLOAD_MODELS)
+            busy = wait is not None and wait.reason is Reason.WORKLOAD_BUSY
             if busy and self.waiting_for_workload is not None:
                 continue
             blocker = claim_blocker(situation, node.claim, CLAIM_CHECKS)
@@ -305,6 +358,7 @@ class PoolSimulator:
                 self._queue.leave(node)
                 self._enqueue_when_due(node)
                 return None
+            blocker = blocker or (None if busy else wait)
             if blocker is not None:
                 skipped = skipped or blocker
                 self.schedule_sync(blocker.until)
@@ -312,12 +366,16 @@ class PoolSimulator:
                 self.waiting_for_workload = node
                 # Later nodes must leave the workloads of the first waiting node alone.
                 sync.reserved.update(node.load.workloads if sync.policy.parallelism > 1 else ())
+            elif hazard := modelled_blocker(sync, node, HEALTH_MODELS):
+                harmful.append((node, hazard))
+                self.schedule_sync(hazard.until)
             elif not node.load.exceeded_limits or sync.mode(node) is Mode.FALLBACK:
                 return too_large if too_large and self.lanes.in_progress else node
             else:
                 too_large = too_large or node
         waiting = StartBlocker(Reason.WORKLOAD_BUSY) if self.waiting_for_workload else skipped
-        return too_large or waiting or StartBlocker(Reason.BACKING_OFF)
+        otherwise = harmful[0][1] if harmful else StartBlocker(Reason.BACKING_OFF)
+        return too_large or waiting or otherwise
 
     # --- Rotation attempts ---
 
@@ -329,6 +387,8 @@ class PoolSimulator:
         is_draining = rotation.deleted is not None and lane.mode is Mode.SURGE
         node.replaced = is_draining or rotation.successor is not None
         node.cause = Cause(causes.NO_WINDOW) if lane.mode is Mode.FALLBACK else None
+        if self._attempts.is_cancelled(rotation):
+            self._cancelled.add(node)
         self._start_attempt(node, lane, self._attempts.predict_in_progress(node, rotation))
 
     def _start_attempt(self, node: SimulatedNode, lane: Pool, attempt: Attempt) -> None:
@@ -352,6 +412,14 @@ class PoolSimulator:
         if node.rotation is not None:
             # After a success, only this lane pauses, for the policy's cooldown.
             self.lanes.cool_down(lane, node.load.workloads, now)
+            if node.rotation.canary:
+                # Without a surge, the Pods are Ready only once the new node is.
+                recovered = max(now, node.rotation.start + self._attempts.surge_time)
+                verified = self._canaries.verify(node, recovered, self._queue)
+                self.lanes.verify_until(lane, verified, canary=True)
+        elif node in self._cancelled:
+            self._cancelled.remove(node)
+            self._enqueue_when_due(node)
         elif node.deadline is None or now < node.deadline:
             # After a failure, the whole NodePool pauses and the node is queued again. This branch is
             # skipped if the node has expired.
@@ -369,6 +437,8 @@ def _cause_of_blocker(blocker: StartBlocker) -> Cause:
 
     For example, ``Draining`` and ``CoolingDown`` both become ``WindowsFull``.
     """
+    if blocker.detail == OTHER_SIZE_FIRST:
+        return _WINDOWS_FULL
     return _CAUSE_BY_REASON.get(blocker.reason) or Cause(blocker.reason, blocker.detail)
 
 

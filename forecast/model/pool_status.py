@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
 from forecast.model.fleet import Fleet
+from forecast.model.safety_status import SafetyStatus, safety_status_of
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
@@ -65,6 +66,7 @@ class PoolStatusReport:
 
     None means that there is no such node, or that the forecast does not reach that time.
     """
+    safety: SafetyStatus
 
     @property
     def phase(self) -> Phase:
@@ -92,11 +94,21 @@ def pool_status_of(
     ]
     remaining = [node for node in nodes if not node.generation and node.due and node.due <= now]
     eligible: set[str] = set()
+    safety = SafetyStatus()
     if governed is not None:
         due, _, change_time = rotation_queue(obs, governed.situation)
         eligible = {claim.name for claim in due} - {
             rotation.rotation.claim.name for rotation in rotations
         }
+        idle = [node for node in remaining if node.claim.name in eligible]
+        safety = safety_status_of(fleet, obs, governed.policy, idle)
+        eligible -= {
+            each.claim for each in safety.skipped if not each.last_chance or now < each.last_chance
+        }
+        change_times += [each.last_chance for each in safety.skipped]
+        change_times += [
+            each.until if each.soaking else each.recovered_by for each in safety.verifications
+        ]
         pool_blocker = governed.pool_blocker
         change_times += (
             [next_schedule_boundary(governed.policy, now), change_time]
@@ -135,6 +147,7 @@ def pool_status_of(
         left=len(remaining),
         missing=len(remaining) - len(ends),
         done=max(filter(None, ends), default=None) if all(ends) else None,
+        safety=safety,
     )
 
 

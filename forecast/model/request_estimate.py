@@ -17,6 +17,7 @@ from forecast.model.plan import initial_states_of
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate_until
 from hooks import names
+from hooks.rotation.checks.hazards import blocking_hazard
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.objects import Policy, Pool
 from hooks.rotation.policy.feasibility import format_name_list
@@ -26,6 +27,7 @@ from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.unrotatable import unrotatable_findings
 from hooks.rotation.policy.windows import HORIZON
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
+from hooks.rotation.state.halt import describe_halt, halt_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,11 +66,18 @@ def estimate_request(
     initial_states = initial_states_of(fleet, now)
     nodes = [node for state in initial_states for node in state.lives if is_requested(node)]
     lasting_obstacles = (*_blocking_findings(pool, policy, now), *_never_rotated(nodes))
-    obstacles = (*(pause.why for pause in pauses), *lasting_obstacles)
+    # The full description of a halt also names the workloads and the images.
+    halt = halt_of(pool, policy)
+    obstacles = (
+        *(() if halt is None else (describe_halt(pool.name, halt),)),
+        *(pause.why for pause in pauses if pause.word != "halted"),
+        *lasting_obstacles,
+        *_skipped_for_pods(nodes, policy, now),
+    )
     leaving = sorted(set(asked) - {node.claim.name for node in nodes})
     if leaving and not pool.deleting:
         obstacles += (f"these NodeClaims are already being removed: {format_name_list(leaving)}",)
-    if lasting_obstacles or not nodes or any(pause.until is None for pause in pauses):
+    if halt or lasting_obstacles or not nodes or any(pause.until is None for pause in pauses):
         return RequestEstimate(obstacles)
     results = simulate_until(initial_states, now, Assumptions(span=HORIZON), is_requested)
     nodes = [node for node in results.get(pool.name, nodes) if is_requested(node)]
@@ -106,6 +115,17 @@ def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[st
     )
     if pool.static and policy.fallback and not policy.recreate:
         yield "a static NodePool (spec.replicas) gives up a node only just before its deadline"
+
+
+def _skipped_for_pods(
+    nodes: Sequence[SimulatedNode], policy: Policy, now: datetime
+) -> Iterator[str]:
+    """Yield a message for each of the ``nodes`` that is skipped because its drain would harm a Pod."""
+    for node in nodes:
+        hazards = () if node.skip_cause else node.load.hazards_at(now)
+        hazard = blocking_hazard(hazards, policy.safety, last_chance=False)
+        if hazard is not None:
+            yield f"NodeClaim {node.claim.name}: {hazard.detail}"
 
 
 def _never_rotated(nodes: Sequence[SimulatedNode]) -> Iterator[str]:

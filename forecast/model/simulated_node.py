@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Literal
 
+from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.objects import Claim, Mode, ParsedDuration, Policy, Resources
 from hooks.rotation.model.reasons import Reason
@@ -56,6 +57,17 @@ class Cause:
 
 
 @dataclass(frozen=True, slots=True)
+class ExpectedHazard:
+    """A reason why the drain of a node would harm a Pod, and how long the forecast expects it to last."""
+
+    hazard: Hazard
+    until: datetime | None = None
+    """When a timed ``do-not-disrupt`` stops blocking the drain. None for a hazard without a known end."""
+    moves_with_pod: bool = False
+    """Whether the node that takes over the Pod will have the same hazard."""
+
+
+@dataclass(frozen=True, slots=True)
 class NodeLoad:
     """The facts about a node's Pods that affect its rotation, such as which Pods cannot be evicted."""
 
@@ -66,6 +78,18 @@ class NodeLoad:
     """The names of the NodePool limits that a successor node would exceed."""
     size: Resources = field(default_factory=dict)
     """The resources that a successor node counts towards the NodePool limits."""
+    size_class: str = ""
+    """The zone and rough size of the successor. See :mod:`hooks.rotation.successor.size_class`."""
+    hazards: tuple[ExpectedHazard, ...] = ()
+    """The reasons to skip the node for the sake of its Pods. Empty under ``workloadChecks: Warn``."""
+    held_jobs: frozenset[str] = frozenset()
+    """The entries of ``held`` that describe Pods that run to completion, and so reach no later node."""
+    has_ready_workloads: bool = False
+    """Whether a drain moves Ready Pods, whose recovery is verified afterwards."""
+
+    def hazards_at(self, at: datetime) -> tuple[Hazard, ...]:
+        """Return the hazards that are expected to exist at the given time, most serious first."""
+        return tuple(each.hazard for each in self.hazards if each.until is None or at < each.until)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +105,10 @@ class Attempt:
     deleted: datetime | None
     # When the drain or the rollback ends, or None if the drain never ends.
     end: datetime | None
+    canary: bool = False
+    """Whether the Pods move onto an unproven revision, so that no other rotation starts meanwhile."""
+    last_chance: bool = False
+    """Whether the node is drained in spite of a hazard, because this is its last chance."""
 
 
 @dataclass(slots=True, eq=False)

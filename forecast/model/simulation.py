@@ -20,6 +20,7 @@ from forecast.model.event_queue import (
 )
 from forecast.model.pool_simulator import PoolSimulator
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
+from forecast.model.verification import Evidence
 from hooks.rotation.model.objects import Observation
 from hooks.rotation.policy.governance import Governance
 from hooks.rotation.policy.schedule import duration_or_none
@@ -35,6 +36,7 @@ class InitialPoolState:
     obs: Observation
     governance: Governance
     lives: tuple[SimulatedNode, ...]
+    evidence: Evidence
 
 
 def simulate(
@@ -65,7 +67,9 @@ def simulate(
             # rotations to simulate.
             _mark_expiring_nodes(nodes, state.governance, until)
         else:
-            simulators.append(PoolSimulator(state.obs, policy, assumed, events, simulators))
+            simulators.append(
+                PoolSimulator(state.obs, policy, state.evidence, assumed, events, simulators)
+            )
             simulators[-1].begin(nodes)
             nodes = simulators[-1].lives
         nodes_by_pool[state.obs.pool.name] = nodes

@@ -18,13 +18,17 @@ from forecast.model.attempts import TICK
 from forecast.model.lanes import SimulatedLanes
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks import start
+from hooks.rotation.checks.hazards import blocking_hazard
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Mode, Policy, Pool, StartBlocker
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.chances import chances_between
 from hooks.rotation.policy.due import mode_for
-from hooks.rotation.policy.schedule import max_rotation_time
+from hooks.rotation.policy.schedule import DEFAULT_PROVISIONING_ESTIMATE, max_rotation_time
+from hooks.rotation.policy.windows import HORIZON
 from hooks.rotation.successor.nodepool_limits import exceeded_limits
 from hooks.rotation.successor.pod_requests import sum_resources
+from hooks.rotation.successor.size_class import may_take_each_others_node
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +42,8 @@ class SimulatedSync:
     pool: Pool
     policy: Policy
     lanes: SimulatedLanes
+    lane: int
+    """The number of the lane in which the rotation would run."""
     all_ready_at: datetime
     """When the newest node of the NodePool becomes Ready."""
     reserved: set[str]
@@ -68,7 +74,7 @@ class Modelled:
     An example is the check that the NodePool's limits allow one more node.
     """
 
-    # The real check cannot see simulated rotations. Only checks of workloads and of capacity can be
+    # The real check cannot see simulated rotations. A check of a NodeClaim or of a Node cannot be
     # replaced.
     model: Model
 
@@ -83,7 +89,20 @@ class Ignored:
     why: str
 
 
+OTHER_SIZE_FIRST: Final = "another surge first needs a successor of another size"
 _WORKLOAD_BUSY: Final = StartBlocker(Reason.WORKLOAD_BUSY)
+
+
+def _last_rotation_is_verified(sync: SimulatedSync, _: SimulatedNode) -> StartBlocker | None:
+    until = sync.lanes.verified_at.get(sync.lane, sync.now)
+    return StartBlocker(Reason.AWAITING_REPLACEMENT, until) if sync.now < until else None
+
+
+def _no_canary_is_running(sync: SimulatedSync, _: SimulatedNode) -> StartBlocker | None:
+    if any(other.attempts[-1].canary for other in sync.lanes.in_progress):
+        return StartBlocker(Reason.AWAITING_CANARY)
+    until = sync.lanes.canary_verified_at or sync.now
+    return StartBlocker(Reason.AWAITING_CANARY, until) if sync.now < until else None
 
 
 def _workloads_not_reserved(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
@@ -96,6 +115,39 @@ def _no_earlier_deadline_waits(sync: SimulatedSync, node: SimulatedNode) -> Star
         if earlier and other.load.workloads & node.load.workloads:
             return _WORKLOAD_BUSY
     return None
+
+
+def _no_other_size_awaits_a_node(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
+    policy, now = sync.policy, sync.now
+    usual = policy.provisioning_estimate or DEFAULT_PROVISIONING_ESTIMATE
+    surges = (
+        other.attempts[-1]
+        for other in sync.lanes.in_progress
+        if may_take_each_others_node(other.load.size_class, node.load.size_class)
+    )
+    ends = (
+        min(filter(None, (each.deleted or each.end, add_clamped(each.start, usual + TICK))))
+        for each in surges
+    )
+    until = max(ends, default=now)
+    if until <= now or sync.mode(node) is not Mode.SURGE:
+        return None
+    # A node in its last window does not wait.
+    expiry, longest = node.deadline, max_rotation_time(policy, node.claim.termination_grace_period)
+    near = expiry is not None and expiry - now < HORIZON
+    if expiry and near and chances_between(policy, now, expiry - longest, longest) <= 1:
+        return None
+    return StartBlocker(Reason.OTHER_SURGES_FIRST, until, OTHER_SIZE_FIRST)
+
+
+def _drain_harms_no_pod(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
+    # The last chance depends on the whole queue, so the caller decides which skipped node is rotated anyway.
+    hazards = node.load.hazards_at(sync.now)
+    if not hazards:
+        return None
+    hazard = blocking_hazard(hazards, sync.policy.safety, last_chance=False)
+    ends = (each.until for each in node.load.hazards if each.until and each.until > sync.now)
+    return None if hazard is None else StartBlocker(hazard.reason, min(ends, default=None))
 
 
 def _pool_can_surge(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
@@ -150,11 +202,15 @@ _UNCHANGED: Final = Unchanged()
 TREATMENTS: Final[Mapping[object, Unchanged | Modelled | Ignored]] = {
     start.no_fatal_finding: _UNCHANGED,
     start.not_suspended: _UNCHANGED,
+    start.records_are_valid: _UNCHANGED,
+    start.not_halted: _UNCHANGED,
     start.not_frozen: _UNCHANGED,
     start.window_is_open: _UNCHANGED,
     start.not_excluded: _UNCHANGED,
     start.no_untracked_drain: Ignored("the forecast gives every drain in progress a lane"),
     start.cooldown_is_over: _UNCHANGED,
+    start.last_rotation_is_verified: Modelled(_last_rotation_is_verified),
+    start.no_canary_is_running: Modelled(_no_canary_is_running),
     start.failure_pause_is_over: _UNCHANGED,
     start.pool_is_ready: _UNCHANGED,
     start.not_a_dry_run: _UNCHANGED,
@@ -169,13 +225,17 @@ TREATMENTS: Final[Mapping[object, Unchanged | Modelled | Ignored]] = {
     start.not_a_successor: Ignored("a node is a successor only until that rotation ends"),
     start.new_node_can_run_the_pods: _UNCHANGED,
     start.drain_can_end: _UNCHANGED,
+    start.no_drift_probe_is_running: Ignored("the forecast assumes that new nodes do not drift"),
     start.workloads_not_reserved: Modelled(_workloads_not_reserved),
     start.no_earlier_deadline_waits: Modelled(_no_earlier_deadline_waits),
     start.no_unscheduled_pods: Ignored("the forecast assumes that every Pod finds a node"),
+    start.no_other_size_awaits_a_node: Modelled(_no_other_size_awaits_a_node),
+    start.drain_harms_no_pod: Modelled(_drain_harms_no_pod),
     start.pool_can_surge: Modelled(_pool_can_surge),
     start.no_rollback_in_progress: Ignored("a simulated rollback takes no time"),
     start.last_replacement_is_ready: Modelled(_last_replacement_is_ready),
     start.limits_allow_a_new_node: Modelled(_limits_allow_a_new_node),
+    start.annotations_have_room: Ignored("a simulated rotation writes no annotations"),
 }
 """The treatment of each start check, by the check's function."""
 
@@ -195,13 +255,19 @@ def _models(checks: Iterable[start.StartCheck]) -> tuple[Model, ...]:
 POOL_CHECKS: Final = _unchanged(start.POOL_CHECKS)
 CLAIM_CHECKS: Final = _unchanged(start.CLAIM_CHECKS)
 # The checks that read the cluster run once, against the snapshot. A node that they block stays blocked.
-SNAPSHOT_CHECKS: Final[tuple[start.NodeCheck | start.WorkloadCheck | start.CapacityCheck, ...]] = (
+_CandidateCheck: TypeAlias = (
+    start.NodeCheck | start.WorkloadCheck | start.HealthCheck | start.CapacityCheck
+)
+SNAPSHOT_CHECKS: Final[tuple[_CandidateCheck, ...]] = (
     *_unchanged(start.NODE_CHECKS),
     *_unchanged(start.WORKLOAD_CHECKS),
+    *_unchanged(start.HEALTH_CHECKS),
     *_unchanged(start.CAPACITY_CHECKS),
 )
 # A check that depends on other simulated rotations is replaced by a stand-in function, called a model.
+POOL_MODELS: Final = _models(start.POOL_CHECKS)
 WORKLOAD_MODELS: Final = _models(start.WORKLOAD_CHECKS)
+HEALTH_MODELS: Final = _models(start.HEALTH_CHECKS)
 CAPACITY_MODELS: Final = _models(start.CAPACITY_CHECKS)
 
 

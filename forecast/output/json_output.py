@@ -14,6 +14,7 @@ from forecast.model.simulated_node import Attempt, SimulatedNode
 from forecast.output import words
 from forecast.report import Report
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.state.halt import describe_halt
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport, RotationProgress
@@ -88,6 +89,8 @@ def _attempt_fields(life: SimulatedNode, attempt: Attempt) -> JsonObject:
         "start": _format_timestamp(attempt.start),
         "drainStart": _format_timestamp(attempt.deleted),
         "end": _format_timestamp(attempt.end),
+        "canary": attempt.canary,
+        "lastChance": attempt.last_chance,
     }
 
 
@@ -149,6 +152,7 @@ def status_json(
                 "left": status.left,
                 "willExpire": status.missing,
                 "doneAt": _format_timestamp(status.done),
+                **_safety_fields(status),
             }
             for status in pools
         ],
@@ -166,6 +170,49 @@ def _rotation_fields(rotation: RotationProgress) -> JsonObject:
         "elapsedSeconds": rotation.elapsed // second,
         "boundSeconds": None if rotation.bound is None else rotation.bound // second,
         "successor": None if flight.successor is None else flight.successor.name,
+        "canary": flight.is_canary,
+    }
+
+
+def _safety_fields(status: PoolStatusReport) -> JsonObject:
+    safety, loop = status.safety, status.safety.drift_loop
+    return {
+        "halt": _halt_fields(status),
+        "verifications": [
+            {
+                "nodeClaim": each.move.claim,
+                "canary": each.move.canary,
+                "awaitedWorkloads": [workload.title for workload in each.awaited],
+                "recoveryDeadline": _format_timestamp(each.recovered_by if each.awaited else None),
+                "soakEnd": _format_timestamp(each.until if each.soaking else None),
+            }
+            for each in safety.verifications
+        ],
+        "skipped": [
+            {
+                "nodeClaim": each.claim,
+                "reason": each.cause.code,
+                "message": each.cause.detail,
+                "lastChanceAt": _format_timestamp(each.last_chance),
+            }
+            for each in safety.skipped
+        ],
+        "driftLoop": loop and {"nodeClaim": loop.probe.looping, "message": loop.message},
+    }
+
+
+def _halt_fields(status: PoolStatusReport) -> JsonObject | None:
+    halt = status.safety.halt
+    if halt is None:
+        return None
+    return {
+        "since": _format_timestamp(halt.at),
+        "nodeClaim": halt.move.claim,
+        "workloads": [workload.title for workload in halt.move.workloads],
+        "newImage": (halt.move.new and halt.move.new.image) or None,
+        "lastGoodImage": halt.move.old.image or None,
+        "firstMissedDeadline": _format_timestamp(halt.deadline),
+        "message": describe_halt(status.pool, halt),
     }
 
 

@@ -14,7 +14,9 @@ from typing import TYPE_CHECKING, Final
 from forecast.model.plan import Plan, PoolPlan
 from forecast.output import words
 from forecast.report import Report
+from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.state.halt import describe_halt
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport
@@ -124,7 +126,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
     """Return the text that ``noderotation status`` prints.
 
     The text is a table with one row for each NodePool, followed by the rotations in progress and by
-    whatever blocks rotations.
+    whatever blocks rotations. Halted NodePools are described above the table.
     """
     header = ("POOL", "PHASE", "REASON", "NEXT", "LEFT", "DONE (UTC)")
     rows = [
@@ -143,23 +145,41 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
     lines = _table(header, [(_shorten_name(row[0], name_width), *row[1:]) for row in rows]) or [
         "No NodePools."
     ]
+    lines = [*_halt_lines(pools), *lines]
     for status in pools:
-        details = list(_details(status, show_policy=len(pools) == 1))
+        details = list(_details(status, now, show_policy=len(pools) == 1))
         if details:
             lines += ["", *_wrap_text(f"{status.pool}:", "")]
             lines += [line for text in details for line in _wrap_text(text, "  ")]
     return "\n".join(lines + [line for note in notes for line in _wrap_text(f"note: {note}", "")])
 
 
-def _details(pool: PoolStatusReport, *, show_policy: bool) -> Iterator[str]:
+def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
+    for status in pools:
+        if status.safety.halt is not None:
+            yield from _wrap_text(f"HALTED: NodePool {status.pool}", "")
+            # The command gets a line of its own, so that it can be copied.
+            text, run, command = describe_halt(status.pool, status.safety.halt).rpartition(" run `")
+            yield from _wrap_text(text + run.removesuffix(" `"), "  ")
+            yield f"    {words.printable(command.removesuffix('`.'))}"
+            yield ""
+
+
+def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Iterator[str]:
     if show_policy and pool.policy is not None:
         windows = "; ".join(words.windows_of(pool.policy))
         yield f"policy {pool.policy.name}: {windows} ({'open' if pool.window_open else 'closed'})"
     yield from map(words.underway, pool.rotations)
     if pool.reason in _REASON_EXPLANATIONS:
         yield _REASON_EXPLANATIONS[pool.reason]
-    if pool.detail:
+    yield from words.safety_lines(pool, now)
+    skipped = pool.safety.skipped
+    is_repeated = pool.reason is Reason.HALTED or (skipped and pool.reason in HAZARD_REASONS)
+    if pool.detail and not is_repeated:
         yield pool.detail
+    yield from (f"skipped: {words.skipped(node, now, UTC)}" for node in skipped[:_MAX_LISTED])
+    if len(skipped) > _MAX_LISTED:
+        yield f"and {len(skipped) - _MAX_LISTED} more skipped nodes (--output json has all)"
     yield from (f"blocked: {blocker}" for blocker in pool.blockers[:_MAX_LISTED])
     if len(pool.blockers) > _MAX_LISTED:
         yield f"and {len(pool.blockers) - _MAX_LISTED} more (--output json has all)"

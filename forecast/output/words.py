@@ -17,9 +17,12 @@ from hooks.rotation.model.objects import Mode, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
 from hooks.rotation.policy.zones import load_zone
+from hooks.rotation.state.halt import name_workloads
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport, RotationProgress
+    from forecast.model.safety_status import SkippedNode
+    from forecast.model.verification import PendingVerification
 
 EXPIRED, FALLBACK, STAYS = "expired", "fallback", "stays"
 _OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
@@ -32,6 +35,9 @@ _IDLE_DESCRIPTIONS: Final = {
     Reason.ROTATION_STARTED: "a rotation can start",
     Reason.FORCEFUL_FALLBACK: "a fallback can start",
     Reason.ROTATION_COMPLETED: "a rotation has just ended",
+    Reason.AWAITING_REPLACEMENT: "waiting for the replacements of the last rotation",
+    Reason.AWAITING_CANARY: "waiting for a canary",
+    Reason.DRIFT_LOOP: "rotations for drift have stopped",
 }
 _REASONS_WITH_END_TIME: Final = frozenset(
     {
@@ -116,6 +122,9 @@ def reason(life: SimulatedNode) -> str:
         return causes.meaning(cause.code)
     if rotation is None:
         if life.due is not None:
+            hazards = life.load.hazards
+            if hazards and hazards[0].until is None:
+                return f"due, but skipped: {causes.meaning(hazards[0].hazard.reason)}"
             return "due; its turn comes after this plan"
         return "not due yet" if life.deadline else "never expires"
     parts = [life.trigger.lower()]
@@ -123,12 +132,25 @@ def reason(life: SimulatedNode) -> str:
         parts.append(f"{roughly(life.deadline - rotation.start)} before its deadline")
     if life.failures:
         parts.append(f"after {counted(len(life.failures), 'failed attempt')}")
+    if rotation.canary:
+        parts.append("as a canary")
+    if rotation.last_chance:
+        parts.append("on its last chance")
     if life.load.held:
         parts.append("drained by force")
     return ", ".join(parts)
 
 
 def verdict(plan: Plan) -> str:
+    """Return a summary that names the halted NodePools, and says whether any node will expire."""
+    halted = [pool.pool.name for pool in plan.pools if pool.halt is not None]
+    if not halted:
+        return _deadline_verdict(plan)
+    subject = f"NodePool {halted[0]} is" if len(halted) == 1 else f"{len(halted)} NodePools are"
+    return f"{subject} halted. {_deadline_verdict(plan)}"
+
+
+def _deadline_verdict(plan: Plan) -> str:
     """Return one sentence that says whether any node in the forecast will expire before it is rotated."""
     if not plan.lives:
         return "There is no node to plan for"
@@ -192,7 +214,8 @@ def doing(pool: PoolStatusReport, time_zone: tzinfo) -> str:
         text = _IDLE_DESCRIPTIONS.get(pool.reason) or causes.meaning(pool.reason)
     if pool.reason in _REASONS_WITH_END_TIME and pool.next_edge is not None and not pool.rotations:
         text += f" until {local(pool.next_edge, time_zone, '%a %d %b %H:%M')}"
-    return f"{text} ({pool.detail})" if pool.detail else text
+    # The page describes a halt in a finding of its own.
+    return f"{text} ({pool.detail})" if pool.detail and pool.reason is not Reason.HALTED else text
 
 
 def underway(rotation: RotationProgress) -> str:
@@ -207,7 +230,41 @@ def underway(rotation: RotationProgress) -> str:
     successor = no_successor if flight.successor is None else f"successor {flight.successor.name}"
     if flight.lane.mode is not Mode.SURGE:
         successor = f"no successor first ({flight.lane.mode})"
+    if flight.is_canary:
+        successor += "; this is a canary, so no other rotation starts"
     return f"{flight.claim.name}: {rotation.phase.lower()} {roughly(rotation.elapsed)} {bound}, {successor}"
+
+
+def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
+    """Yield a line for each pending verification of a NodePool, and for its drift loop."""
+    for verification in pool.safety.verifications:
+        yield f"{verification.move.claim}: {_verification_phrase(verification, now)}"
+    if pool.safety.drift_loop is not None:
+        yield f"drift loop: {pool.safety.drift_loop.message}"
+
+
+def _verification_phrase(verification: PendingVerification, now: datetime) -> str:
+    if verification.soaking:
+        left = roughly(verification.until - now)
+        return f"the workloads have recovered, and the canary soaks for another {left}"
+    subject = "verifying the canary" if verification.move.canary else "verifying"
+    if not verification.awaited:
+        return f"{subject}; the workloads have recovered"
+    left = verification.recovered_by - now
+    limit = f"ends in {roughly(left)}" if left else "has passed"
+    awaited = name_workloads(verification.awaited)
+    return f"{subject}; waiting for {awaited} to recover (recoveryTimeout {limit})"
+
+
+def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
+    """Return one line about a skipped node: the reason, the Pods, and the time of its last chance."""
+    if node.last_chance is None:
+        outlook = "The node is not rotated while that lasts"
+    elif node.last_chance <= now:
+        outlook = "The node is on its last chance, so it is rotated anyway"
+    else:
+        outlook = f"The node's last chance begins {local(node.last_chance, time_zone)}"
+    return f"{node.claim} ({node.cause.code}): {node.cause.detail}. {outlook}."
 
 
 def zone_of(policy: Policy | None) -> tzinfo:

@@ -197,6 +197,25 @@ def test_no_time_is_promised_without_the_permission_to_list_nodes(
     assert "can't be read" in told["obstacles"][0]
 
 
+def test_a_request_for_a_halted_pool_says_once_how_to_resume(server: StandIn, run: Run) -> None:
+    _govern(server)
+    failure = {"count": 1, "at": BEFORE, "move": {"claim": "api-0", "started": BEFORE}}
+    server.put(POOLS, pool("api", ours(verification_failed=json.dumps(failure))))
+    told = json.loads(run("rotate", "--claim", "api-1", "--output", "json").stdout)
+    (obstacle,) = told["obstacles"]
+    assert told["doneBy"] is None
+    assert obstacle.startswith("Rotations are halted. After the rotation of NodeClaim api-0")
+    assert "noderotation resume api" in obstacle
+
+
+def test_an_estimate_needs_no_permission_to_list_deployments(server: StandIn, run: Run) -> None:
+    _govern(server)
+    server.rules.append(forbidding("GET", "/apis/apps/v1/deployments"))
+    *_, estimate, note = run("rotate", "--claim", "api-1").stdout.splitlines()
+    assert estimate.startswith("done by about ")
+    assert note == "note: you may not list deployments, so they are left out"
+
+
 def test_an_estimate_without_pods_says_so(server: StandIn, run: Run) -> None:
     _govern(server)
     server.rules.append(forbidding("GET", "/api/v1/pods"))

@@ -157,7 +157,8 @@ def test_pools_wait_for_each_other_where_they_share_a_workload(app: str, second:
 
 def test_a_strict_budget_makes_the_drain_take_its_whole_grace() -> None:
     plan = planned(policy(), pool(), A, pod("web", "a"), budget("web"))
-    assert plan["rotations"][0]["end"] == at("3h5m")
+    (rotation,) = plan["rotations"]
+    assert (rotation["drainStart"], rotation["end"]) == (at("2h39m"), at("3h39m"))
 
 
 @pytest.mark.parametrize(
@@ -166,7 +167,10 @@ def test_a_strict_budget_makes_the_drain_take_its_whole_grace() -> None:
         ([pod("web", "a")], ["SingleReplica"]),
         ([pod("web", "a"), pod("web", "elsewhere")], []),
         ([pod("web", "a"), pod("noderotation-eviction", "elsewhere")], []),
-        ([pod("web", "a"), pod("web", "elsewhere"), budget("web")], ["DrainForced"]),
+        (
+            [pod("web", "a"), pod("web", "elsewhere"), budget("web")],
+            ["DisruptionNotAllowed", "DrainForced"],
+        ),
         ([pod("web", "a", nodeSelector=ARM), pod("web", "elsewhere")], ["NoSuccessorPossible"]),
     ],
 )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
 from fractions import Fraction
 from typing import Any
 
@@ -24,6 +24,7 @@ from hooks.rotation.model.objects import (
     Selector,
     Window,
 )
+from hooks.rotation.model.records import Failures, Move, Revision
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
@@ -99,6 +100,10 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
             ),
             "in the coming year",
         ),
+        (
+            _pool(failures=Failures(1, NOW, Move("z", NOW, new=Revision("ami-bad")))),
+            "The new image is ami-bad",
+        ),
         (_pool(expire_after=DAY), "raise expireAfter"),
         (_pool(static=True), "can't surge"),
         (_pool(limits={"cpu": Fraction(0)}), "raise spec.limits"),
@@ -113,6 +118,25 @@ def test_no_end_is_promised_while_something_is_in_the_way(seen: Observation, say
     ahead = _outlook(seen, "ab")
     assert ahead.done_by is None
     assert says in ahead.obstacles[-1]
+
+
+@pytest.mark.parametrize(
+    ("kind", "outlook", "done_by"),
+    [
+        ("ReplicaSet", "until its last chance", date(2026, 12, 29)),
+        ("Job", "until the Pod has finished", None),
+    ],
+)
+def test_a_protected_pod_is_named_and_counts_in_the_estimate(
+    kind: str, outlook: str, done_by: date | None
+) -> None:
+    pod = Pod("web", "shop", node_name="a", controller_kind=kind, do_not_disrupt="true")
+    ahead = _outlook(_first(termination_grace_period=5 * MINUTE), "a", pod)
+    assert ahead.obstacles[0].startswith(
+        "NodeClaim a: Pod shop/web has karpenter.sh/do-not-disrupt"
+    )
+    assert outlook in ahead.obstacles[0]
+    assert (ahead.done_by and ahead.done_by.date()) == done_by
 
 
 def test_nothing_was_asked_for() -> None:

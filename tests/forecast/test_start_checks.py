@@ -10,8 +10,16 @@ from pathlib import Path
 
 import pytest
 
-from forecast.model.start_checks import TREATMENTS, Ignored, Modelled
-from hooks.rotation.checks.start import START_CHECKS, CapacityCheck, WorkloadCheck
+from forecast.model.start_checks import (
+    CAPACITY_MODELS,
+    HEALTH_MODELS,
+    POOL_MODELS,
+    TREATMENTS,
+    WORKLOAD_MODELS,
+    Ignored,
+    Modelled,
+)
+from hooks.rotation.checks.start import START_CHECKS
 from tests.support.mutants import Mutant, Substitution, mutate
 
 FLEET = Path(__file__).parents[2] / "examples" / "fleet"
@@ -24,15 +32,16 @@ def test_the_forecast_runs_models_or_explicitly_ignores_every_start_check() -> N
 
 
 def test_every_model_is_called_and_every_omission_has_a_reason() -> None:
+    called = (*POOL_MODELS, *WORKLOAD_MODELS, *HEALTH_MODELS, *CAPACITY_MODELS)
     for check in START_CHECKS:
         treatment = TREATMENTS.get(check.run)
         if isinstance(treatment, Modelled):
-            assert isinstance(check, WorkloadCheck | CapacityCheck)
+            assert treatment.model in called
         if isinstance(treatment, Ignored):
             assert treatment.why
 
 
-@pytest.mark.parametrize("kind", ["Pool", "Claim", "Node", "Workload", "Capacity"])
+@pytest.mark.parametrize("kind", ["Pool", "Claim", "Node", "Workload", "Health", "Capacity"])
 def test_a_new_start_check_blocks_the_nodes_of_a_plan(kind: str, tmp_path: Path) -> None:
     last = "    CapacityCheck(limits_allow_a_new_node),\n"
     added = f"{last}    {kind}Check(lambda *_: StartBlocker(Reason.CONFLICT)),\n"

@@ -37,6 +37,10 @@ def test_a_pool_that_waits_for_its_window() -> None:
         "left": 3,
         "willExpire": 1,
         "doneAt": at("2h40m"),
+        "halt": None,
+        "verifications": [],
+        "skipped": [],
+        "driftLoop": None,
     }
 
 

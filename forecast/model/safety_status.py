@@ -1,0 +1,85 @@
+"""Collect the state of workload safety in one NodePool, for ``noderotation status`` and the HTML page."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from forecast.model import causes
+from forecast.model.fleet import Fleet
+from forecast.model.hazards import LastChances
+from forecast.model.simulated_node import Cause, SimulatedNode
+from forecast.model.verification import PendingVerification, pending_verifications
+from hooks.rotation.checks.hazards import blocking_hazard
+from hooks.rotation.model.objects import Observation, Policy, Pool
+from hooks.rotation.model.records import DriftProbe, Failures
+from hooks.rotation.policy.due import has_drift_loop, order_key
+from hooks.rotation.reports.safety_events import drift_loop_event
+from hooks.rotation.state.halt import halt_of
+
+
+@dataclass(frozen=True, slots=True)
+class SkippedNode:
+    """A due node that is not rotated now, because its drain would harm a Pod."""
+
+    claim: str
+    cause: Cause
+    last_chance: datetime | None
+    """From when the node is rotated anyway, or None if it never is."""
+
+
+@dataclass(frozen=True, slots=True)
+class DriftLoop:
+    """A drift loop in a NodePool. ``message`` explains the loop and what to do about it."""
+
+    probe: DriftProbe
+    message: str
+
+
+@dataclass(frozen=True, slots=True)
+class SafetyStatus:
+    """Whether a NodePool is halted, which rotations it is verifying, and which nodes it skips."""
+
+    halt: Failures | None = None
+    verifications: Sequence[PendingVerification] = ()
+    skipped: Sequence[SkippedNode] = ()
+    drift_loop: DriftLoop | None = None
+
+
+def safety_status_of(
+    fleet: Fleet, obs: Observation, policy: Policy, waiting: Sequence[SimulatedNode]
+) -> SafetyStatus:
+    """Return the NodePool's state of workload safety. ``waiting`` holds the due nodes that are idle."""
+    return SafetyStatus(
+        halt_of(obs.pool, policy),
+        pending_verifications(fleet, obs, policy),
+        tuple(_skipped_nodes(policy, waiting, obs.now)),
+        drift_loop_of(obs.pool, policy, obs.now),
+    )
+
+
+def drift_loop_of(pool: Pool, policy: Policy, now: datetime) -> DriftLoop | None:
+    """Return the NodePool's drift loop, or None if it has none or the policy does not rotate for drift."""
+    probe = pool.drift_probe
+    if probe is None or not has_drift_loop(pool) or not policy.rotate_drifted:
+        return None
+    return DriftLoop(probe, drift_loop_event(pool, probe, now, enforced=policy.safety.enforce).note)
+
+
+def _skipped_nodes(
+    policy: Policy, waiting: Sequence[SimulatedNode], now: datetime
+) -> Iterator[SkippedNode]:
+    hazards = {
+        node: found
+        for node in sorted(waiting, key=lambda node: order_key(node.claim))
+        if node.skip_cause is None and (found := node.load.hazards_at(now))
+    }
+    forcible = [
+        node
+        for node, found in hazards.items()
+        if blocking_hazard(found, policy.safety, last_chance=True) is None
+    ]
+    begins = LastChances(policy).of(forcible, now)
+    for node, found in hazards.items():
+        yield SkippedNode(node.claim.name, causes.cause_of_hazards(found), begins.get(node))

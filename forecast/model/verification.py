@@ -1,0 +1,131 @@
+"""Predict how long the verification of a rotation takes, and which rotations are canaries.
+
+The forecast assumes that every verification succeeds. The Pods of a simulated rotation are Ready when its
+drain ends. Workloads that have not recovered in the snapshot take all of ``recoveryTimeout``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from forecast.model.fleet import Fleet
+from forecast.model.simulated_node import SimulatedNode
+from hooks.rotation.health.recovery import missing_pods
+from hooks.rotation.health.revisions import expected_revision, proven_at
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.objects import Observation, Policy
+from hooks.rotation.model.reader import ListTooLongError
+from hooks.rotation.model.records import Move, Revision, Workload
+from hooks.rotation.policy.last_chance import Queued, last_chances
+from hooks.rotation.state.lanes import lanes_of
+from hooks.rotation.state.records import blocks_lane
+
+
+@dataclass(frozen=True, slots=True)
+class PendingVerification:
+    """A finished rotation in the snapshot whose verification still blocks its lane."""
+
+    lane: int
+    move: Move
+    awaited: tuple[Workload, ...]
+    """The workloads that have fewer Ready Pods than before the rotation."""
+    recovered_by: datetime
+    until: datetime
+    """When the verification is expected to end, including the soak of a canary."""
+
+    @property
+    def soaking(self) -> bool:
+        """Whether the workloads have recovered, and the canary only has to run for ``canarySoak``."""
+        return not self.awaited and self.until > self.recovered_by
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """What the snapshot shows about the revision of a NodePool's next node, and about its last rotations."""
+
+    revision: Revision | None = None
+    """The revision of the next node, or None if no node has that revision yet."""
+    proven: datetime | None = None
+    """When the revision was or will be proven, or None if none of its nodes runs a workload."""
+    pending: tuple[PendingVerification, ...] = ()
+
+
+def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:
+    """Return whether the revision of the NodePool's next node is proven, and the pending verifications."""
+    # A NodeClaim that is Ready has registered, even if a handwritten file omits that condition.
+    claims = tuple(replace(c, registered=True) if c.ready else c for c in obs.claims)
+    revision, proven = expected_revision(replace(obs, claims=claims)), None
+    for claim in claims:
+        at = proven_at(fleet, (claim,), revision, policy.safety.canary_soak, obs.now)
+        proven = min(filter(None, (proven, at)), default=None)
+        if proven is not None and proven <= obs.now:
+            break
+    return Evidence(revision, proven, pending_verifications(fleet, obs, policy))
+
+
+def pending_verifications(
+    fleet: Fleet, obs: Observation, policy: Policy
+) -> tuple[PendingVerification, ...]:
+    """Return the verifications that block a lane of the NodePool, in the order of the lanes."""
+    pending, safety, now = [], policy.safety, obs.now
+    for lane in lanes_of(obs.pool):
+        move = lane.verifying
+        if move is None or not blocks_lane(move, policy):
+            continue
+        awaited = tuple(each for each in move.workloads if _is_awaited(fleet, each, move))
+        timeout = add_clamped(move.completed or move.started, safety.recovery_timeout)
+        until = recovered = max(timeout, now) if awaited else now
+        if move.canary and move.new != move.old:
+            proof = proven_at(fleet, obs.claims, move.new, safety.canary_soak, now)
+            soaked = add_clamped(move.recovered or recovered, safety.canary_soak)
+            until = max(min(soaked, proof or soaked), recovered)
+        pending.append(PendingVerification(lane.lane, move, awaited, recovered, until))
+    return tuple(pending)
+
+
+def _is_awaited(fleet: Fleet, workload: Workload, move: Move) -> bool:
+    try:
+        return missing_pods(fleet, workload, move.started) > 0
+    except ListTooLongError:
+        return True
+
+
+class CanaryPredictor:
+    """Tracks whether the revision of a simulated NodePool's new nodes is proven."""
+
+    def __init__(self, obs: Observation, policy: Policy, evidence: Evidence) -> None:
+        self._policy, self._revision, self._proven = policy, evidence.revision, evidence.proven
+        self._has_failed = obs.pool.failures is not None
+        for verification in evidence.pending:
+            if verification.move.canary:
+                self._prove(verification.until)
+
+    def is_canary(self, node: SimulatedNode, now: datetime) -> bool:
+        """Return whether a rotation of ``node`` that starts at ``now`` must run alone."""
+        unproven = self._has_failed or self._proven is None or self._proven > now
+        return unproven and node.load.has_ready_workloads and self._policy.safety.enforce
+
+    def record_new_node(self, node: SimulatedNode, ready_at: datetime) -> None:
+        """Record that the Pods of ``node`` run on a new node from ``ready_at`` on."""
+        if node.load.has_ready_workloads:
+            self._prove(add_clamped(ready_at, self._policy.safety.canary_soak))
+
+    def verify(
+        self, node: SimulatedNode, recovered: datetime, queue: Iterable[SimulatedNode]
+    ) -> datetime:
+        """Return when the verification of a canary ends, if its workloads are Ready at ``recovered``.
+
+        ``queue`` holds the nodes that wait for their rotation. The soak ends early for their last chance.
+        """
+        self._has_failed = False
+        self.record_new_node(node, recovered)
+        if node.generation or node.claim.revision == self._revision:
+            return recovered
+        waiting = (Queued(other.claim, blocked=False) for other in queue)
+        pressed = last_chances(self._policy, waiting, recovered).values()
+        return max(min((self._proven or recovered, *pressed)), recovered)
+
+    def _prove(self, at: datetime) -> None:
+        self._proven = min(at, self._proven or at)

@@ -1,0 +1,371 @@
+"""``plan``, ``status`` and the page account for hazards, halts, verifications, canaries and drift loops."""
+
+from __future__ import annotations
+
+import json
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from hooks import names
+from hooks.protocol.core import parse_pod_leniently
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
+from hooks.rotation.state.records import to_annotation
+from hooks.rotation.state.workloads import workloads_of
+from tests.forecast.dumps import (
+    KEPT,
+    NOW,
+    Object,
+    at,
+    budget,
+    node,
+    ours,
+    planned,
+    pod,
+    policy,
+    pool,
+    run,
+    starts,
+)
+
+MINUTE = timedelta(minutes=1)
+NIGHT = "02:00-06:00"
+A = node("a", "44h")
+"""A node that is due now, and has the windows of November 2 and 3 before its deadline."""
+WEB = Workload("shop", "ReplicaSet", "web-5d8", ready=2)
+GOOD, BAD = Revision("ami-good"), Revision("ami-bad")
+
+
+def unready(healthy: Object) -> Object:
+    conditions = [{"type": "Ready", "status": "False"}]
+    return healthy | {"status": {"phase": "Running", "conditions": conditions}}
+
+
+def exhausted(app: str) -> Object:
+    """Return a PDB that allows no disruption now, but would if all of its Pods were healthy."""
+    status = {"expectedPods": 3, "desiredHealthy": 2, "currentHealthy": 2, "disruptionsAllowed": 0}
+    return budget(app, 1) | {"status": status}
+
+
+def job_pod(on: str, protection: str = "true") -> Object:
+    made = pod("report", on, {"karpenter.sh/do-not-disrupt": protection}, restartPolicy="Never")
+    made["metadata"]["ownerReferences"] = [{"kind": "Job", "name": "report", "controller": True}]
+    made["status"]["startTime"] = at("0s")
+    return made
+
+
+def replica_set(app: str, replicas: object) -> Object:
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "ReplicaSet",
+        "metadata": {"name": f"{app}-5d8", "namespace": "shop"},
+        "spec": {"replicas": replicas, "selector": {"matchLabels": {"app": app}}},
+    }
+
+
+def drifted(name: str, left: str = "200h") -> Object:
+    made = node(name, left)
+    made["items"][0]["status"] |= {
+        "imageID": "ami-old",
+        "conditions": [{"type": kind, "status": "True"} for kind in ("Ready", "Drifted")],
+    }
+    return made
+
+
+def status(*objects: Object) -> Any:
+    return json.loads(run("status api --output json", *objects).stdout)["pools"][0]
+
+
+def finding(plan: Any, code: str) -> Any:
+    (found,) = (each for each in plan["findings"] if each["code"] == code)
+    return found
+
+
+def missed(plan: Any) -> dict[str, str]:
+    return {each["nodeClaim"]: each["reason"] for each in plan["missed"]}
+
+
+# --- Hazards ---
+
+HAZARDS = {
+    "DisruptionNotAllowed": [pod("web", "a"), exhausted("web")],
+    "PodProtected": [pod("web", "a", KEPT)],
+    "WorkloadDegraded": [pod("web", "a"), unready(pod("web", "elsewhere"))],
+}
+
+
+@pytest.mark.parametrize("reason", HAZARDS)
+def test_a_node_with_a_hazard_waits_for_its_last_chance_while_the_next_node_goes(
+    reason: str,
+) -> None:
+    plan = planned(policy(NIGHT), pool(), A, node("b", "45h"), *HAZARDS[reason])
+    assert starts(plan) == "b 2 02:00, a 3 05:34"
+    assert [each["lastChance"] for each in plan["rotations"]] == [False, True]
+    assert finding(plan, reason)["nodeClaim"] == "a"
+    assert "Pod shop/web-a" in finding(plan, reason)["message"]
+
+
+@pytest.mark.parametrize("reason", HAZARDS)
+def test_a_node_with_a_hazard_expires_if_the_policy_says_so(reason: str) -> None:
+    plan = planned(policy(NIGHT, safety={"onLastChance": "Expire"}), pool(), A, *HAZARDS[reason])
+    assert (missed(plan), plan["rotations"]) == ({"a": reason}, [])
+    assert "Pod shop/web-a" in plan["missed"][0]["message"]
+    assert "DrainForced" not in {each["code"] for each in plan["findings"]}
+
+
+@pytest.mark.parametrize("reason", HAZARDS)
+def test_a_hazard_delays_nothing_if_workload_checks_only_warn(reason: str) -> None:
+    plan = planned(policy(NIGHT, safety={"workloadChecks": "Warn"}), pool(), A, *HAZARDS[reason])
+    assert (starts(plan), plan["rotations"][0]["lastChance"]) == ("a 2 02:00", False)
+    assert reason not in {each["code"] for each in plan["findings"]}
+
+
+def test_many_skipped_nodes_begin_early_enough_for_all_of_them_to_fit() -> None:
+    objects = [each for name in "abcde" for each in (node(name, "44h"), pod(name, name, KEPT))]
+    plan = planned(policy(NIGHT), pool(), *objects)
+    assert missed(plan) == {}
+    assert [each["start"][9] for each in plan["rotations"]] == ["2", "2", "3", "3", "3"]
+
+
+def test_a_protected_job_is_never_forced_and_does_not_burden_the_next_node() -> None:
+    plan = planned(policy(NIGHT), pool(), A, job_pod("a"), flags="--for 16d")
+    assert missed(plan) == {"a": "JobProtected"}
+    (later,) = plan["rotations"]
+    assert (later["nodeClaim"], later["start"][11:16], later["end"][11:16]) == (
+        "a+1",
+        "02:00",
+        "02:15",
+    )
+
+
+def test_a_timed_protection_delays_the_node_until_a_drain_would_outlast_it() -> None:
+    protected = job_pod("a", "4h")
+    protected["spec"]["terminationGracePeriodSeconds"] = 0
+    plan = planned(policy(NIGHT), pool(), A, protected)
+    assert (starts(plan), plan["rotations"][0]["lastChance"]) == ("a 2 03:00", False)
+
+
+@pytest.mark.parametrize(("pdb", "inherited"), [(budget("web"), True), (exhausted("web"), False)])
+def test_only_a_pdb_that_never_opens_also_delays_the_next_node(
+    pdb: Object, *, inherited: bool
+) -> None:
+    plan = planned(policy(NIGHT), pool(), A, pod("web", "a"), pdb, flags="--for 16d")
+    assert [each["lastChance"] for each in plan["rotations"]] == [True, inherited]
+
+
+def test_a_pdb_that_an_operator_manages_delays_nothing() -> None:
+    managed = budget("web")
+    managed["metadata"]["labels"] = {"operator": "strimzi"}
+    safety = {"operatorManagedBudgets": {"matchLabels": {"operator": "strimzi"}}}
+    plan = planned(policy(NIGHT, safety=safety), pool(), A, pod("web", "a"), managed)
+    assert (starts(plan), plan["rotations"][0]["end"]) == ("a 2 02:00", at("2h15m"))
+
+
+def test_a_pdb_that_a_running_drain_has_exhausted_is_expected_to_recover() -> None:
+    moved = workloads_of([parse_pod_leniently(pod("web", "z"))], ())
+    marks = ours(active_rotation="z", active_rotation_state="draining") | {
+        names.WORKLOADS: ",".join(moved)
+    }
+    draining = node("z", "9h", marks=ours(state="draining"), deleted="-1m")
+    pods = (pod("web", "a"), pod("web", "z"), exhausted("web"))
+    plan = planned(policy(NIGHT), pool(marks=marks), draining, A, *pods)
+    assert starts(plan) == "z 1 23:59, a 2 02:00"
+
+
+@pytest.mark.parametrize(
+    ("controllers", "start"),
+    [
+        ([], "a 2 02:00"),
+        ([replica_set("web", 3)], "a 3 05:34"),
+        ([replica_set("web", "{{ .Values.replicas }}")], "a 2 02:00"),
+    ],
+)
+def test_missing_pods_count_only_if_the_input_has_their_controller(
+    controllers: list[Object], start: str
+) -> None:
+    pods = (pod("web", "a"), pod("web", "elsewhere"))
+    assert starts(planned(policy(NIGHT), pool(), A, *pods, *controllers)) == start
+
+
+def test_the_status_lists_each_skipped_node_with_its_reason_and_last_chance() -> None:
+    world = (
+        policy("00:00-06:00"),
+        pool(),
+        A,
+        node("b", "45h"),
+        pod("web", "a", KEPT),
+        job_pod("b"),
+    )
+    told = status(*world)
+    assert [(s["nodeClaim"], s["reason"], s["lastChanceAt"]) for s in told["skipped"]] == [
+        ("a", "PodProtected", at("29h34m")),
+        ("b", "JobProtected", None),
+    ]
+    assert (told["reason"], told["candidates"], told["willExpire"]) == ("PodProtected", 0, 1)
+    text = " ".join(run("status", *world).stdout.split())
+    assert text.count("Pod shop/web-a") == 1
+    assert "last chance begins Tue 2026-11-03 05:34 UTC" in text
+
+
+# --- Halts ---
+
+FAILURE = Failures(
+    1,
+    NOW - MINUTE,
+    Move("z", NOW - 30 * MINUTE, (WEB,), GOOD, BAD),
+    deadline=NOW + 44 * 60 * MINUTE,
+)
+HALTED = pool(marks=ours(verification_failed=to_annotation(FAILURE)))
+FACTS = ("ReplicaSet shop/web-5d8", "ami-bad", "ami-good", at("44h"), "noderotation resume api")
+
+
+def test_a_halted_pool_rotates_nothing_and_the_plan_says_why() -> None:
+    plan = planned(policy(), HALTED, A)
+    assert (missed(plan), plan["rotations"]) == ({"a": "Halted"}, [])
+    assert [fact for fact in FACTS if fact not in finding(plan, "Halted")["message"]] == []
+
+
+@pytest.mark.parametrize("output", ["text", "html"])
+def test_a_halt_fails_a_plan_that_ends_before_any_deadline(output: str) -> None:
+    done = run(f"plan --for 1h --output {output}", policy(), HALTED, A)
+    assert done.exit_code == 1
+    assert [fact for fact in (*FACTS, "NodePool api is halted.") if fact not in done.stdout] == []
+
+
+def test_a_halt_rolls_back_a_surge_in_progress() -> None:
+    marks = HALTED["metadata"]["annotations"] | ours(active_rotation="a")
+    surging = node("a", "44h", marks=ours(state="pending", started_at=at("-2m")))
+    plan = planned(policy(), pool(marks=marks), surging)
+    assert (missed(plan), plan["rotations"]) == ({"a": "Halted"}, [])
+
+
+@pytest.mark.parametrize("safety", [{"workloadChecks": "Warn"}, {"failureThreshold": 2}])
+def test_a_failure_that_does_not_halt_the_pool_lets_it_rotate(safety: Object) -> None:
+    world = (policy(safety=safety), HALTED, A)
+    assert (starts(planned(*world)), status(*world)["halt"]) == ("a 2 02:00", None)
+
+
+def test_the_status_begins_with_the_halted_pool_even_if_it_is_also_suspended() -> None:
+    world = (policy(suspend=True), pool("aaa"), HALTED, A)
+    above_table = run("status", *world).stdout.partition("\nPOOL")[0]
+    assert above_table.startswith("HALTED: NodePool api\n")
+    assert above_table.endswith("or run\n    noderotation resume api\n")
+    assert [fact for fact in FACTS if fact not in " ".join(above_table.split())] == []
+    halt = status(*world)["halt"]
+    assert halt.pop("message").startswith("Rotations are halted.")
+    assert halt == {
+        "since": at("-1m"),
+        "nodeClaim": "z",
+        "workloads": ["ReplicaSet shop/web-5d8"],
+        "newImage": "ami-bad",
+        "lastGoodImage": "ami-good",
+        "firstMissedDeadline": at("44h"),
+    }
+
+
+# --- Verifications and canaries ---
+
+
+def verifying(**fields: Any) -> Object:
+    move = Move("z", NOW - 20 * MINUTE, (WEB,), GOOD, BAD, completed=NOW - 3 * MINUTE, **fields)
+    return pool(marks=ours(verifying=to_annotation(move), last_rotation_at=at("-3m")))
+
+
+def two_lanes(hours: str = "00:00-06:00", **spec: Any) -> Object:
+    return policy(hours, surge={"parallelism": 2, "cooldownAfter": "1m"}, **spec)
+
+
+RECOVERING = (A, node("b", "45h"), pod("web", "old"), unready(pod("web", "new")))
+
+
+def test_a_pending_verification_blocks_its_own_lane_until_the_recovery_timeout() -> None:
+    assert starts(planned(two_lanes(), verifying(), *RECOVERING)) == "a 2 00:00, b 2 00:12"
+
+
+def test_a_pending_canary_blocks_all_lanes_until_it_has_soaked() -> None:
+    plan = planned(two_lanes(), verifying(canary=True), *RECOVERING)
+    assert starts(plan) == "a 2 00:17, b 2 00:17"
+
+
+def test_the_status_names_the_workloads_that_a_verification_awaits() -> None:
+    world = (policy("00:00-06:00", surge={"cooldownAfter": "1m"}), verifying(), *RECOVERING)
+    told = status(*world)
+    assert (told["reason"], told["nextEdge"]) == ("AwaitingReplacement", at("12m"))
+    assert told["verifications"] == [
+        {
+            "nodeClaim": "z",
+            "canary": False,
+            "awaitedWorkloads": ["ReplicaSet shop/web-5d8"],
+            "recoveryDeadline": at("12m"),
+            "soakEnd": None,
+        }
+    ]
+    for command in ("status", "plan --output html"):
+        text = " ".join(run(command, *world).stdout.split())
+        assert "z: verifying; waiting for ReplicaSet shop/web-5d8 to recover" in text
+
+
+def test_the_status_shows_how_long_a_canary_still_soaks() -> None:
+    soaking = verifying(canary=True, recovered=NOW - 2 * MINUTE)
+    world = (two_lanes(), soaking, A, pod("web", "old"), pod("web", "new"))
+    told = status(*world)
+    assert (told["reason"], told["verifications"][0]["soakEnd"]) == ("AwaitingCanary", at("3m"))
+    assert "the canary soaks for another 3m" in run("status", *world).stdout
+
+
+OUTDATED = [each for name in "abc" for each in (drifted(name), pod(name, name))]
+
+
+def test_an_unproven_revision_costs_one_canary_and_its_soak() -> None:
+    plan = planned(two_lanes(NIGHT, rotateDrifted=True), pool(), *OUTDATED)
+    assert starts(plan) == "a 2 02:00, b 2 02:20, c 2 02:20"
+    assert [each["canary"] for each in plan["rotations"]] == [True, False, False]
+
+
+@pytest.mark.parametrize(
+    ("safety", "proof"),
+    [({}, [node("new", "300h"), pod("web", "new")]), ({"workloadChecks": "Warn"}, [])],
+)
+def test_no_canary_is_planned_for_a_proven_revision_or_if_checks_only_warn(
+    safety: Object, proof: list[Object]
+) -> None:
+    plan = planned(two_lanes(NIGHT, rotateDrifted=True, safety=safety), pool(), *OUTDATED, *proof)
+    assert starts(plan) == "a 2 02:00, b 2 02:00, c 2 02:16"
+
+
+# --- Drift loops, size classes and registration ---
+
+
+def test_a_drift_loop_stops_only_the_rotations_for_drift() -> None:
+    probe = DriftProbe("z", NOW - 60 * MINUTE, looping="d")
+    looping = pool(marks=ours(drift_probe=to_annotation(probe)))
+    world = (policy(rotateDrifted=True), looping, A, drifted("d"))
+    plan = planned(*world)
+    assert starts(plan) == "a 2 02:00"
+    assert "noderotation resume api" in finding(plan, "DriftLoop")["message"]
+    assert status(*world)["driftLoop"]["nodeClaim"] == "d"
+    assert "drift loop: NodeClaim z drifted" in run("status", *world).stdout
+
+
+@pytest.mark.parametrize(("left", "second"), [("44h", "02:05"), ("20h", "02:00")])
+def test_surges_of_different_sizes_wait_for_each_other_except_in_the_last_window(
+    left: str, second: str
+) -> None:
+    large = pod("db", "b")
+    large["spec"]["containers"][0]["resources"]["requests"]["cpu"] = "6"
+    nodes = (node("a", left), node("b", left), pod("web", "a"), large)
+    assert starts(planned(two_lanes(NIGHT), pool(), *nodes)) == f"a 2 02:00, b 2 {second}"
+
+
+@pytest.mark.parametrize(("since", "rotations"), [("-40h", "a 2 02:00"), ("-30h", "")])
+def test_recreate_continues_once_a_newer_node_has_registered(since: str, rotations: str) -> None:
+    condition = {
+        "type": "NodeRegistrationHealthy",
+        "status": "False",
+        "lastTransitionTime": at(since),
+    }
+    newer = node("new", "300h")
+    newer["items"][0]["status"]["conditions"].append({"type": "Registered", "status": "True"})
+    static = pool(replicas=2) | {"status": {"conditions": [condition]}}
+    assert starts(planned(policy(strategy="Recreate"), static, A, newer)) == rotations
