@@ -68,6 +68,9 @@ def command(
 ) -> None:
     """Rotate a pool of twelve nodes through two windows, on a cluster in memory.
 
+    Then a bad image is rolled out. One canary node is drained, its Pods never become Ready, and the
+    pool halts until the image is rolled back.
+
     Nothing is needed but this program, and no cluster of yours is touched. A checker that knows only
     the history of the cluster's objects gives the verdict: exit status 0 for pass, 1 for fail.
     """

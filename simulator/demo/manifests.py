@@ -46,6 +46,9 @@ LITTLE: Final = {"cpu": "500m", "memory": "256Mi"}
 """What the singleton asks for: it finds room beside any other Pod, twice over, since Karpenter counts
 the Pod that goes and the one that comes."""
 AGENT: Final = "agent"
+GOOD_IMAGE: Final = "image-v1"
+BAD_IMAGE: Final = "image-v2"
+"""The image on which workload Pods never become Ready."""
 
 
 def namespace(name: str) -> Obj:
@@ -59,7 +62,7 @@ def node_class() -> Obj:
         "apiVersion": "karpenter.kwok.sh/v1alpha1",
         "kind": "KWOKNodeClass",
         "metadata": {"name": POOL},
-        "spec": {"nodeRegistrationDelay": "0s"},
+        "spec": {"nodeRegistrationDelay": "0s", "image": GOOD_IMAGE},
     }
 
 

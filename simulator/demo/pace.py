@@ -17,10 +17,12 @@ if TYPE_CHECKING:
     from simulator.demo.view import Screen
 
 UNDER_WAY: Final = 1.0 / 60
+IMAGE_UPDATE: Final = 0.35 / 60
+"""The speed of the demo's second part. It leaves some seconds in which to read why the NodePool halts."""
 OPEN: Final = 0.07 / 60
 CLOSED: Final = 0.015 / 60
 BEFORE: Final = 1.0 / 1_700_000
-"""Real seconds for each second of the cluster: some fifty in all. The last one is for the twenty days
+"""Real seconds for each second of the cluster: about a minute in all. The last one is for the twenty days
 before the installation."""
 PATIENCE: Final = 75.0
 """Real seconds after which nothing is slow any more: a rotation that never ends would take a quarter of
@@ -58,6 +60,8 @@ class Pacer:
     def _speed(self) -> float:
         if self._progress.now < schedule.INSTALLED:
             return BEFORE
+        if self._progress.open_window == schedule.IMAGE_WINDOW and self._progress.activity:
+            return IMAGE_UPDATE
         if self._taken > PATIENCE:
             return CLOSED
         if self._progress.under_way:

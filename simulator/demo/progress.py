@@ -13,10 +13,10 @@ from datetime import datetime, timedelta
 from hooks import names
 from simulator.demo.rows import UNDER_WAY, Row, State
 from simulator.demo.schedule import Window
-from simulator.demo.sentences import Known, sentences
+from simulator.demo.sentences import Known, is_verifying_canary, sentences
 from simulator.verdict.budgets import available, covers, wanted_by
 from simulator.verdict.deadlines import deadline_of
-from simulator.verdict.history import Change, Moment, Replay
+from simulator.verdict.history import Change, Moment, Object, Replay
 from simulator.verdict.policies import is_recreated
 from simulator.verdict.queries import (
     World,
@@ -56,6 +56,8 @@ class Progress:
         self.messages: list[Message] = []
         self.services: dict[str, int] = {}
         """How many Pods of each Service are Ready."""
+        self.activity = ""
+        """What the NodePool's annotations show: a halt, a rotation or a canary's verification, if any."""
         self._start = start
         self._replay = Replay()
         self._begun = False
@@ -72,6 +74,8 @@ class Progress:
         match change.kind:
             case "NodeClaim" if label(change.object, names.NODEPOOL_LABEL) == self.pool:
                 self._see_claim(moment)
+            case "NodePool" if change.name == self.pool:
+                self.activity = _activity(change.object)
             case "Node":
                 self._see_node(moment)
             case "EndpointSlice":
@@ -185,6 +189,14 @@ class Progress:
             row.state = State.CORDONED
         else:
             row.state = State.NEXT
+
+
+def _activity(pool: Object) -> str:
+    if annotation(pool, names.VERIFICATION_FAILED):
+        return "rotations are HALTED"
+    if claim := annotation(pool, names.ACTIVE_ROTATION):
+        return f"replacing {claim}"
+    return "waiting for the canary's Pods" if is_verifying_canary(pool, 1) else ""
 
 
 def _blocker(world: World, node: str) -> str:

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from hooks.rotation.model.durations import format_timestamp
+from simulator.demo.imageverdict import ImageOutcome
 from simulator.demo.schedule import Window
 from simulator.verdict.calls import SYNC_ERROR
 from simulator.verdict.checks import Verdict
@@ -60,6 +61,8 @@ class Report:
     failed_syncs: int = 0
     """How often the controller got no good answer from the hooks."""
     first_failure: str = ""
+    image: ImageOutcome | None = None
+    """The outcome of the demo's second part, or None if the first part failed."""
 
     @property
     def replaced(self) -> int:
@@ -73,6 +76,7 @@ class Report:
             "violations": [str(one) for one in self.verdict.violations],
             "failedSyncs": self.failed_syncs,
             "rotations": [rotation.as_json() for rotation in self.rotations],
+            "badImage": None if self.image is None else self.image.as_json(),
         }
 
 

@@ -32,12 +32,19 @@ PASSED: Final = (
     "broken, no mark is left, and what operators had marked was left alone. Not judged: the "
     "protection of a successor before the old node's deletion, and pauses after failures."
 )
+IMAGE_STOPPED: Final = (
+    "A bad image was then stopped after one node, and rotations resumed after its rollback."
+)
 
 
 def show_report(console: Console, end: Report) -> None:
     """Print the rotations and the verdict."""
     if console.is_terminal:
         console.print(_rotations(end, console.width, framed=True), width=WIDEST)
+        # The live table may have had no room for the whole message.
+        if end.image is not None and end.image.halt_message:
+            halt = Text(end.image.halt_message)
+            console.print(Panel(halt, title="the bad image", title_align="left"), width=WIDEST)
         console.print(_verdict(end, framed=True), width=WIDEST)
         return
     with console.capture() as capture:
@@ -85,6 +92,7 @@ def _span(span: timedelta | None) -> str:
 def _verdict(end: Report, *, framed: bool) -> RenderableType:
     if end.verdict.is_pass:
         text = Text(PASSED.format(_nodes(end.replaced)))
+        text.append("" if end.image is None else f"\n{IMAGE_STOPPED}")
     else:
         count = len(end.verdict.violations)
         text = Text(f"FAIL: {count} violation{'s' if count != 1 else ''} of what was promised")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
 from hashlib import sha256
@@ -20,6 +20,8 @@ from simulator.cluster.embedded import EmbeddedCluster, RestlessError
 from simulator.cluster.objects import Obj, annotations_of
 from simulator.cluster.store.kinds import NODEPOOLS, SERVED
 from simulator.demo import manifests, schedule
+from simulator.demo.imageupdate import ImageUpdate
+from simulator.demo.imageverdict import image_outcome, judge_image_update
 from simulator.demo.installation import SERVICE, installation
 from simulator.demo.pace import Pacer
 from simulator.demo.progress import Progress
@@ -28,7 +30,7 @@ from simulator.demo.rows import State
 from simulator.demo.scenario import Scenario
 from simulator.hookserver import EvictionServer, HookServer
 from simulator.recording import changes_of
-from simulator.verdict.case import OperatorMark
+from simulator.verdict.case import Case, OperatorMark
 from simulator.verdict.checks import ANSWERS, ROOM, SINGLETONS, SUPPOSED, judge
 from simulator.verdict.history import Change
 
@@ -103,9 +105,23 @@ class Demo:
             self._scenario.begin()
             with self._screen:
                 self._go_on(self._is_over)
-        history, marks = self.history, self.marks
-        verdict = judge(history, manifests.POOL, marks, also=PROMISED)
-        return Outcome(report(verdict, schedule.BEGIN, schedule.WINDOWS, history), history, marks)
+                verdict = judge(self.history, manifests.POOL, self.marks, also=PROMISED)
+                image = None
+                # The second part needs a NodePool whose nodes have all been rotated.
+                if verdict.is_pass:
+                    case = self._update_image()
+                    image = image_outcome(case)
+                    verdict = replace(verdict, violations=tuple(judge_image_update(case)))
+        end = report(verdict, schedule.BEGIN, schedule.WINDOWS, self.history)
+        return Outcome(replace(end, image=image), self.history, self.marks)
+
+    def _update_image(self) -> Case:
+        """Run the second part of the demo, and return the history of both parts."""
+        update = ImageUpdate(self._cluster.store, self._cluster.at, self._say)
+        update.begin()
+        self._progress.windows += (schedule.IMAGE_WINDOW,)
+        self._go_on(lambda: self._unanswered > MOST_UNANSWERED or update.is_over())
+        return Case(self.history, manifests.POOL, self.marks)
 
     @property
     def history(self) -> list[Change]:

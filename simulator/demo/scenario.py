@@ -90,8 +90,6 @@ class Scenario:
         # At this moment still, but once the write is over.
         if len(self._turns) == SILENT:
             self._later(event.at, partial(self._faults.silence, anchor))
-        elif len(self._turns) == BLOCKED:
-            self._later(event.at, partial(self._faults.block, anchor))
         elif len(self._turns) == UNGOVERNED:
             self._later(event.at + UNDER_WAY, self._faults.lose_policy)
 
@@ -103,7 +101,9 @@ class Scenario:
             self._between_the_two_writes(turn, claim)
         elif turn == HOSTED and _is_drained(event.obj) and self._is_first(HOSTED):
             self._later(event.at, self._cordon_host)
-        if turn == BLOCKED and is_terminating(event.obj):
+        if turn == BLOCKED and is_terminating(event.obj) and self._is_first(BLOCKED):
+            # A PDB that blocks before the delete would make noderotation skip the node instead.
+            self._faults.block(claim)
             self._later(event.at + BLOCKADE, self._faults.unblock)
 
     def _between_the_two_writes(self, turn: int, claim: str) -> None:

@@ -40,3 +40,9 @@ WINDOWS: Final = (
 )
 """The windows of one night; all deadlines come in the morning after it."""
 LAST_DEADLINE: Final = BEGIN + GROWTH[-1] + LIFETIME + timedelta(minutes=5)
+IMAGE_WINDOW: Final = Window(
+    datetime(2026, 6, 7, 6, 30, tzinfo=UTC), datetime(2026, 6, 7, 8, tzinfo=UTC)
+)
+"""The extra window in which the bad image is rolled out, after all nodes have been rotated."""
+IMAGE_ROLLBACK: Final = IMAGE_WINDOW.start + timedelta(minutes=35)
+"""When the image is rolled back. The canary's drain, the cooldown and recoveryTimeout have passed by then."""

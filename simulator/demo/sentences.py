@@ -5,12 +5,15 @@ Owns the words. A change that means nothing to an onlooker has no sentence.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from textwrap import wrap
 
 from hooks import names
 from hooks.rotation.model.durations import format_human_duration
+from simulator.demo.manifests import BAD_IMAGE
 from simulator.demo.rows import Row
 from simulator.verdict.calls import SYNC_ERROR
 from simulator.verdict.deadlines import deadline_of
@@ -34,6 +37,9 @@ from simulator.verdict.spares import is_spare
 from simulator.verdict.times import SLACK
 
 _SECOND = timedelta(seconds=1)
+_LINE_LENGTH = 63
+"""The length of a message that fits into the live table on a terminal with 80 columns."""
+_QUOTED_EVENTS = frozenset({names.ROTATION_HALTED, names.ROTATION_RESUMED})
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,10 +70,24 @@ def sentences(moment: Moment, known: Known) -> Iterator[str]:
             yield from _of_deployment(moment)
         case "EndpointSlice":
             yield from _of_service(moment)
-        case "Event" if moment.change.object.get("reason") == SYNC_ERROR and not moment.before:
-            yield "The hooks fail: nothing is decided until they answer again."
+        case "Event" if not moment.before:
+            yield from _of_event(moment.change.object)
         case _:
             pass
+
+
+def is_verifying_canary(pool: Object | None, lane: int) -> bool:
+    """Return whether the NodePool's lane waits for the workloads of a canary."""
+    record = annotation(pool, lane_key(lane, names.VERIFYING))
+    return record is not None and bool(json.loads(record).get("canary"))
+
+
+def _of_event(event: Object) -> Iterator[str]:
+    if event.get("reason") == SYNC_ERROR:
+        yield "The hooks fail: nothing is decided until they answer again."
+    elif event.get("reason") in _QUOTED_EVENTS:
+        text = f"Event {event['reason']}: {event['message']}"
+        yield from wrap(text, _LINE_LENGTH, subsequent_indent="  ", break_on_hyphens=False)
 
 
 def _of_lane(moment: Moment, known: Known, lane: int) -> Iterator[str]:
@@ -79,6 +99,8 @@ def _of_lane(moment: Moment, known: Known, lane: int) -> Iterator[str]:
             yield f"{now} is next; it has drifted."
         elif row is not None and row.deadline is not None:
             yield f"{now} is next; Karpenter would expire it {row.deadline:%a %H:%M}."
+    if is_verifying_canary(pool, lane) and not is_verifying_canary(before, lane):
+        yield "That was a canary. Other nodes wait until its Pods are Ready."
     decided = lane_key(lane, names.ACTIVE_ROTATION_STATE)
     if now == then and annotation(before, decided) and not annotation(pool, decided):
         yield f"The successor isn't sure any more: {now} isn't touched."
@@ -149,6 +171,13 @@ def _of_pod(moment: Moment) -> Iterator[str]:
         yield f"Pod {name} has to leave {claim_of(moment.world, where)}."
     elif is_ready(pod) and not _was_ready(moment.before):
         yield f"Pod {name} is Ready on {claim_of(moment.world, where)}."
+    elif _phase(pod) == "Running" != _phase(moment.before) and _has_bad_image(moment, where):
+        yield f"Pod {name} is not Ready on {claim_of(moment.world, where)}."
+
+
+def _has_bad_image(moment: Moment, node: str) -> bool:
+    claim = moment.world["NodeClaim"].get(("", claim_of(moment.world, node)), {})
+    return bool(claim.get("status", {}).get("imageID") == BAD_IMAGE)
 
 
 def _of_placeholder(moment: Moment) -> Iterator[str]:

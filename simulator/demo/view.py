@@ -129,7 +129,7 @@ def picture(progress: Progress, height: int = 50, width: int = 80) -> Renderable
 
 def _head(progress: Progress) -> RenderableType:
     rows = ", ".join(f"{row.claim}: {row.state}" for row in progress.under_way)
-    doing = Text(f"replacing {rows}" if rows else _idle(progress))
+    doing = Text(f"replacing {rows}" if rows else progress.activity or _idle(progress))
     replaced = Text(f"{progress.replaced} of {len(progress.rows)} nodes replaced", style="bold")
     return Group(
         _line_of(Text(_clock(progress.now) + " UTC", style="bold"), _window(progress)),

@@ -7,6 +7,9 @@ plugin TaintNodesByCondition of kube-apiserver v1.36.3 and the recorded rotation
 
 ``spec.nodeRegistrationDelay`` of the KWOKNodeClass adds to the time until the Node appears, as in the
 real provider: that makes machines that come too late, or never.
+
+``spec.image`` of the KWOKNodeClass exists only here, and stands for a cloud provider's machine image. If it
+is set, a new NodeClaim gets it as ``status.imageID``, and a NodeClaim with another image is Drifted.
 """
 
 from __future__ import annotations
@@ -33,6 +36,7 @@ from simulator.cluster.store.kinds import KWOKNODECLASSES, NODECLAIMS, NODES
 
 if TYPE_CHECKING:
     from simulator.cluster.objects import Obj
+    from simulator.cluster.store.store import ObjectStore
 
 _SYLLABLES: Final = (
     "throat",
@@ -84,7 +88,7 @@ class Provider(Reconciler):
 
     def launch(self, claim: Obj) -> tuple[Offer, str] | None:
         """Return the cheapest offer that a NodeClaim allows and the instance's name; None if none is left."""
-        if self._class_of(claim) is None:
+        if _class_of(self.store, claim) is None:
             return None
         spec = spec_of(claim)
         offers = offers_for(
@@ -120,13 +124,8 @@ class Provider(Reconciler):
             and not is_true(claim, names.REGISTERED)
         )
 
-    def _class_of(self, claim: Obj) -> Obj | None:
-        if not is_managed_claim(claim):
-            return None
-        return self.store.find(KWOKNODECLASSES, "", spec_of(claim)["nodeClassRef"].get("name", ""))
-
     def _bring_node(self, claim: Obj, now: datetime) -> None:
-        delay: str | None = spec_of(self._class_of(claim) or {}).get("nodeRegistrationDelay")
+        delay: str | None = spec_of(_class_of(self.store, claim) or {}).get("nodeRegistrationDelay")
 
         def span() -> timedelta:
             return self.context.vary(self.context.pace.register) + (span_of(delay) or timedelta())
@@ -148,6 +147,18 @@ class Provider(Reconciler):
         self._timers.forget(key)
         self.store.modify(NODES, "", name_of(node), lambda obj: _set_ready(obj, now), "status")
         self.store.modify(NODES, "", name_of(node), _drop_not_ready_taint)
+
+
+def current_image(store: ObjectStore, claim: Obj) -> str:
+    """Return the image that the NodeClaim's node class names now, or an empty string if it names none."""
+    image: str = spec_of(_class_of(store, claim) or {}).get("image", "")
+    return image
+
+
+def _class_of(store: ObjectStore, claim: Obj) -> Obj | None:
+    if not is_managed_claim(claim):
+        return None
+    return store.find(KWOKNODECLASSES, "", spec_of(claim)["nodeClassRef"].get("name", ""))
 
 
 def launched_labels(offer: Offer, claim: Obj) -> dict[str, str]:

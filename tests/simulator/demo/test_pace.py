@@ -81,3 +81,10 @@ def test_as_fast_as_it_goes_no_time_passes() -> None:
     progress, seen = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN), Seen()
     Pacer(progress, seen, 0).pass_from(schedule.BEGIN, schedule.INSTALLED)
     assert (seen.times, progress.now) == ([], schedule.BEGIN)
+
+
+def test_a_halt_is_shown_long_enough_to_be_read(naps: Naps) -> None:
+    progress = Progress(manifests.POOL, (schedule.IMAGE_WINDOW,), schedule.IMAGE_WINDOW.start)
+    progress.activity = "rotations are HALTED"
+    Pacer(progress, Screen(), 1).pass_from(progress.now, progress.now + timedelta(minutes=18))
+    assert 5 < naps.now < 10

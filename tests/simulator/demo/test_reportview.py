@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import timedelta
 
 from simulator.demo import manifests, schedule
+from simulator.demo.imageverdict import ImageOutcome
 from simulator.demo.report import Report, report
 from simulator.demo.reportview import PASSED as PASSED_TEXT
 from simulator.demo.reportview import show_report
@@ -32,6 +33,14 @@ def test_lines_in_a_file_have_no_blanks_at_their_end_and_are_not_wrapped() -> No
     lines = written(on).splitlines()
     assert [line for line in lines if line != line.rstrip()] == []
     assert len(lines) == 3
+
+
+def test_a_terminal_shows_the_message_of_the_halt_again_at_the_end() -> None:
+    image = ImageOutcome(("shop-ddddd",), "Rotations are halted.", resumed=True)
+    on = console(terminal=True)
+    show_report(on, replace(report(PASSED, BEGIN, schedule.WINDOWS), image=image))
+    assert "Rotations are halted." in written(on)
+    assert "A bad image was then stopped" in written(on)
 
 
 def test_a_node_counts_once_however_often_its_rotation_began() -> None:
@@ -88,6 +97,7 @@ def test_the_report_as_json() -> None:
         "verdict": "fail",
         "violations": ["one_at_a_time: a and b are being deleted at once", "x: y"],
         "failedSyncs": 0,
+        "badImage": None,
         "rotations": [
             {
                 "nodeClaim": "shop-aaaaa",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta
 from typing import Any, NoReturn
@@ -14,13 +14,20 @@ import pytest
 from simulator.cluster.errors import HookCallError
 from simulator.cluster.metacontroller.webhook import HttpTransport
 from simulator.demo import manifests, schedule
+from simulator.demo.imageverdict import (
+    bad_image_stopped,
+    before_the_update,
+    judge_image_update,
+    rollback_recovers,
+)
 from simulator.demo.run import MOST_UNANSWERED, PROMISED, TIMED_OUT, UNTOLD, Demo
 from simulator.demo.scenario import BLOCKADE, BLOCKED, SUSPECT, UNGOVERNED
 from simulator.demo.view import Screen
+from simulator.verdict.case import Case
 from simulator.verdict.checks import judge
-from simulator.verdict.history import replay
+from simulator.verdict.history import Change, replay
 from simulator.verdict.queries import annotation, of_pool
-from simulator.verdict.record import judge_record
+from simulator.verdict.record import read_record
 from simulator.verdict.singletons import ready_endpoints
 from tests.compatibility.promise import broken
 from tests.compatibility.releases import files
@@ -58,12 +65,65 @@ def test_it_passes(text: Ran, data: Ran) -> None:
 
 
 def test_only_what_operators_marked_would_be_held_against_it(data: Ran) -> None:
-    unexplained = {one.check for one in judge(data.changes, manifests.POOL).violations}
+    verdict = judge(before_the_update(data.changes), manifests.POOL)
+    unexplained = {one.check for one in verdict.violations}
     assert unexplained == {"cordoned_first", "marks_go_with_the_anchor", "nothing_left"}
 
 
 def test_the_file_alone_is_enough_for_a_verdict(data: Ran) -> None:
-    assert judge_record(data.history, manifests.POOL, also=PROMISED).is_pass
+    changes, marks = read_record(data.history)
+    assert judge(before_the_update(changes), manifests.POOL, marks, also=PROMISED).is_pass
+    assert judge_image_update(Case(changes, manifests.POOL, marks)) == []
+
+
+def test_a_bad_image_is_stopped_after_one_node(text: Ran, data: Ran) -> None:
+    outcome = data.said["badImage"]
+    (canary,) = outcome["drainedNodeClaims"]
+    assert outcome["resumed"]
+    assert outcome["haltMessage"].startswith(
+        f"Rotations are halted. After the rotation of NodeClaim {canary}, StatefulSet shop/orders did"
+        " not recover. The new image is image-v2, and the last good image is image-v1."
+    )
+    lines = text.stdout.partition("The image becomes image-v2")[2].splitlines()
+    shown = " ".join(line[15:].strip() for line in lines if line.startswith("Sun"))
+    steps = [
+        f"{canary} drains",
+        "Pod orders-0 is not Ready",
+        "That was a canary",
+        outcome["haltMessage"],
+        "rolls the image back to image-v1",
+        "Event RotationResumed",
+        "Pod orders-0 is Ready",
+    ]
+    assert sorted(steps, key=shown.index) == steps
+
+
+def image_violations(changes: Sequence[Change]) -> list[str]:
+    """Return what the checks of the second part find in a history."""
+    case = Case(changes, manifests.POOL)
+    return [*bad_image_stopped(case), *rollback_recovers(case)]
+
+
+def test_a_second_drain_onto_the_bad_image_fails_the_verdict(data: Ran) -> None:
+    changes = data.changes
+    *_, rollback = (one for one in changes if one.kind == "KWOKNodeClass")
+    found = image_violations([one for one in changes if one is not rollback])
+    assert "2 nodes were drained onto the bad image, instead of 1" in found
+
+
+def test_a_halt_without_events_fails_the_verdict(data: Ran) -> None:
+    assert image_violations([one for one in data.changes if one.kind != "Event"]) == [
+        "no RotationHalted Event named a workload and both images",
+        "no RotationResumed Event followed the rollback",
+    ]
+
+
+def test_a_rollback_that_repairs_nothing_fails_the_verdict(data: Ran) -> None:
+    changes = data.changes
+    *_, rollback = (one for one in changes if one.kind == "KWOKNodeClass")
+    _, node, pod = image_violations([one for one in changes if one.revision <= rollback.revision])
+    assert node.endswith(" still has the bad image")
+    assert pod == "Pod orders-0 is not Ready at the end"
 
 
 def test_the_same_seed_gives_the_same_bytes(text: Ran, data: Ran) -> None:
@@ -164,6 +224,9 @@ def test_everything_in_the_scenario_happened(text: Ran) -> None:
         "lets",
         "by mistake",
         "isn't cordoned",
+        "added this window",
+        "image becomes",
+        "rolls the image back",
     ]
     assert len(asides) == len(words)
     assert [word for word, told in zip(words, asides, strict=True) if word not in told] == []
@@ -189,7 +252,8 @@ def test_it_ends_with_the_file_of_its_page(text: Ran, data: Ran) -> None:
 
 
 def test_the_report_comes_before_that(text: Ran) -> None:
-    lines = text.stdout.splitlines()[:-1]
+    *lines, image, _page = text.stdout.splitlines()
+    assert image.startswith("A bad image was then stopped after one node")
     assert lines[-manifests.SIZE - 3].split() == [
         "node",
         "successor",

@@ -211,12 +211,13 @@ def test_a_budget_blocks_one_drain_and_is_then_as_before(stage: Stage) -> None:
     stage.pod("cart-1", manifests.NAMESPACE, node, {"app": "cart"})
     stage.turns(BLOCKED)
     stage.run_to(stage.clock.now())
-    during = stage.store.get(PODDISRUPTIONBUDGETS, manifests.NAMESPACE, "cart")["spec"]
-    assert during == {"selector": before["selector"], "maxUnavailable": 0}
+    assert stage.store.get(PODDISRUPTIONBUDGETS, manifests.NAMESPACE, "cart")["spec"] == before
     finalizers = {"finalizers": ["karpenter.sh/termination"]}
     claim = f"old-{BLOCKED}"
     stage.store.modify(NODECLAIMS, "", claim, lambda it: it["metadata"].update(finalizers))
     stage.store.delete(NODECLAIMS, "", claim)
+    during = stage.store.get(PODDISRUPTIONBUDGETS, manifests.NAMESPACE, "cart")["spec"]
+    assert during == {"selector": before["selector"], "maxUnavailable": 0}
     begun = stage.clock.now()
     stage.run_to(begun + BLOCKADE - timedelta(seconds=1))
     assert stage.store.get(PODDISRUPTIONBUDGETS, manifests.NAMESPACE, "cart")["spec"] == during

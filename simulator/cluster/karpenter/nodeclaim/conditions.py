@@ -22,6 +22,7 @@ from simulator.cluster.karpenter.nodepool.template import (
     template_of,
 )
 from simulator.cluster.karpenter.pods import is_of_daemon_set
+from simulator.cluster.karpenter.provider import current_image
 from simulator.cluster.karpenter.provisioning.offers import requirements_from
 from simulator.cluster.karpenter.reconciler import Reconciler
 from simulator.cluster.karpenter.times import moment_of, span_of
@@ -30,7 +31,7 @@ from simulator.cluster.objects import annotations_of, is_terminating, labels_of,
 from simulator.cluster.scheduling.nodeaffinity import requirement_holds
 from simulator.cluster.scheduling.snapshot import is_finished
 from simulator.cluster.store.identity import stamp
-from simulator.cluster.store.kinds import NODECLAIMS, NODEPOOLS, NODES, PODS
+from simulator.cluster.store.kinds import KWOKNODECLASSES, NODECLAIMS, NODEPOOLS, NODES, PODS
 
 if TYPE_CHECKING:
     from simulator.cluster.objects import Obj
@@ -41,7 +42,9 @@ POD_EVENTS_APART: Final = timedelta(seconds=10)
 class ClaimConditions(Reconciler):
     """Keeps Drifted, Consolidatable and ConsistentStateFound up to date."""
 
-    watches: ClassVar[frozenset[Resource]] = frozenset({NODECLAIMS, NODEPOOLS, NODES})
+    watches: ClassVar[frozenset[Resource]] = frozenset(
+        {NODECLAIMS, NODEPOOLS, NODES, KWOKNODECLASSES}
+    )
 
     @override
     def reconcile(self, now: datetime) -> None:
@@ -58,7 +61,7 @@ class ClaimConditions(Reconciler):
                 conditions.set_true(names.CONSISTENT)
             if pool is None or not provider_id_of_claim(conditions.obj):
                 return
-            _note_drift(conditions, drift_of(pool, claim))
+            _note_drift(conditions, drift_of(pool, claim, current_image(self.store, claim)))
             if not is_static(pool):
                 _note_consolidatable(conditions, settles_at(pool, claim), now)
 
@@ -126,8 +129,11 @@ def is_settling(pool: Obj, claim: Obj, now: datetime) -> bool:
     return settles is not None and now < settles
 
 
-def drift_of(pool: Obj, claim: Obj) -> str:
-    """Return why a NodeClaim no longer is what its NodePool says, empty when it still is."""
+def drift_of(pool: Obj, claim: Obj, image: str) -> str:
+    """Return why a NodeClaim differs from its NodePool or from ``image``, or an empty string if it does not.
+
+    ``image`` is the image that the node class names, or empty if the node class names none.
+    """
     if not is_true(claim, names.LAUNCHED):
         return ""
     ours, theirs = annotations_of(pool), annotations_of(claim)
@@ -139,7 +145,7 @@ def drift_of(pool: Obj, claim: Obj) -> str:
     requirements = requirements_from(template_of(pool).get("requirements") or [])
     if not all(requirement_holds(one, labels_of(claim), "") for one in requirements):
         return "RequirementsDrifted"
-    return ""
+    return "ImageDrifted" if image and claim["status"].get("imageID") != image else ""
 
 
 def _note_drift(conditions: Conditions, reason: str) -> None:

@@ -20,6 +20,7 @@ from simulator.cluster.karpenter.nodepool.registrationhealth import Registration
 from simulator.cluster.karpenter.nodepool.template import is_managed_claim, spec_of
 from simulator.cluster.karpenter.provider import (
     Provider,
+    current_image,
     drop_taint,
     launched_amounts,
     launched_labels,
@@ -77,6 +78,7 @@ class Lifecycle(Reconciler):
             self.store.delete(NODECLAIMS, "", name_of(claim), uid=uid_of(claim))
             return
         offer, instance = launched
+        image = current_image(self.store, claim)
 
         def describe(obj: Obj) -> None:
             obj["metadata"]["labels"] = {**launched_labels(offer, claim), **labels_of(claim)}
@@ -91,6 +93,7 @@ class Lifecycle(Reconciler):
             conditions.obj["status"] |= {
                 **launched_amounts(offer, claim),
                 "providerID": f"{names.PROVIDER_PREFIX}{instance}",
+                **({"imageID": image} if image else {}),
             }
 
         self.store.modify(NODECLAIMS, "", name_of(claim), describe)

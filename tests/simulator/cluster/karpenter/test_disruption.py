@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from simulator.cluster.objects import Obj, is_terminating, labels_of, name_of
-from simulator.cluster.store.kinds import NODES, PODS
+from simulator.cluster.store.kinds import KWOKNODECLASSES, NODES, PODS
 from tests.simulator.cluster.karpenter.cluster import START, Cluster, said, taints, within
 
 CONSOLIDATE = {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "1m"}
@@ -167,6 +167,32 @@ def test_a_drifted_machine_is_replaced_first_and_the_taint_comes_before_that() -
     new = next(claim for claim in cluster.claims() if "version" in labels_of(claim))
     seconds_until_deleted(cluster, old)
     assert said(cluster.claim(new))["Initialized"] == "True"
+
+
+def test_a_nodeclaim_is_drifted_while_its_node_class_names_another_image() -> None:
+    cluster = Cluster()
+    cluster.add_pool(disruption={"consolidateAfter": "Never", "budgets": [{"nodes": "0"}]})
+    cluster.add_deployment("api", 1)
+
+    def use(image: str) -> tuple[str, str | None]:
+        cluster.store.modify(
+            KWOKNODECLASSES, "", "default", lambda it: it["spec"].update(image=image)
+        )
+        cluster.settle()
+        cluster.until(lambda: cluster.is_calm(1))
+        (claim,) = cluster.claims()
+        return claim["status"]["imageID"], said(claim).get("Drifted")
+
+    assert [use(image) for image in ("v1", "v2", "v1")] == [
+        ("v1", None),
+        ("v1", "True"),
+        ("v1", None),
+    ]
+
+
+def test_a_node_class_without_an_image_sets_no_image_id() -> None:
+    (claim,) = calm(1).claims()
+    assert ("imageID" in claim["status"], "Drifted" in said(claim)) == (False, False)
 
 
 def test_drifted_machines_are_replaced_one_after_the_other_until_none_is_left() -> None:
