@@ -10,6 +10,7 @@ import click
 from hooks.cli.access import print_result
 from hooks.cli.check_output import as_json, as_text
 from hooks.cli.check_report import build_check_report
+from hooks.cli.consolidation_advice import consolidation_advice
 from hooks.cli.inputs import input_flags, parse_at_flag, read_inputs
 
 SYMBOL_LEGEND: Final = (
@@ -32,11 +33,15 @@ def command(
     context: str | None,
     output: str,
 ) -> None:
-    """Check RotationPolicies against the NodePools (and NodeClaims) that they govern."""
+    """Check RotationPolicies against the NodePools (and NodeClaims) that they govern.
+
+    Also print the NodePool disruption budgets that pause consolidation during the maintenance windows.
+    """
     now = parse_at_flag(at)
     inputs = read_inputs((*files, *more), kubeconfig, context, recursive=recursive)
     check_report = build_check_report(inputs, now)
-    print_result(output, as_json(check_report), as_text(check_report))
+    advice = consolidation_advice(inputs, now)
+    print_result(output, as_json(check_report, advice), as_text(check_report, advice))
     # Print the legend only on a terminal, so that scripts that parse the output get no extra lines.
     if check_report.figures and output != "json" and sys.stdout.isatty():
         click.echo(f"\n{click.wrap_text(SYMBOL_LEGEND)}")

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from datetime import timedelta
 from itertools import groupby
 from typing import Final
 
 from hooks.cli.check_report import PoolSchedule, Report, Row
+from hooks.cli.consolidation_advice import Advice
 from hooks.rotation.model.durations import ZERO, format_human_duration
 
 _SECOND: Final = timedelta(seconds=1)
 _SEVERITY_LABELS: Final = {"fatal": "FATAL  ", "warning": "warning"}
 
 
-def as_json(report: Report) -> dict[str, object]:
+def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
     """Return the report of ``noderotation check`` in its stable JSON format, with durations in seconds.
 
     Durations are rounded down to whole seconds.
@@ -43,14 +45,15 @@ def as_json(report: Report) -> dict[str, object]:
             for entry in report.figures
         ],
         "notes": report.notes,
+        "consolidationBudgets": [one.as_json() for one in advice],
     }
 
 
-def as_text(report: Report) -> str:
+def as_text(report: Report, advice: Sequence[Advice]) -> str:
     """Return the report of ``noderotation check`` as human-readable text.
 
     The text starts with the rotation schedule and the problems of each NodePool that has a RotationPolicy.
-    All other problems follow, then informational notes and a summary line.
+    All other problems follow, then informational notes, the advice on consolidation, and a summary line.
     """
     blocks = [_nodepool_lines(entry, report.rows) for entry in report.figures]
     governed_pools = {entry.pool for entry in report.figures}
@@ -59,6 +62,7 @@ def as_text(report: Report) -> str:
         [subject, *map(_format_finding, rows)] for subject, rows in groupby(other_rows, _subject_of)
     ]
     blocks += [[f"note: {note}"] for note in report.notes]
+    blocks += [one.as_lines() for one in advice]
     blocks.append([_summary_line(report)])
     return "\n".join(line for block in blocks for line in block)
 

@@ -27,6 +27,7 @@ from hooks.cli.documents import (
     source_of,
     subfolders,
 )
+from hooks.cli.nodepool_budgets import Disruption, parse_disruption
 from hooks.cluster.parsing import parse_api_object
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
@@ -66,6 +67,8 @@ class Inputs:
     """The problems found in NodePool manifests, as pairs of the NodePool's name and a finding."""
     suspended: bool = False
     """Whether the hook server is configured to start no rotations. See :func:`is_suspended`."""
+    disruptions: tuple[Disruption, ...] = ()
+    """The ``spec.disruption`` of each NodePool, in the order of ``pools``."""
 
     def manifest_findings_of(self, pool: str) -> Iterator[Finding]:
         """Return the problems found in the manifest of the NodePool with the given name."""
@@ -205,6 +208,7 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[str]) -> Inputs:
             (file.pool.name, finding) for file in pool_files for finding in file.findings
         ),
         suspended=is_suspended(document.value for document in policies),
+        disruptions=tuple(parse_disruption(document.value) for document in pools),
     )
 
 
@@ -263,6 +267,7 @@ def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
         return Inputs(
             policies=tuple(parse_policy(obj) for obj in policies),
             suspended=is_suspended(policies),
+            disruptions=tuple(map(parse_disruption, pools)),
             pools=tuple(
                 parse_api_object(parse_nodepool, f"{_POOL} {_metadata_name(obj)}", obj)
                 for obj in pools

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 from click.testing import CliRunner, Result
@@ -19,6 +20,18 @@ FATAL = (
     "windows before each deadline can't be guaranteed; raise expireAfter of NodePool api above "
     "337h17m, or add windows until P is below 6d23h21m30s, or lower minRotationChances to 1"
 )
+ADVICE = """\
+advice for NodePool api:
+  Karpenter's consolidation can evict Pods while a rotation drains another node.
+  The budgets below pause it in each window, and for 1h37m more, until a last rotation is verified.
+  That is {weekly} a week, in UTC and for all seasons. Empty nodes are still removed.
+  The list replaces the NodePool's budgets, so it begins with those that apply now.
+  spec:
+    disruption:
+      budgets:
+        - {{nodes: "10%"}}
+        - {{nodes: "0", reasons: [Underutilized], schedule: "0 17 * * {days}", duration: "5h37m"}}
+"""
 
 POLICY = """
 apiVersion: noderotation.io/v1alpha1
@@ -32,7 +45,9 @@ POOL = """
 apiVersion: karpenter.sh/v1
 kind: NodePool
 metadata: {name: NAME, labels: {workload: NAME}}
-spec: {template: {spec: {expireAfter: 336h, terminationGracePeriod: 1h}}}
+spec:
+  disruption: {consolidateAfter: Never}
+  template: {spec: {expireAfter: 336h, terminationGracePeriod: 1h}}
 """
 CLAIM = """
 apiVersion: karpenter.sh/v1
@@ -90,10 +105,16 @@ def test_the_worked_example() -> None:
         "  P 4d, t_rot 1h17m, A 5d22h43m, C 10, G 2\n"
         "  a node comes due at age 5d22h43m, is sure of 2 windows, and expires at 14d; "
         "10 rotations can start in each window\n"
+        f"{ADVICE.format(weekly='11h14m', days='tue,fri')}"
         "nothing to object to\n"
     )
     result = run("-f", *files, "--output", "json")
-    assert json.loads(result.stdout) == {"findings": [], "pools": [WORKED], "notes": []}
+    assert json.loads(result.stdout) == {
+        "findings": [],
+        "pools": [WORKED],
+        "notes": [],
+        "consolidationBudgets": [ANY],
+    }
 
 
 def test_the_folder_of_examples_is_the_worked_example() -> None:
@@ -111,6 +132,7 @@ def test_the_fatal_example() -> None:
         "  P 7d, t_rot 1h17m, A -1h17m, C 10, G 1\n"
         "  no age is early enough: see below\n"
         f"  FATAL   ANonPositive: {FATAL}\n"
+        f"{ADVICE.format(weekly='5h37m', days='fri')}"
         "1 fatal finding, 0 warnings; what a fatal one is about isn't rotated\n"
     )
     result = run("-f", str(EXAMPLES / "saturday-only"), "--output", "json")
@@ -128,6 +150,7 @@ def test_the_fatal_example() -> None:
         ],
         "pools": [WORKED | {"periodSeconds": 604800, "ageThresholdSeconds": -4620, "chances": 1}],
         "notes": [],
+        "consolidationBudgets": [ANY],
     }
 
 
@@ -217,6 +240,7 @@ def test_pools_that_nobody_or_two_policies_govern() -> None:
             ],
             "pools": [],
             "notes": ["NodePool api: no policy selects it, so it isn't rotated"],
+            "consolidationBudgets": [],
         },
     )
     lines = told(policy("a", narrow), policy("b", narrow), pool("web"), pool("api"))
@@ -278,10 +302,12 @@ def test_an_age_below_the_period_is_told_with_or_without_a_nodepool(
 
 def test_a_policy_without_any_nodepool() -> None:
     poor = policy().replace("spec:", "spec:\n  minRotationChances: 1")
-    assert told(poor) == [
+    lines = told(poor)
+    assert [*lines[:4], lines[-1]] == [
         "policy api",
         "  warning KBelowTwo: " + K_BELOW_TWO,
         "note: policy api: without a NodePool its windows can't be judged; give its file too",
+        "advice for the NodePools of policy api:",
         "0 fatal findings, 1 warning, 1 note",
     ]
     status, found = judged(poor)
@@ -330,7 +356,7 @@ def test_windows_that_never_close() -> None:
 
 
 def test_static_pools() -> None:
-    static = pool().replace("spec: {template", "spec: {replicas: 3, template")
+    static = pool().replace("  template:", "  replicas: 3\n  template:")
     status, found = judged(policy(), static)
     assert (status, [row["code"] for row in found["findings"]]) == (0, ["StaticNodePool"])
     fallback = policy().replace("spec:", "spec:\n  surge: {forcefulFallback: {enabled: true}}")
