@@ -111,6 +111,10 @@ def test_a_placeholder_is_let_in_to_by_nobody() -> None:
 
 def test_how_grave_each_alert_is() -> None:
     assert {name: rule["labels"] for name, rule in ALERTS.items()} == {
+        "NodeRotationHalted": {"severity": "critical"},
+        "NodeRotationDriftLoop": {"severity": "warning"},
+        "NodeRotationLastChance": {"severity": "warning"},
+        "NodeRotationHealthUnknown": {"severity": "warning"},
         "NodeRotationFailed": {"severity": "warning"},
         "NodeRotationExpired": {"severity": "critical"},
         "NodeRotationCandidatesLeft": {"severity": "warning"},
@@ -176,6 +180,7 @@ def test_the_data_source_is_the_one_that_is_chosen() -> None:
 def test_the_dashboard_shows_each_thing_that_it_is_for() -> None:
     assert [panel["title"] for panel in DASHBOARD["panels"] if panel["type"] == "row"] == [
         "What is going on",
+        "Workload safety",
         "Deadlines against windows",
         "Capacity against demand",
         "Durations",

@@ -12,7 +12,9 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from hooks import names
 from hooks.drain.reasons import Outcome
+from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.decision import Decision, PoolGauges, Step
+from hooks.rotation.model.objects import StartBlocker
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, SUCCESS, SURGE_WAIT
 from hooks.telemetry import definitions
@@ -35,6 +37,7 @@ from tests.monitoring_files import (
 )
 from tests.promql import grouped_by, selectors
 from tests.protocol.policies import crd, schema
+from tests.telemetry.halts import HALT
 
 KNOWN = (*definitions.HOOK_SERVER_METRICS, *definitions.EVICTION_SERVER_METRICS)
 SERIES = {name: labels for metric in KNOWN for name, labels in series_of(metric).items()}
@@ -73,7 +76,7 @@ def exported(metrics: Metrics) -> set[str]:
 def test_the_hook_server_that_has_seen_one_of_everything_exports_what_names_says() -> None:
     metrics = Metrics()
     metrics.add(RolloutMetrics())
-    metrics.set_pool_gauges("api", PoolGauges(period=timedelta(days=1)), Reason.NO_CANDIDATE)
+    metrics.set_pool_gauges("api", PoolGauges(period=timedelta(days=1), halt=HALT), Reason.HALTED)
     metrics.count("api", Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED), frozenset())
     metrics.observe_hook_call(names.SYNC_NODEPOOL, 200, 0.01, 10)
     metrics.count_api_call("get", "nodes", "ok")
@@ -258,6 +261,6 @@ def test_names_are_unique() -> None:
 
 
 def test_the_runbook_tells_why_a_node_is_passed_over() -> None:
-    keys = set(SkipReason)
+    keys = {*SkipReason, *(StartBlocker(reason).counted_as for reason in HAZARD_REASONS)}
     assert "tooYoung" in keys
     assert {key for key in keys if f"`{key}`" not in RUNBOOK} == set()

@@ -37,7 +37,8 @@ spec:
             or
             max by (nodepool) (noderotation_candidates) * 0 + time()
         # When a pool last got on, or wasn't meant to: its window was shut, it had nothing to do, a rotation
-        # completed, the cooldown after one held, or somebody wants it to wait.
+        # completed, the cooldown after one held, or somebody wants it to wait. A verification or a canary
+        # that is within its time is a normal wait too. A halt and unknown health have their own alerts.
         - record: nodepool:noderotation_getting_on:timestamp
           expr: |
             (
@@ -48,6 +49,14 @@ spec:
               sum by (nodepool) (increase(noderotation_completed_total{outcome="success"}[5m])) > 0
               or
               max by (nodepool) (noderotation_reason{reason=~"CoolingDown|DryRun|Excluded|Frozen|Suspended"}) == 1
+              or
+              max by (nodepool) (noderotation_reason{reason=~"AwaitingCanary|JobProtected|PodProtected"}) == 1
+              or
+              (max by (nodepool) (noderotation_verifying) > 0 unless max by (nodepool) (noderotation_verifications_overdue) > 0)
+              or
+              max by (nodepool) (noderotation_halted) == 1
+              or
+              max by (nodepool) (min_over_time(noderotation_health_unknown[15m])) == 1
             ) * 0 + time()
             or
             last_over_time(nodepool:noderotation_getting_on:timestamp[1h])
@@ -58,6 +67,64 @@ spec:
     - name: noderotation.alerts
       interval: 1m
       rules:
+        - alert: NodeRotationHalted
+          # The details are looked up instead of being labels of the alert. A new first deadline would
+          # otherwise resolve the alert and fire another.
+          expr: max by (nodepool) (noderotation_halted) == 1
+          labels:
+            severity: critical
+          annotations:
+            summary: Rotations of NodePool {{ $labels.nodepool }} are halted after a failed verification.
+            description: >-
+              After a rotation in NodePool {{ $labels.nodepool }}, workloads did not recover or the new node turned
+              NotReady.{{ with query (printf "max by (workloads, new_image, last_good_image, first_deadline) (noderotation_halt_info{nodepool=%q})" $labels.nodepool) | sortByLabel "first_deadline" }}{{ with first . }}
+              Affected workloads: {{ .Labels.workloads }}. The new image is {{ .Labels.new_image }}, and the last good
+              image is {{ .Labels.last_good_image }}. First deadline that will be missed:
+              {{ .Labels.first_deadline }}.{{ end }}{{ end }} The halt stops neither expiry nor scale-ups, and both
+              use the new image. Fix the image or the template, or run `noderotation resume {{ $labels.nodepool }}`.
+            runbook_url: docs/runbook.md#noderotationhalted
+
+        - alert: NodeRotationDriftLoop
+          expr: max by (nodepool) (noderotation_drift_loop) == 1
+          labels:
+            severity: warning
+          annotations:
+            summary: New nodes of NodePool {{ $labels.nodepool }} are Drifted from their creation.
+            description: >-
+              A node of NodePool {{ $labels.nodepool }} drifted right after its creation, and so did the node that
+              replaced it. Unless safety.workloadChecks is Warn, no more nodes are rotated for drift. Fix the cause of
+              the drift, and then run `noderotation resume {{ $labels.nodepool }}`.
+            runbook_url: docs/runbook.md#noderotationdriftloop
+
+        - alert: NodeRotationLastChance
+          expr: |
+            sum by (nodepool) (
+              increase(noderotation_last_chance_total[1h]) > 0
+              or
+              (noderotation_last_chance_total > 0 unless last_over_time(noderotation_last_chance_total[15m] offset 1h))
+            ) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: A node of NodePool {{ $labels.nodepool }} was drained on its last chance.
+            description: >-
+              In the last hour {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} were drained although
+              the drain could harm a Pod, because they would otherwise have expired. The LastChance Events name the Pods.
+            runbook_url: docs/runbook.md#noderotationlastchance
+
+        - alert: NodeRotationHealthUnknown
+          expr: max by (nodepool) (noderotation_health_unknown) == 1
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: The health of a workload in NodePool {{ $labels.nodepool }} is unknown.
+            description: >-
+              For 15 minutes, noderotation has been unable to determine the health of a workload in NodePool
+              {{ $labels.nodepool }}, so a rotation waits. The HealthUnknown Events name the cause, such as a missing
+              permission or a PodDisruptionBudget whose status is out of date.
+            runbook_url: docs/runbook.md#noderotationhealthunknown
+
         - alert: NodeRotationFailed
           expr: nodepool_outcome:noderotation_completed:increase1h{outcome="failure"} > 0
           labels:
@@ -83,10 +150,12 @@ spec:
             runbook_url: docs/runbook.md#noderotationexpired
 
         - alert: NodeRotationCandidatesLeft
-          # Windows that open more often than once a day, or never close, count as one a day.
+          # Windows that open more often than once a day, or never close, count as one a day. The alert
+          # NodeRotationHalted already names the first deadline of a halted NodePool.
           expr: |
             time() - nodepool:noderotation_nothing_to_do:timestamp
               > 2 * clamp_min(max by (nodepool) (noderotation_window_period_seconds), 86400)
+            unless on (nodepool) max by (nodepool) (noderotation_halted) == 1
           labels:
             severity: warning
           annotations:

@@ -14,7 +14,13 @@ from tests.scenarios.stage import ListeningStage
 
 AFTERMATH = 5.0
 """Seconds that are watched after all calls were made once more."""
-LEVELS = (POOL_LEVEL, "placeholder created", "placeholder unschedulable", "drain stuck")
+LEVELS = (
+    POOL_LEVEL,
+    "placeholder created",
+    "placeholder unschedulable",
+    "drain stuck",
+    "rotation verified",
+)
 """All lines that tell of a level: a new process knows nothing of those of the last one."""
 
 

@@ -26,7 +26,12 @@ NOT_OURS = frozenset({"message", "requests", "passed_over", "skipped"})
 """Keys whose values are the cluster's: a scheduler's words, sizes of machines, counts of Pods."""
 POOL_LEVEL = "no candidate"
 """The line that tells of the pool's own level."""
-COUNTED = ("noderotation_completed_total", "noderotation_forceful_fallback_total")
+COUNTED = (
+    "noderotation_completed_total",
+    "noderotation_forceful_fallback_total",
+    "noderotation_verification_failed_total",
+    "noderotation_last_chance_total",
+)
 MEASURED = "noderotation_duration_seconds_count"
 
 
@@ -94,6 +99,9 @@ def lines(log: Iterable[Object], changes: Sequence[Change], pool: str) -> list[s
         if (line["event"], line["level"]) == ("surge held", "info"):
             # Whether a pass sees a new node before it is initialized is chance.
             continue
+        if (line["event"], line["level"]) == ("verification waits", "info"):
+            # The moved Pod can be Ready before or after the old node is gone.
+            continue
         text = put(_line(line))
         if text in (level, made, *told[-1:]):
             continue
@@ -135,6 +143,12 @@ GAUGES = (
     "short_lead_nodes",
     "drain_stuck",
     "retry_count",
+    "halted",
+    "verifying",
+    "verifications_overdue",
+    "canary_active",
+    "drift_loop",
+    "health_unknown",
 )
 """The gauges that are compared at the moments of the scenario: those that don't go by the clock."""
 

@@ -1,0 +1,162 @@
+"""The alerts of workload safety, and what the other alerts do while workload safety makes a pool wait."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+
+from hooks import names
+from hooks.rotation.model.decision import Decision, PoolGauges
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.events import NOT_COUNTED
+from tests.rules.alerting import (
+    AT_REST,
+    DAY,
+    DUE,
+    HOUR,
+    IN_WINDOW,
+    Fired,
+    begun,
+    ended,
+    judged,
+    shown,
+)
+from tests.rules.test_alerts_waiting import stalled
+from tests.telemetry.halts import HALT
+
+
+def halted(deadline: str = "2026-12-02T03:00:00Z") -> Fired:
+    return Fired(
+        "NodeRotationHalted",
+        "Rotations of NodePool api are halted after a failed verification.",
+        "After a rotation in NodePool api, workloads did not recover or the new node turned NotReady."
+        " Affected workloads: Deployment shop/web, StatefulSet shop/db. The new image is ami-bad, and the"
+        f" last good image is ami-good. First deadline that will be missed: {deadline}. The halt stops"
+        " neither expiry nor scale-ups, and both use the new image. Fix the image or the template, or run"
+        " `noderotation resume api`.",
+    )
+
+
+DRIFT_LOOP = Fired(
+    "NodeRotationDriftLoop",
+    "New nodes of NodePool api are Drifted from their creation.",
+    "A node of NodePool api drifted right after its creation, and so did the node that replaced it. Unless"
+    " safety.workloadChecks is Warn, no more nodes are rotated for drift. Fix the cause of the drift, and"
+    " then run `noderotation resume api`.",
+)
+LAST_CHANCE = Fired(
+    "NodeRotationLastChance",
+    "A node of NodePool api was drained on its last chance.",
+    "In the last hour 1 node(s) of NodePool api were drained although the drain could harm a Pod, because"
+    " they would otherwise have expired. The LastChance Events name the Pods.",
+)
+HEALTH_UNKNOWN = Fired(
+    "NodeRotationHealthUnknown",
+    "The health of a workload in NodePool api is unknown.",
+    "For 15 minutes, noderotation has been unable to determine the health of a workload in NodePool api, so"
+    " a rotation waits. The HealthUnknown Events name the cause, such as a missing permission or a"
+    " PodDisruptionBudget whose status is out of date.",
+)
+
+
+def warned(reason: str) -> Decision:
+    decision = ended(NOT_COUNTED)
+    return replace(decision, events=(replace(decision.events[0], reason=reason),))
+
+
+@pytest.mark.parametrize(
+    ("figures", "after", "fired"),
+    [
+        (replace(AT_REST, halt=HALT), 0, halted()),
+        (replace(AT_REST, drift_loop=True), 0, DRIFT_LOOP),
+        (replace(AT_REST, health_unknown=True), 15, HEALTH_UNKNOWN),
+    ],
+)
+def test_a_state_that_one_replica_has_seen_fires_while_it_lasts(
+    tmp_path: Path, figures: PoolGauges, after: int, fired: Fired
+) -> None:
+    story, first, _ = begun()
+    first.pass_over(figures)
+    story.minutes(30)
+    shown(story, AT_REST)
+    story.minutes(10)
+    judged(tmp_path, story, {29 + after: [], 30 + after: [fired], 59: [fired], 60: []})
+
+
+def test_replicas_that_disagree_on_the_first_deadline_fire_one_alert(tmp_path: Path) -> None:
+    story, first, second = begun()
+    first.pass_over(replace(AT_REST, halt=HALT))
+    second.pass_over(replace(AT_REST, halt=replace(HALT, deadline=HALT.at)))
+    story.minutes(5)
+    judged(tmp_path, story, {33: [halted("2026-11-29T19:30:00Z")]})
+
+
+def test_a_halt_that_lasts_for_days_fires_only_its_own_alert(tmp_path: Path) -> None:
+    story, first, _ = begun(DUE)
+    first.count(warned(names.VERIFICATION_HAS_FAILED))
+    shown(story, replace(IN_WINDOW, halt=HALT), Reason.HALTED)
+    story.minutes(2 * DAY + HOUR)
+    judged(tmp_path, story, {minute: [halted()] for minute in (35, 3 * HOUR, 2 * DAY + HOUR)})
+
+
+@pytest.mark.parametrize("new_replica", [False, True])
+def test_a_last_chance_drain_fires_for_an_hour(tmp_path: Path, *, new_replica: bool) -> None:
+    story, first, _ = begun()
+    (story.replica("hooks-3") if new_replica else first).count(warned(names.LAST_CHANCE_TAKEN))
+    story.minutes(2 * HOUR)
+    judged(tmp_path, story, {29: [], 32: [LAST_CHANCE], 85: [LAST_CHANCE], 95: []})
+
+
+def test_health_that_stays_unknown_in_a_window_fires_only_its_own_alert(tmp_path: Path) -> None:
+    story, *_ = begun(DUE)
+    shown(story, replace(IN_WINDOW, health_unknown=True), Reason.HEALTH_UNKNOWN)
+    story.minutes(3 * HOUR)
+    judged(tmp_path, story, {minute: [HEALTH_UNKNOWN] for minute in (45, 61, 3 * HOUR)})
+
+
+def test_health_that_is_unknown_for_moments_hides_no_stalled_window(tmp_path: Path) -> None:
+    story, *_ = begun(DUE)
+    for _ in range(4):
+        shown(story, replace(IN_WINDOW, health_unknown=True), Reason.NO_HEADROOM)
+        story.minutes(2)
+        shown(story, IN_WINDOW, Reason.NO_HEADROOM)
+        story.minutes(8)
+    judged(tmp_path, story, {59: [], 60: [stalled("NoHeadroom", "31m 0s")]})
+
+
+@pytest.mark.parametrize(
+    ("figures", "reason"),
+    [
+        (replace(IN_WINDOW, verifying=1), Reason.AWAITING_REPLACEMENT),
+        (replace(IN_WINDOW, canary=True), Reason.AWAITING_CANARY),
+        (IN_WINDOW, Reason.JOB_PROTECTED),
+        (IN_WINDOW, Reason.POD_PROTECTED),
+    ],
+)
+def test_a_wait_that_the_user_has_configured_fires_nothing(
+    tmp_path: Path, figures: PoolGauges, reason: Reason
+) -> None:
+    story, *_ = begun(DUE)
+    shown(story, figures, reason)
+    story.minutes(3 * HOUR)
+    judged(tmp_path, story, {61: [], 3 * HOUR: []})
+
+
+@pytest.mark.parametrize(
+    ("figures", "reason"),
+    [
+        (replace(IN_WINDOW, verifying=1, verifications_overdue=1), Reason.AWAITING_REPLACEMENT),
+        (IN_WINDOW, Reason.DISRUPTION_NOT_ALLOWED),
+        (IN_WINDOW, Reason.WORKLOAD_DEGRADED),
+    ],
+)
+def test_an_unhealthy_workload_that_blocks_a_window_is_reported_with_the_reason(
+    tmp_path: Path, figures: PoolGauges, reason: Reason
+) -> None:
+    story, *_ = begun(DUE)
+    shown(story, replace(figures, max_rotation_time=timedelta(days=1)), reason)
+    story.minutes(HOUR)
+    judged(tmp_path, story, {59: [], 60: [stalled(reason.value, "31m 0s")]})
