@@ -85,9 +85,13 @@ bench-webhook: $(VENV)/.wheel ## part of bench-plane: how long an eviction waits
 bench-share: $(VENV)/.wheel ## part of bench-plane: our share of the time of a rotation
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
-.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes soak-lanes
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-fleet soak-lanes
 bench-lanes: $(VENV)/.wheel ## six rotations at once against one, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
+
+bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes; takes an hour (ARGS=--runs=1: a third)
+	$(RUN) pytest benchmarks/fleet/test_observer.py -q
+	$(RUN) pytest benchmarks/fleet/test_fleet.py -s $(ARGS)
 
 soak: $(if $(SEEDS),,soak-lanes)
 soak-lanes: $(VENV)/.wheel ## part of soak: 200 nodes in a night, ten mutants, 10,000 rotations under faults

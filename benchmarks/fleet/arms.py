@@ -1,0 +1,113 @@
+"""Replaces all nodes of the fleet on a new control plane, with noderotation or with Karpenter alone.
+
+These two ways are the arms of the comparison. Both start from the same cluster with consolidation enabled,
+and both react to the same change of the NodePool's template.
+"""
+
+from __future__ import annotations
+
+import shutil
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager
+from pathlib import Path
+from typing import Final
+
+from benchmarks.fleet import pool
+from benchmarks.fleet.filling import fill, pods_are_ready
+from benchmarks.fleet.observer import Figures, observe
+from simulator.verdict.history import Object
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.drain.server import GracefulDrain
+from tests.e2e.history import Recorder
+from tests.e2e.installation import Installation
+from tests.e2e.programs import programs
+from tests.scenarios.policies import ALWAYS_OPEN
+from tests.support.waiting import wait_until
+
+NODEROTATION: Final = "noderotation"
+KARPENTER: Final = "karpenter"
+LONGEST: Final = 1800
+"""The seconds after which a replacement of all nodes counts as hung."""
+
+POLICY: Final[Object] = {
+    "apiVersion": "noderotation.io/v1alpha1",
+    "kind": "RotationPolicy",
+    "metadata": {"name": pool.NAME},
+    "spec": {
+        "nodePoolSelector": {"matchLabels": {"pool": pool.NAME}},
+        "maintenanceWindows": [ALWAYS_OPEN],
+        "rotateDrifted": True,
+        "surge": {"parallelism": 4, "cooldownAfter": "30s"},
+        "safety": {"canarySoak": "30s"},
+    },
+}
+TEMPLATE_CHANGE: Final[Object] = {"spec": {"template": {"metadata": {"labels": {"image": "new"}}}}}
+
+
+@contextmanager
+def _karpenter_alone(plane: ControlPlane) -> Iterator[None]:
+    """Let Karpenter disrupt nodes for any reason, within its default NodePool disruption budget."""
+    _set_budgets(plane)
+    yield
+
+
+@contextmanager
+def _noderotation(plane: ControlPlane) -> Iterator[None]:
+    """Run noderotation and the graceful drain, with the NodePool set up as ``check`` advises."""
+    installation = Installation(plane)
+    installation.install()
+    drain = GracefulDrain(plane, installation)
+    drain.install()
+    _set_budgets(plane, {"nodes": "0", "reasons": ["Drifted", "Underutilized"]})
+    with installation.controller(), installation.hooks(), drain.serving():
+        plane.api.apply_objects(POLICY)
+        # The status shows that Metacontroller has started, which must not count as rotation time.
+        wait_until(
+            "the RotationPolicy has a status",
+            lambda: plane.api.get("RotationPolicy", pool.NAME).get("status"),
+            LONGEST,
+        )
+        yield
+
+
+ARMS: Final[Mapping[str, Callable[[ControlPlane], AbstractContextManager[None]]]] = {
+    NODEROTATION: _noderotation,
+    KARPENTER: _karpenter_alone,
+}
+
+
+def run_arm(arm: str, records: Path) -> Figures:
+    """Replace all nodes once, and return the figures. The history and the logs are left in ``records``."""
+    with ControlPlane(programs()) as plane:
+        fill(plane.api)
+        with ARMS[arm](plane), Recorder(plane.api) as history:
+            try:
+                started = _replace_nodes(plane)
+                return observe(history.changes, started)
+            finally:
+                history.write(records / "history.jsonl")
+                for log in plane.logs.glob("*.log"):
+                    if log != plane.audit_log:
+                        shutil.copy(log, records)
+
+
+def _set_budgets(plane: ControlPlane, *more: Object) -> None:
+    disruption = {"budgets": [pool.KARPENTERS_BUDGET, *more]}
+    plane.api.patch("NodePool", pool.NAME, {"spec": {"disruption": disruption}})
+
+
+def _replace_nodes(plane: ControlPlane) -> float:
+    """Change the template, wait until the workloads run on new nodes, and return the time of the change."""
+    api = plane.api
+
+    def claims() -> set[str]:
+        return {claim["metadata"]["name"] for claim in api.find("NodeClaim")}
+
+    old, started = claims(), time.monotonic()
+    api.patch("NodePool", pool.NAME, TEMPLATE_CHANGE)
+    wait_until("all old nodes are gone", lambda: not old & claims(), LONGEST, every=2)
+    wait_until("all Pods are Ready", lambda: pods_are_ready(api), LONGEST, every=2)
+    # The watches may be slightly behind the lists.
+    time.sleep(2)
+    return started

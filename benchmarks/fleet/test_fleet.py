@@ -1,0 +1,104 @@
+"""Compares noderotation with Karpenter's own drift, by replacing all nodes of the same realistic NodePool.
+
+Each arm runs three times, which takes about an hour in total. ``--runs`` and ``--arm`` shorten that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, astuple
+from statistics import median
+from typing import Final, TypeAlias
+
+import pytest
+
+from benchmarks.fleet.arms import ARMS, KARPENTER, NODEROTATION, run_arm
+from benchmarks.fleet.observer import Figures
+
+Runs: TypeAlias = Mapping[str, Sequence[Figures]]
+
+SHARE_OF_UNSCHEDULED_SECONDS: Final = 0.25
+NEW_NODES_PER_NODE: Final = 1.1
+EVICTIONS_PER_POD: Final = 1.05
+TIMES_THE_DURATION: Final = 1.5
+
+ROWS: Final = {
+    "seconds": "seconds until all nodes were replaced",
+    "soak_seconds": "seconds of those in which the canary soaked",
+    "overlaps": "times that a workload lost Pods of two nodes at once",
+    "evictions": "evictions",
+    "unscheduled_seconds": "Pod-seconds without a node",
+    "single_down_seconds": "seconds that single replicas were down",
+    "new_nodes": "nodes created",
+}
+
+# The number of runs is an option, and every wait within a run has its own timeout.
+pytestmark = pytest.mark.timeout(0)
+
+
+@pytest.fixture(scope="module")
+def runs(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Runs:
+    """Run the chosen arms in turns, print the table, and return the figures of each arm's runs."""
+    chosen = pytestconfig.getoption("--arm")
+    measured: dict[str, list[Figures]] = {arm: [] for arm in ([chosen] if chosen else ARMS)}
+    for number in range(1, pytestconfig.getoption("--runs") + 1):
+        for arm, figures in measured.items():
+            records = tmp_path_factory.mktemp(arm)
+            print(f"\nRun {number} of {arm} leaves its history and logs in {records}.", flush=True)
+            figures.append(run_arm(arm, records))
+            print(figures[-1], flush=True)
+    print(f"\n{table(measured)}\n")
+    return measured
+
+
+def medians(figures: Sequence[Figures]) -> Figures:
+    """Return the median of each figure."""
+    return Figures(*map(median, zip(*map(astuple, figures), strict=True)))
+
+
+def table(runs: Runs) -> str:
+    """Return a Markdown table with each arm's medians, followed by the single runs in brackets."""
+
+    def cell(figures: Sequence[Figures], name: str) -> str:
+        values = [asdict(run)[name] for run in figures]
+        single = ", ".join(f"{round(value, 1):g}" for value in values)
+        return f"{round(median(values), 1):g} ({single})" if len(values) > 1 else single
+
+    rows = [["", *runs], ["---"] * (len(runs) + 1)]
+    rows += [[title, *(cell(one, name) for one in runs.values())] for name, title in ROWS.items()]
+    return "\n".join(f"| {' | '.join(row)} |" for row in rows)
+
+
+def of_arm(runs: Runs, arm: str) -> Figures:
+    """Return the medians of an arm, or skip the test if ``--arm`` has left that arm out."""
+    if arm not in runs:
+        pytest.skip(f"This target needs the arm {arm}.")
+    return medians(runs[arm])
+
+
+def test_no_workload_loses_pods_of_two_nodes_at_once(runs: Runs) -> None:
+    assert of_arm(runs, NODEROTATION).overlaps == 0
+
+
+def test_no_single_replica_deployment_is_down(runs: Runs) -> None:
+    assert of_arm(runs, NODEROTATION).single_down_seconds == 0
+
+
+def test_pods_wait_for_a_node_at_most_a_quarter_as_long_as_with_karpenter(runs: Runs) -> None:
+    ours, karpenters = of_arm(runs, NODEROTATION), of_arm(runs, KARPENTER)
+    assert ours.unscheduled_seconds <= SHARE_OF_UNSCHEDULED_SECONDS * karpenters.unscheduled_seconds
+
+
+def test_about_one_node_is_created_for_each_old_node(runs: Runs) -> None:
+    ours = of_arm(runs, NODEROTATION)
+    assert ours.new_nodes <= NEW_NODES_PER_NODE * ours.old_nodes
+
+
+def test_each_pod_is_evicted_about_once(runs: Runs) -> None:
+    ours = of_arm(runs, NODEROTATION)
+    assert ours.evictions <= EVICTIONS_PER_POD * ours.old_pods
+
+
+def test_the_rotation_takes_at_most_half_as_long_again_as_karpenter(runs: Runs) -> None:
+    ours, karpenters = of_arm(runs, NODEROTATION), of_arm(runs, KARPENTER)
+    assert ours.seconds - ours.soak_seconds <= TIMES_THE_DURATION * karpenters.seconds
