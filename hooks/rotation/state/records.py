@@ -47,5 +47,6 @@ def protecting_claims(pool: Pool) -> Iterator[str]:
     for lane in lanes_of(pool):
         if lane.anchor is not None:
             yield lane.anchor
-        if lane.verifying is not None:
+        # A NodePool that is being deleted verifies nothing, so its records never end.
+        if lane.verifying is not None and not pool.deleting:
             yield lane.verifying.claim

@@ -92,9 +92,11 @@ def _deadline(move: Move, policy: Policy) -> datetime:
 def _successor_has_failed(view: View, move: Move) -> bool:
     """Return whether the successor is NotReady. A node that is being removed has not failed."""
     known = view.node_named(move.successor)
-    if not move.successor or (known is not None and known.ready):
-        return False
-    node = view.reader.node(move.successor)
+    return (known is None or not known.ready) and _is_not_ready(view, move.successor)
+
+
+def _is_not_ready(view: View, name: str) -> bool:
+    node = view.reader.node(name) if name else None
     return node is not None and not node.ready and not is_being_removed(node, view.claim_of(node))
 
 
@@ -211,6 +213,9 @@ class _Verification:
             if may_be_unproven
             else None
         )
+        # The request can still show the successor as Ready when the search for a proof finds it NotReady.
+        if may_be_unproven and proof is None and _is_not_ready(view, move.successor):
+            return self._fail(move.workloads, node_failed=True)
         recovered = move.recovered or view.now.replace(microsecond=0)
         # Pods that landed on old nodes prove nothing, so there is nothing to wait for. The next rotation is
         # then a canary again. Nor does a soak add anything if the old node had the same revision.
