@@ -155,7 +155,7 @@ def not_suspended(situation: Situation) -> StartBlocker | None:
 def records_are_valid(situation: Situation) -> StartBlocker | None:
     """Return a blocker if an annotation that may record a halt or a verification is invalid, else None."""
     pool = situation.pool
-    if not pool.invalid_records:
+    if not pool.invalid_records or not situation.policy.safety.enforce:
         return None
     detail = (
         f"The annotation {pool.invalid_records[0][0]} is invalid. Run `noderotation resume"

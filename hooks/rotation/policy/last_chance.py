@@ -45,7 +45,8 @@ def last_chances(policy: Policy, queue: Iterable[Queued], now: datetime) -> dict
         for each in sorted(queue, key=lambda each: order_key(each.claim), reverse=True)
         if (expiry := deadline(each.claim)) is not None and expiry < horizon
     ]
-    periods = open_periods(policy, now, max((latest for _, latest in waiting), default=now))
+    until = max((latest for _, latest in waiting), default=now)
+    periods = [p for p in open_periods(policy, now, until) if p.end - p.start >= MIN_OPEN_TIME]
     # Schedule backwards from the last deadline. Each node gets the latest start at which a lane and its
     # workloads are free for long enough. The values are the times from which those are taken.
     lanes, workloads = [horizon] * policy.parallelism, dict[str, datetime]()
@@ -54,12 +55,12 @@ def last_chances(policy: Policy, queue: Iterable[Queued], now: datetime) -> dict
         lanes.sort()
         taken = min((lanes[-1], *(workloads.get(name, horizon) for name in each.workloads)))
         latest_start = min(latest, add_clamped(taken, -_time_in_lane(policy, each)))
-        period = _last_period_before(periods, latest_start)
+        period = _last_period_before(periods, add_clamped(latest_start, -MIN_OPEN_TIME))
         if period is None:
             begins[each.claim.name] = now
             # The node cannot be saved by waiting, but it takes none of the later capacity.
             continue
-        start = max(period.start, min(latest_start, period.end - MIN_OPEN_TIME))
+        start = min(latest_start, period.end - MIN_OPEN_TIME)
         lanes[-1] = start
         workloads |= dict.fromkeys(each.workloads, start)
         # Begin one rotation early, because another node may have just taken the lane.

@@ -10,7 +10,8 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.context import View
-from hooks.rotation.health.recovery import has_scaled_down, missing_pods
+from hooks.rotation.health.controllers import read_health
+from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.objects import Claim, Policy
 from hooks.rotation.model.reader import ReadError
@@ -134,8 +135,10 @@ def _has_recovered(view: View, policy: Policy, failures: Failures) -> bool:
     reader, move = view.reader, failures.move
     if failures.node_failed and not _new_nodes_stay_ready(view, policy, move):
         return False
+    # An operator may delete a crashing Pod in order to recreate it, so fewer Pods do not end a halt. A
+    # workload without any Pod has been deleted.
     return not any(
-        missing_pods(reader, workload, move.started) and not has_scaled_down(reader, workload)
+        missing_pods(reader, workload, move.started) and read_health(reader, workload).size
         for workload in move.workloads
     )
 
