@@ -133,13 +133,9 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
     )
     # The forecast assumes that all the Pods move to the new node together, so the new node inherits the old
     # node's load.
-    load = replace(old.load, held=(), hazards=()) if old.has_unmovable_pods else old.load
-    if load.held_jobs or load.hazards:
-        load = replace(
-            load,
-            held=tuple(each for each in load.held if each not in load.held_jobs),
-            hazards=tuple(each for each in load.hazards if each.moves_with_pod),
-        )
+    load = old.load.after_move()
+    if old.has_unmovable_pods:
+        load = replace(load, held=(), hazards=())
     skip_cause = _template_opt_out_cause(pool) or _endless_drain_cause(claim, load)
     return SimulatedNode(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
 

@@ -114,7 +114,7 @@ class PoolSimulator:
             self._resume(by_name[rotation.claim.name], rotation)
             successor = by_name.get(rotation.successor.name) if rotation.successor else None
             if successor is not None and successor.claim.created >= rotation.start:
-                successor.load = by_name[rotation.claim.name].load
+                successor.load = by_name[rotation.claim.name].load.after_move()
         for lane in active_lanes_of(self._pool):
             if lane.delete_decided and lane.anchor not in by_name:
                 self.lanes.cool_down(lane.lane, lane.workloads, self._obs.now)

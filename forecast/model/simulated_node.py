@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Literal
 
@@ -86,6 +86,17 @@ class NodeLoad:
     """The entries of ``held`` that describe Pods that run to completion, and so reach no later node."""
     has_ready_workloads: bool = False
     """Whether a drain moves Ready Pods, whose recovery is verified afterwards."""
+
+    def after_move(self) -> NodeLoad:
+        """Return the load of the node that takes over the Pods, without Jobs and temporary hazards."""
+        if not self.held_jobs and not self.hazards:
+            return self
+        return replace(
+            self,
+            held=tuple(each for each in self.held if each not in self.held_jobs),
+            held_jobs=frozenset(),
+            hazards=tuple(each for each in self.hazards if each.moves_with_pod),
+        )
 
     def hazards_at(self, at: datetime) -> tuple[Hazard, ...]:
         """Return the hazards that are expected to exist at the given time, most serious first."""

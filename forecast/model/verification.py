@@ -76,10 +76,15 @@ def pending_verifications(
             continue
         awaited = tuple(each for each in move.workloads if _is_awaited(fleet, each, move))
         timeout = add_clamped(move.completed or move.started, safety.recovery_timeout)
+        # A canary whose Pods turn unready during the soak gets more time, and then soaks again.
+        if move.recovered is not None:
+            timeout = add_clamped(timeout, safety.canary_soak)
         until = recovered = max(timeout, now) if awaited else now
         if move.canary and move.new != move.old:
             proof = proven_at(fleet, obs.claims, move.new, safety.canary_soak, now)
-            soaked = add_clamped(move.recovered or recovered, safety.canary_soak)
+            soaked = add_clamped(
+                recovered if awaited else move.recovered or now, safety.canary_soak
+            )
             until = max(min(soaked, proof or soaked), recovered)
         pending.append(PendingVerification(lane.lane, move, awaited, recovered, until))
     return tuple(pending)

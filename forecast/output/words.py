@@ -245,8 +245,8 @@ def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
 
 def _verification_phrase(verification: PendingVerification, now: datetime) -> str:
     if verification.soaking:
-        left = roughly(verification.until - now)
-        return f"the workloads have recovered, and the canary soaks for another {left}"
+        rest = roughly(verification.until - now)
+        return f"the workloads have recovered, and the canary soaks for another {rest}"
     subject = "verifying the canary" if verification.move.canary else "verifying"
     if not verification.awaited:
         return f"{subject}; the workloads have recovered"

@@ -139,6 +139,17 @@ def test_a_protected_job_is_never_forced_and_does_not_burden_the_next_node() -> 
     )
 
 
+def test_a_surge_in_progress_does_not_drain_a_node_on_which_a_protected_job_has_arrived() -> None:
+    old = node("a", "44h", marks=ours(state="pending", started_at=at("-2m")))
+    new = node("new", "335h59m")
+    world = (policy(NIGHT), pool(marks=ours(active_rotation="a")), old, new, job_pod("a"))
+    plan = planned(*world, flags="--for 15d")
+    assert (missed(plan), [each["nodeClaim"] for each in plan["rotations"]]) == (
+        {"a": "JobProtected"},
+        ["new"],
+    )
+
+
 def test_a_timed_protection_delays_the_node_until_a_drain_would_outlast_it() -> None:
     protected = job_pod("a", "4h")
     protected["spec"]["terminationGracePeriodSeconds"] = 0
@@ -312,6 +323,16 @@ def test_the_status_shows_how_long_a_canary_still_soaks() -> None:
     told = status(*world)
     assert (told["reason"], told["verifications"][0]["soakEnd"]) == ("AwaitingCanary", at("3m"))
     assert "the canary soaks for another 3m" in run("status", *world).stdout
+
+
+def test_a_canary_in_progress_is_shown_and_blocks_the_other_lanes() -> None:
+    move = Move("a", NOW - 2 * MINUTE, (WEB,), canary=True)
+    surging = pool(marks=ours(active_rotation="a", moving=to_annotation(move)))
+    old = node("a", "44h", marks=ours(state="pending", started_at=at("-2m")))
+    world = (two_lanes(), surging, old, node("b", "45h"), pod("web", "a"))
+    assert starts(planned(*world)) == "a 1 23:58, b 2 00:13"
+    assert status(*world)["rotations"][0]["canary"] is True
+    assert "this is a canary" in run("status", *world).stdout
 
 
 OUTDATED = [each for name in "abc" for each in (drifted(name), pod(name, name))]

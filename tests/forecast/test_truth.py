@@ -6,11 +6,13 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 from datetime import timedelta
 from random import Random
 
 import pytest
 
+from forecast.model.plan import Plan
 from forecast.model.simulated_node import Assumptions
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.foreseen import foresee, grow, happened, planned
@@ -91,11 +93,48 @@ def test_same_order_same_modes_same_misses_and_starts_within_a_minute(seed: int)
         for world in worlds:
             govern(stage, world, chance)
         stage.pause(chance.choice([0, 30]))
-        made, today = foresee(stage, ASSUMED), {c for world in worlds for c in world.claims()}
-        stage.pause(ASSUMED.span.total_seconds())
-        gone = {c.name for c in stage.changes if c.object["metadata"].get("deletionTimestamp")}
-        stage.pause(120)
-        truth = [one for one in happened(stage.changes, "w") if one.at < made.until]
+        compare(stage, worlds, ASSUMED)
+
+
+@pytest.mark.parametrize(("choice", "rotated"), [("Rotate", 2), ("Expire", 0)])
+def test_nodes_under_a_closed_pdb_wait_for_their_last_chance(choice: str, rotated: int) -> None:
+    with EmbeddedStage("w") as stage:
+        world = World(stage, "w0", Shape(stateful=0, stateless=2, lifetime="50m", grace="2m"))
+        world.create()
+        world.live_for("720h")
+        world.register_after("1m")
+        world.require_available(world.size)
+        world.annotate_pool(due_before=stamp(stage.now() + timedelta(seconds=1)))
+        stage.pause(10)
+        safety = {"onLastChance": choice, "recoveryTimeout": "2m", "canarySoak": "0s"}
+        stage.api.apply_objects(policy(world.name, safety=safety))
+        made = compare(stage, [world], replace(ASSUMED, span=55 * MINUTE))
+    forced = [life.rotation.last_chance for life in made.lives if life.rotation]
+    assert forced == [True] * rotated
+
+
+def test_the_rotation_after_a_canary_waits_for_the_soak() -> None:
+    with EmbeddedStage("w") as stage:
+        world = World(stage, "w0", Shape(stateful=0, stateless=3))
+        world.create()
+        world.register_after("1m")
+        world.live_for("700h")
+        stage.pause(30)
+        world.annotate_pool(due_before=stamp(stage.now()))
+        stage.api.apply_objects(policy(world.name, safety={"canarySoak": "8m"}))
+        made = compare(stage, [world], replace(ASSUMED, span=20 * MINUTE))
+    rotations = [life.rotation for life in made.lives if life.rotation]
+    assert [each.canary for each in rotations] == [True, False, False]
+    assert rotations[1].start - rotations[0].start > 8 * MINUTE
+
+
+def compare(stage: EmbeddedStage, worlds: list[World], assumed: Assumptions) -> Plan:
+    """Make a plan, let the cluster run for as long, assert that the two agree, and return the plan."""
+    made, today = foresee(stage, assumed), {c for world in worlds for c in world.claims()}
+    stage.pause(assumed.span.total_seconds())
+    gone = {c.name for c in stage.changes if c.object["metadata"].get("deletionTimestamp")}
+    stage.pause(120)
+    truth = [one for one in happened(stage.changes, "w") if one.at < made.until]
 
     plan = planned(made)
     told, real = (
@@ -106,3 +145,4 @@ def test_same_order_same_modes_same_misses_and_starts_within_a_minute(seed: int)
     assert [(a, b) for a, b in zip(plan, truth, strict=True) if abs(a.at - b.at) > MINUTE] == []
     missed = {life.claim.name for life in made.lives if life.missed}
     assert missed & today == (gone & today) - {one.claim for one in truth}
+    return made

@@ -15,6 +15,7 @@ from playwright.sync_api import Browser, Page, expect
 from hooks.cli.main import group
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import EXAMPLE, KEPT, Object, fleet, node, pod, policy, pool, run
+from tests.forecast.test_safety import HALTED
 from tests.scenarios.driver import begin
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.simulator.demo.runs import PROGRAM
@@ -35,6 +36,16 @@ def example(tmp_path_factory: pytest.TempPathFactory) -> str:
         CliRunner().invoke(group, ["plan", str(EXAMPLE), "--output=html"]).stdout_bytes
     )
     return file.as_uri()
+
+
+def test_the_first_screen_tells_of_a_halt_and_how_to_end_it(page: Page, tmp_path: Path) -> None:
+    page.goto(saved(tmp_path, policy(), HALTED, node("a", "44h"), span="3d"))
+    page.screenshot(path=tmp_path / "halted.png")
+    expect(page.get_by_role("heading", level=1)).to_contain_text("NodePool api is halted")
+    first_card = page.locator(".cards article").first
+    expect(first_card).to_be_in_viewport()
+    for text in ("ReplicaSet shop/web-5d8", "ami-bad", "noderotation resume api"):
+        expect(first_card).to_contain_text(text)
 
 
 def test_the_first_screen_tells_who_is_late_why_and_what_to_change(
