@@ -49,7 +49,9 @@ def answer(request: Json, now: datetime) -> Json:
 @every_fixture
 def test_a_status_is_of_the_generation_that_was_sent_and_ready_only_if_accepted(name: str) -> None:
     request, _, told = call(name)
-    (condition,) = told["status"]["conditions"]
+    condition, *others = told["status"]["conditions"]
+    halted = any(pool.get("halted") for pool in told["status"]["pools"])
+    assert [other["type"] for other in others] == (["Halted"] if halted else [])
     assert condition["status"] == ("True" if condition["reason"] == "Accepted" else "False")
     assert told["status"]["observedGeneration"] == request["parent"]["metadata"]["generation"]
     assert told.keys() == {"status", "children", "resyncAfterSeconds"}

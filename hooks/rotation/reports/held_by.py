@@ -56,7 +56,7 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
     if pool.deleting:
         yield HeldBy("deletion", "it is being deleted")
     resume = f"`noderotation resume {pool.name}`"
-    if pool.invalid_records:
+    if pool.invalid_records and (not isinstance(policy, Policy) or policy.safety.enforce):
         key = pool.invalid_records[0][0]
         yield HeldBy("invalidRecord", f"its annotation {key} is invalid ({resume} removes it)")
     if isinstance(policy, Policy) and halt_of(pool, policy) is not None:

@@ -109,8 +109,10 @@ def test_a_drift_loop_is_shown_but_does_not_block_rotations_for_age() -> None:
     assert not status(probing, policy=for_drift).pools[0].drift_loop
 
 
-def test_an_invalid_record_blocks_the_pool() -> None:
-    shown = status(replace(POOL, invalid_records=(("noderotation.io/verifying", "{"),)))
+def test_an_invalid_record_blocks_the_pool_unless_the_policy_only_warns() -> None:
+    pool = replace(POOL, invalid_records=(("noderotation.io/verifying", "{"),))
+    assert status(pool, policy=replace(POLICY, safety=Safety(enforce=False))).held_by == ()
+    shown = status(pool)
     assert shown.held_by == ("invalidRecord",)
     assert "its annotation noderotation.io/verifying is invalid" in shown.ready.message
 
