@@ -30,6 +30,9 @@ KARPENTER: Final = "karpenter"
 LONGEST: Final = 1800
 """The seconds after which a replacement of all nodes counts as hung."""
 
+RECORDED: Final = ("Pod", "Node", "NodeClaim", "NodePool", "Event")
+"""The kinds in the history. The RotationPolicy is left out, because only one arm defines that kind."""
+
 POLICY: Final[Object] = {
     "apiVersion": "noderotation.io/v1alpha1",
     "kind": "RotationPolicy",
@@ -81,7 +84,7 @@ def run_arm(arm: str, records: Path) -> Figures:
     """Replace all nodes once, and return the figures. The history and the logs are left in ``records``."""
     with ControlPlane(programs()) as plane:
         fill(plane.api)
-        with ARMS[arm](plane), Recorder(plane.api) as history:
+        with ARMS[arm](plane), Recorder(plane.api, RECORDED) as history:
             try:
                 started = _replace_nodes(plane)
                 return observe(history.changes, started)
