@@ -34,6 +34,9 @@ AMONG_WRITES = {
     "RotationFailed",
     "GovernanceLost",
     "RotationPostponed",
+    "VerificationFailed",
+    "WorkloadNotRecovered",
+    "RotationResumed",
 }
 """Reasons of the Events that have their place among the writes; others are told after them."""
 
@@ -179,8 +182,13 @@ def test_what_counts_is_what_was_announced(name: str) -> None:
     assert {counted[series] for series in phases} <= {1}
 
 
+def _is_only_told(write: Json) -> bool:
+    # The Warning about a forced drain precedes the delete, so that a crash cannot lose the Warning.
+    told = "event" in write and write["reason"] not in AMONG_WRITES
+    return told and " is drained anyway, " not in write["note"]
+
+
 def test_no_other_write_comes_after_what_is_only_told() -> None:
     for fixture in every(NODEPOOL):
-        writes = fixture.expected["writes"]
-        after = ["event" in write and write["reason"] not in AMONG_WRITES for write in writes]
+        after = [_is_only_told(write) for write in fixture.expected["writes"]]
         assert after == sorted(after), fixture.name

@@ -1,0 +1,47 @@
+"""Tests which of two lanes goes first when both have decided to drain onto an unproven revision."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from hooks.rotation.checks.canary import canary_ahead
+from hooks.rotation.model.objects import ClaimState, Pool
+from hooks.rotation.model.records import Move
+from tests.rotation.health.objects import NOW, claim, reader_of
+
+
+def lane(number: int, name: str, *, decided: bool = True, canary: bool = True) -> Pool:
+    move = Move(name, NOW, canary=canary)
+    return Pool(
+        name="api", uid="api", lane=number, anchor=name, delete_decided=decided, moving=move
+    )
+
+
+def ahead(own: Pool, other: Pool, state: ClaimState | None = ClaimState.PENDING) -> str | None:
+    """Return the canary that ``own`` waits for. A ``state`` of None means that the NodeClaims are gone."""
+    claims = [claim(name, state=state) for name in "ab" if state is not None]
+    return canary_ahead(reader_of(claims=claims), replace(own, siblings=(other,)))
+
+
+def test_the_lower_lane_goes_first() -> None:
+    assert ahead(lane(1, "a"), lane(2, "b")) is None
+    assert ahead(lane(2, "b"), lane(1, "a")) == "a"
+
+
+@pytest.mark.parametrize("state", [ClaimState.DRAINING, None])
+def test_the_lower_lane_waits_if_the_other_delete_may_have_happened(
+    state: ClaimState | None,
+) -> None:
+    assert ahead(lane(1, "a"), lane(2, "b"), state) == "b"
+
+
+def test_a_lane_waits_for_a_decided_canary_unless_it_is_one_itself() -> None:
+    assert ahead(lane(1, "a", decided=False), lane(2, "b")) == "b"
+    assert ahead(lane(1, "a", canary=False), lane(2, "b")) == "b"
+
+
+def test_no_lane_waits_for_an_undecided_canary_or_an_ordinary_drain() -> None:
+    assert ahead(lane(2, "b"), lane(1, "a", decided=False)) is None
+    assert ahead(lane(2, "b"), lane(1, "a", canary=False)) is None

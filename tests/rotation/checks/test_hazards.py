@@ -1,0 +1,130 @@
+"""Tests which drains would harm a Pod, and which of those the last chance permits."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from hooks.cluster.errors import Refused
+from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, blocking_hazard, find_hazards
+from hooks.rotation.model.objects import Budget, Safety, Selector
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reasons import Reason
+from tests.rotation.health.objects import MINUTE, NOW, app, claim, pod, reader_of
+
+OLD = claim("old", termination_grace_period=60 * MINUTE)
+CLOSED = Budget("db", "shop", app("db"), expected=3)
+OPEN = replace(CLOSED, allowed=1)
+
+
+def reasons(reader: Reader) -> list[Reason]:
+    return [hazard.reason for hazard in find_hazards(reader, Safety(), OLD, NOW)]
+
+
+@pytest.mark.parametrize(
+    ("wanted", "here", "elsewhere", "blocked"),
+    [
+        pytest.param(1, "+", "", False, id="a single replica"),
+        pytest.param(3, "+++", "", False, id="a healthy workload on one node"),
+        pytest.param(3, "+", "+-", True, id="one of three is not Ready"),
+        pytest.param(3, "+", "+", True, id="one of three is missing"),
+        pytest.param(3, "-", "+-", False, id="only an unready Pod would be evicted"),
+        pytest.param(3, "+-", "+", False, id="the unready Pod is on the same node"),
+        pytest.param(8, "+", "++++++-", False, id="exactly a quarter would be unavailable"),
+        pytest.param(7, "+", "+++++-", True, id="more than a quarter would be unavailable"),
+        pytest.param(8, "++", "+++++-", True, id="two Pods would be evicted"),
+        pytest.param(3, "+", "++-", False, id="the extra Pod of a rollout is not Ready"),
+    ],
+)
+def test_a_degraded_workload_may_lose_one_pod_or_a_quarter(
+    wanted: int, here: str, elsewhere: str, blocked: bool
+) -> None:
+    """Each + is a Ready Pod, and each - is a Pod that is not Ready."""
+    pods = (
+        pod(f"db-{node}{n}", node, ready=sign == "+")
+        for node, signs in (("old", here), ("other", elsewhere))
+        for n, sign in enumerate(signs)
+    )
+    expected = {Reason.WORKLOAD_DEGRADED} if blocked else set()
+    assert set(reasons(reader_of(*pods, wanted={"db": wanted}))) == expected
+
+
+def test_a_pdb_for_each_member_does_not_protect_a_quorum() -> None:
+    pods = [
+        pod(
+            f"{name}-0",
+            node,
+            ready=name != "c",
+            labels={"app": name, "noderotation.io/workload": "zk"},
+        )
+        for name, node in (("a", "old"), ("b", "other"), ("c", "other"))
+    ]
+    wanted = dict.fromkeys("abc", 1)
+    own, shared = replace(OPEN, selector=app("a")), replace(OPEN, selector=Selector())
+    assert reasons(reader_of(*pods, wanted=wanted, pdbs=[own])) == [Reason.WORKLOAD_DEGRADED]
+    assert reasons(reader_of(*pods, wanted=wanted, pdbs=[shared])) == []
+
+
+def test_a_closed_pdb_blocks_only_for_a_ready_pod() -> None:
+    assert reasons(reader_of(pod("db-0"), pdbs=[CLOSED])) == [Reason.DISRUPTION_NOT_ALLOWED]
+    assert reasons(reader_of(pod("db-0", ready=False), pdbs=[CLOSED])) == []
+
+
+def test_a_closed_pdb_protects_a_job_like_do_not_disrupt() -> None:
+    reader = reader_of(pod("db-x", controller_kind="Job"), pdbs=[CLOSED])
+    assert reasons(reader) == [Reason.JOB_PROTECTED]
+
+
+def test_a_pod_with_two_pdbs_would_be_force_deleted_although_both_are_open() -> None:
+    reader = reader_of(pod("db-0"), pdbs=[OPEN, replace(OPEN, name="all")])
+    detail = "Pod shop/db-0 matches 2 PodDisruptionBudgets (all, db) and cannot be evicted"
+    assert find_hazards(reader, Safety(), OLD, NOW) == [
+        Hazard(Reason.DISRUPTION_NOT_ALLOWED, detail)
+    ]
+
+
+def test_the_pdb_of_a_database_primary_delays_nothing() -> None:
+    primary = Budget(
+        "primary", "shop", Selector((("role", "main"),)), never_allows=True, expected=1
+    )
+    pods = pod("db-0", labels={"app": "db", "role": "main"}), pod("db-1", "other")
+    assert reasons(reader_of(*pods, wanted={"db": 2}, pdbs=[primary])) == []
+
+
+@pytest.mark.parametrize(
+    ("protection", "grace", "blocked"),
+    [("59m", 0, False), ("61m", 0, True), ("55m", 10, True), ("true", 0, True)],
+)
+def test_a_protection_blocks_if_it_outlasts_the_wait_of_the_drain(
+    protection: str, grace: int, blocked: bool
+) -> None:
+    protected = pod("db-0", do_not_disrupt=protection, started=NOW, grace=grace * MINUTE)
+    expected = [Reason.POD_PROTECTED] if blocked else []
+    assert reasons(reader_of(protected, wanted={"db": 1})) == expected
+
+
+def test_a_missing_permission_is_quoted() -> None:
+    reader = reader_of(pod("db-0"), error=Refused(403, "statefulsets.apps is forbidden"))
+    detail = (
+        "the health of the workload of Pod shop/db-0 cannot be determined:"
+        " the API server refused it (403): statefulsets.apps is forbidden"
+    )
+    assert find_hazards(reader, Safety(), OLD, NOW) == [Hazard(Reason.HEALTH_UNKNOWN, detail)]
+
+
+def test_the_most_serious_hazard_comes_first() -> None:
+    job = pod("report-x", controller_kind="Job", do_not_disrupt="true")
+    reader = reader_of(pod("db-0"), job, pdbs=[CLOSED])
+    assert reasons(reader) == [Reason.JOB_PROTECTED, Reason.DISRUPTION_NOT_ALLOWED]
+
+
+@pytest.mark.parametrize("reason", HAZARD_REASONS)
+def test_the_policy_decides_what_blocks_on_the_last_chance(reason: Reason) -> None:
+    def blocks(safety: Safety, *, last_chance: bool) -> bool:
+        return blocking_hazard([Hazard(reason, "")], safety, last_chance=last_chance) is not None
+
+    assert blocks(Safety(), last_chance=False)
+    assert blocks(Safety(), last_chance=True) is (reason is Reason.JOB_PROTECTED)
+    assert blocks(Safety(rotate_on_last_chance=False), last_chance=True)
+    assert not blocks(Safety(enforce=False), last_chance=False)

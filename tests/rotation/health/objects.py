@@ -1,0 +1,112 @@
+"""Builds Pods and NodeClaims as literals, and serves them to the code that reads workload health."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+from typing import Any, cast
+
+from hooks.rotation.model.objects import Budget, Claim, Controller, Node, Pod, Selector
+from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, Reader, ReadError
+from hooks.rotation.model.selectors import matches
+
+NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
+MINUTE = timedelta(minutes=1)
+LAST_WEEK = NOW - timedelta(days=7)
+
+
+def app(name: str) -> Selector:
+    """Return the selector for the Pods that :func:`pod` builds for the controller ``name``."""
+    return Selector((("app", name),))
+
+
+def pod(name: str, node: str = "old", *, ready: bool = True, **changes: Any) -> Pod:
+    """Return a running Pod in the namespace shop. The Pod db-0 belongs to the StatefulSet db."""
+    owner = name.rpartition("-")[0]
+    built = Pod(
+        name,
+        "shop",
+        labels={"app": owner},
+        phase="Running",
+        conditions=(("Ready", str(ready), ""),),
+        node_name=node,
+        controller_kind="StatefulSet",
+        controller_name=owner,
+        created=LAST_WEEK,
+        started=LAST_WEEK,
+    )
+    return replace(built, **changes)
+
+
+def claim(name: str, created: datetime = LAST_WEEK, **changes: Any) -> Claim:
+    """Return a Ready NodeClaim whose Node has the same name."""
+    built = Claim(name=name, uid=name, created=created, ready=True, registered=True, node_name=name)
+    return replace(built, **changes)
+
+
+@dataclass
+class _Reader:
+    pods: Sequence[Pod]
+    controllers: Mapping[str, Controller]
+    pdbs: Sequence[Budget]
+    nodes: Sequence[Node]
+    claims: Sequence[Claim]
+    error: ReadError | None
+
+    def claim(self, name: str) -> Claim | None:
+        return next((each for each in self.claims if each.name == name), None)
+
+    def node(self, name: str) -> Node | None:
+        return next((each for each in self.nodes if each.name == name), None)
+
+    def pods_on(self, node: str) -> tuple[Pod, ...]:
+        return tuple(each for each in self.pods if each.node_name == node)
+
+    def budgets(self, namespace: str) -> tuple[Budget, ...]:
+        return tuple(each for each in self.pdbs if each.namespace == namespace)
+
+    def controller(self, _namespace: str, _kind: str, name: str) -> Controller | None:
+        if self.error is not None:
+            raise self.error
+        return self.controllers.get(name)
+
+    def is_rolled(self, _namespace: str, _deployment: str) -> bool:
+        return False
+
+    def pods_in(self, namespace: str) -> tuple[Pod, ...]:
+        return _at_most(LIST_LIMIT, (each for each in self.pods if each.namespace == namespace))
+
+    def active_pods(
+        self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
+    ) -> tuple[Pod, ...]:
+        active = (each for each in self.pods if each.phase not in {"Succeeded", "Failed"})
+        in_namespace = (each for each in active if namespace in {None, each.namespace})
+        return _at_most(most, (each for each in in_namespace if matches(selector, each.labels)))
+
+
+def _at_most(most: int, pods: Iterable[Pod]) -> tuple[Pod, ...]:
+    found = tuple(pods)
+    if len(found) >= most:
+        raise ListTooLongError
+    return found
+
+
+def reader_of(
+    *pods: Pod,
+    wanted: Mapping[str, int | Controller] | None = None,
+    pdbs: Sequence[Budget] = (),
+    nodes: Sequence[Node] = (),
+    claims: Sequence[Claim] = (),
+    error: ReadError | None = None,
+) -> Reader:
+    """Return a reader of the given objects. It has only the methods that the health checks call.
+
+    ``wanted`` gives each controller, or just its number of replicas, by name. ``error`` is raised by each
+    read of a controller.
+    """
+    controllers = {
+        name: each if isinstance(each, Controller) else Controller(app(name), each)
+        for name, each in (wanted or {}).items()
+    }
+    return cast("Reader", _Reader(pods, controllers, pdbs, nodes, claims, error))

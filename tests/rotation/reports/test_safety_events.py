@@ -1,0 +1,33 @@
+"""Tests that the Events of workload safety stay within the size limit when they concern many Pods."""
+
+from __future__ import annotations
+
+from hooks.rotation.checks.hazards import Hazard
+from hooks.rotation.model.objects import Pool
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Failures, Move, Revision, Workload
+from hooks.rotation.reports.safety_events import forced_drain_events, halted_event
+from tests.rotation.health.objects import NOW, claim
+
+POOL = Pool(name="api", uid="api")
+MAX_NOTE_BYTES = 1024
+
+
+def test_the_warnings_of_a_last_chance_name_each_of_250_pods() -> None:
+    details = [f"Pod shop/db-{n} has karpenter.sh/do-not-disrupt" for n in range(250)]
+    hazards = [Hazard(Reason.POD_PROTECTED, detail) for detail in details]
+    events = list(forced_drain_events(POOL, claim("old"), hazards, NOW, enforced=True))
+    parts = [event.note.partition("its last chance: ")[2] for event in events]
+    assert "; ".join(parts).split("; ") == details
+    assert len({event.name for event in events}) == len(events) < 20
+    assert max(len(event.note) for event in events) <= MAX_NOTE_BYTES
+
+
+def test_the_warning_of_a_halt_keeps_its_advice_with_250_workloads() -> None:
+    workloads = tuple(Workload("shop", "Deployment", f"service-{n:03}") for n in range(250))
+    move = Move("old", NOW, workloads, Revision("ami-good"))
+    note = halted_event(POOL, Failures(1, NOW, move, deadline=NOW), NOW).note
+    assert "Deployment shop/service-010 and 239 more did not recover." in note
+    assert "The new image is unknown, and the last good image is ami-good." in note
+    assert note.endswith("run `noderotation resume api`.")
+    assert len(note) <= MAX_NOTE_BYTES

@@ -1,0 +1,65 @@
+"""Tests that the records of many busy lanes fit into the annotations of one NodePool."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from hooks import names
+from hooks.protocol.karpenter import parse_nodepool
+from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.start import annotations_have_room
+from hooks.rotation.model.objects import Controller, Mode, Observation, Policy, Selector
+from hooks.rotation.model.records import Failures, Revision
+from hooks.rotation.state.annotations import record_rotation_start, reserve_workloads
+from hooks.rotation.state.lanes import in_lane
+from hooks.rotation.state.records import to_annotation
+from tests.rotation.health.objects import NOW, claim, pod, reader_of
+from tests.support.world import nodepool
+
+LIMIT = 256 * 1024
+"""The number of bytes that Kubernetes allows for all annotations of one object."""
+POLICY = Policy("api", Selector(), (), parallelism=50)
+REVISION = Revision("ami-0123456789abcdef0", "13670899223553331512", "13670899223553331512")
+
+
+def _candidate(annotations: dict[str, str], lane: int, workloads: int, length: int) -> Candidate:
+    """Return a node for the free lane whose workloads have names of the given length."""
+    owners = [f"{lane}x{n}".ljust(length, "x") for n in range(workloads)]
+    wanted = dict.fromkeys(owners, Controller(None, 100, 100))
+    node = claim(f"api-{lane:05}", revision=REVISION)
+    reader = reader_of(*(pod(f"{name}-0", node.name) for name in owners), wanted=wanted)
+    pool = in_lane(parse_nodepool(nodepool(annotations)), lane)
+    obs = Observation(now=NOW, pool=pool, policies=(POLICY,), claims=(node,))
+    situation = Situation(NOW, pool, POLICY, suspended=False, still_drains=None)
+    return Candidate(obs, situation, reader, Reservations(obs, reader), node, Mode.SURGE)
+
+
+@pytest.mark.parametrize(
+    ("workloads", "length", "fewest_lanes"), [(30, 20, 50), (250, 20, 10), (250, 63, 5)]
+)
+def test_fifty_lanes_start_only_as_far_as_their_records_fit(
+    workloads: int, length: int, fewest_lanes: int
+) -> None:
+    annotations: dict[str, str] = {}
+    moves = []
+    for lane in range(1, 51):
+        candidate = _candidate(annotations, lane, workloads, length)
+        if annotations_have_room(candidate) is not None:
+            break
+        assert candidate.move is not None
+        assert len(candidate.move.workloads) == workloads
+        pool = candidate.obs.pool
+        changes = record_rotation_start(pool, candidate.claim, Mode.SURGE, NOW)
+        changes |= reserve_workloads(pool, candidate.workloads)
+        # The record is largest when the successor and all times have been added to it.
+        move = replace(
+            candidate.move, new=REVISION, successor="x" * 63, completed=NOW, recovered=NOW
+        )
+        moves.append(move)
+        changes[names.MOVING] = to_annotation(move)
+        annotations |= {names.lane_key(lane, key): text for key, text in changes.items() if text}
+    annotations[names.VERIFICATION_FAILED] = to_annotation(Failures(1, NOW, moves[0]))
+    assert len(moves) >= fewest_lanes
+    assert sum(len(key) + len(text) for key, text in annotations.items()) < LIMIT
