@@ -41,6 +41,7 @@ PATHS = {
     "StatefulSet": "/apis/apps/v1/statefulsets",
     "DaemonSet": "/apis/apps/v1/daemonsets",
     "ReplicaSet": "/apis/apps/v1/replicasets",
+    "Job": "/apis/batch/v1/jobs",
     "EndpointSlice": "/apis/discovery.k8s.io/v1/endpointslices",
     "Service": "/api/v1/services",
     "PersistentVolume": "/api/v1/persistentvolumes",

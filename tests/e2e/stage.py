@@ -26,6 +26,7 @@ from tests.e2e.control_plane import ControlPlane
 from tests.e2e.front import EVERYBODY
 from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation
+from tests.e2e.probes import probing
 from tests.e2e.processes import Child, free_ports
 from tests.scenarios.interposer import Interposer, Rule
 from tests.scenarios.manifests import WORKLOADS
@@ -187,6 +188,10 @@ class RealStage:
         """Let rules hold between the hook server and the API server."""
         return self.server.between.rules(*rules)
 
+    def probing(self) -> AbstractContextManager[None]:
+        """Run the kubelet of this scenario's probed Pods."""
+        return probing(self.api, self.name)
+
     def restart_api_server(self) -> None:
         """Stop it, start it again, and let the history go on where it was."""
         self.history.expect_a_gap()
@@ -216,7 +221,8 @@ class RealStage:
     def clear(self) -> None:
         """Remove what the scenario brought; nothing waits for Karpenter."""
         self.hooks.start()
-        for kind in (*WORKLOADS, "PodDisruptionBudget", "RotationPolicy", "NodePool"):
+        workloads = (*WORKLOADS, "ReplicaSet", "Job")
+        for kind in (*workloads, "PodDisruptionBudget", "RotationPolicy", "NodePool"):
             for one in self.api.find(kind):
                 metadata = one["metadata"]
                 if metadata["name"].startswith(self.name):

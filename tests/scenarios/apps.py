@@ -1,4 +1,4 @@
-"""A pool with several Deployments that share nothing, so that several of its nodes may go at once."""
+"""Builds pools that run several Deployments or StatefulSets, with each Pod on a node of its own."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ placeholder, the others' placeholders have Karpenter plan."""
 
 
 class Apps(World):
-    """A world whose work is all Deployments, each with its label ``app``."""
+    """A world whose workload Pods all have the label ``app``."""
 
     @override
     def pods(self) -> list[Object]:
@@ -39,15 +39,41 @@ def begin_apps(
     for app in apps:
         app["spec"]["template"]["metadata"]["annotations"] = dict(shape.pod_annotations)
     stage.api.apply_objects(node_class(name), node_pool(name, shape), *apps)
+    return _settled(stage, name, shape)
+
+
+def begin_members(
+    stage: Stage, replicas: Sequence[int], shape: Shape | None = None, **labels: str
+) -> RotationDriver:
+    """Return a driver for StatefulSets of these sizes without a PDB, each Pod on a node of its own.
+
+    All Pods have ``labels``, and the same label ``app``. The label ``member`` names the StatefulSet.
+    """
+    name = stage.name
+    shape = replace(shape or Shape(), stateful=sum(replicas), stateless=0)
+    stage.api.apply_objects(node_class(name), node_pool(name, shape))
+    for number, size in enumerate(replicas):
+        one = lodgers(name, str(number), "2500m", size) | {"kind": "StatefulSet"}
+        own = {"pool": name, "app": name, "member": f"{name}-{number}", **labels}
+        one["spec"] |= {"serviceName": name, "selector": {"matchLabels": own}}
+        one["spec"]["template"]["metadata"] = {
+            "labels": own,
+            "annotations": dict(shape.pod_annotations),
+        }
+        stage.api.apply_objects(one)
+    return _settled(stage, name, shape)
+
+
+def _settled(stage: Stage, name: str, shape: Shape) -> RotationDriver:
     world = Apps(stage, name, shape)
     world.await_settled()
     stage.pause(1)  # due-before counts in whole seconds
     return RotationDriver(stage, world)
 
 
-def budget_over(*apps: str) -> Object:
-    """A PodDisruptionBudget that lets one Pod of all these Deployments go."""
-    selector = {"matchExpressions": [{"key": "app", "operator": "In", "values": list(apps)}]}
+def budget_over(*apps: str, key: str = "app") -> Object:
+    """Return a PDB that allows one disruption among the Pods whose label ``key`` has one of these values."""
+    selector = {"matchExpressions": [{"key": key, "operator": "In", "values": list(apps)}]}
     return {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",

@@ -42,9 +42,9 @@ class RotationDriver(Steps):
         super().__init__(stage, world)
         self._dismissed: set[str] = set()
 
-    def govern(self, surge: Object | None = None) -> None:
-        """Put a policy over the pool, with these settings of ``surge`` beside the usual ones."""
-        self.stage.api.apply_objects(policy(self.pool, surge=surge))
+    def govern(self, surge: Object | None = None, **spec: object) -> None:
+        """Put a policy over the pool, with these settings of ``surge`` and ``spec`` beside the usual ones."""
+        self.stage.api.apply_objects(policy(self.pool, name="", surge=surge, **spec))
 
     def amend(self, **spec: object) -> None:
         """Change these fields of the policy's spec and nothing else."""

@@ -12,7 +12,7 @@ import tempfile
 import threading
 import zlib
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Self
@@ -169,6 +169,10 @@ class EmbeddedStage:
                 action(sent)
 
         return act
+
+    def probing(self) -> AbstractContextManager[None]:
+        """Return an empty context, because the embedded kubelets always notice a bad image."""
+        return nullcontext()
 
     def restart_api_server(self) -> None:
         """Let the hook server find nobody for some seconds."""

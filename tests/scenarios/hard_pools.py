@@ -36,6 +36,11 @@ class Pools(DirectStage):
         World(self, name).annotate_pool(due_before=stamp(self.now()))
         self.api.apply_objects(policy(name, surge=surge, strategy=strategy))
 
+    def rotate(self, surge: Object | None = None, **spec: object) -> None:
+        """Request the rotation of all nodes of the pool, under a policy with these settings."""
+        World(self, "pa").annotate_pool(due_before=stamp(self.now()))
+        self.api.apply_objects(policy("pa", name="", surge=surge, **spec))
+
     def told(self, reason: str) -> list[str]:
         found = (one for one in self.changes if is_report(one, reason) and one.type == "ADDED")
         return [one.object["message"] for one in found]

@@ -156,6 +156,14 @@ def lodgers(pool: str, name: str, cpu: str, replicas: int | None = 1, **wishes: 
     }
 
 
+def job(pool: str, cpu: str, annotations: Mapping[str, str] | None = None) -> Object:
+    """Return the Job ``<pool>-job``, whose Pod has these annotations and does not finish by itself."""
+    like = lodgers(pool, "job", cpu, restartPolicy="Never")
+    like["spec"]["template"]["metadata"]["annotations"] = dict(annotations or {})
+    spec = {"template": like["spec"]["template"]}
+    return {"apiVersion": "batch/v1", "kind": "Job", "metadata": like["metadata"], "spec": spec}
+
+
 def _pod(name: str, requests: Mapping[str, str], limits: Mapping[str, str] | None = None) -> Object:
     resources = {"requests": dict(requests)} | ({"limits": dict(limits)} if limits else {})
     return {

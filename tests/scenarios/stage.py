@@ -132,6 +132,10 @@ class Stage(Protocol):
         """Until the end of ``with`` the rules hold between the hook server and the API server."""
         ...
 
+    def probing(self) -> AbstractContextManager[None]:
+        """Until the end of ``with``, let a Node's bad image keep the stage's probed Pods from being Ready."""
+        ...
+
     def restart_api_server(self) -> None:
         """Stop the API server and start it again, with all that it stored."""
         ...

@@ -1,0 +1,56 @@
+"""Makes Pods slow or unhealthy, and makes nodes bad or Drifted, in the same way on both clusters."""
+
+from __future__ import annotations
+
+from simulator.cluster.controllers import kubelets
+from simulator.verdict.queries import is_ready
+from tests.scenarios.manifests import NAMESPACE, READY_AFTER
+from tests.scenarios.stage import Object
+from tests.scenarios.world import World
+
+PROBED = "noderotation-e2e/probed"
+"""The annotation of a Pod whose readiness depends on its Node's image. See ``Stage.probing``."""
+PROBED_POD = {PROBED: "true", READY_AFTER: "24h"}
+"""The annotations of a probed Pod. The long delay keeps KWOK from making the Pod Ready."""
+NEVER_READY = {kubelets.READY_AFTER: "never", READY_AFTER: "24h"}
+"""The annotations of a Pod that does not become Ready."""
+NODEPOOL_HASH = "karpenter.sh/nodepool-hash"
+
+
+def ready_after(duration: str) -> dict[str, str]:
+    """Return the annotations of a Pod that needs this Go duration to become Ready."""
+    return dict.fromkeys((READY_AFTER, kubelets.READY_AFTER), duration)
+
+
+def set_image(world: World, pods_ready_after: str | None) -> None:
+    """Change the NodePool's template, so that workload Pods need this long on new nodes, or ``never``."""
+    template = {"metadata": {"annotations": {kubelets.READY_AFTER: pods_ready_after}}}
+    before = world.pool()["metadata"]["annotations"][NODEPOOL_HASH]
+    world.api.patch("NodePool", world.name, {"spec": {"template": template}})
+    world.place.wait_until(
+        "Karpenter has seen the new template",
+        lambda: world.pool()["metadata"]["annotations"][NODEPOOL_HASH] != before,
+    )
+
+
+def fail_pod(world: World, name: str) -> None:
+    """Make a running Pod fail its readiness probe from now on. A Pod that replaces it is healthy."""
+    pod = world.api.patch("Pod", name, {"metadata": {"annotations": NEVER_READY}}, NAMESPACE)
+    world.api.patch("Pod", name, not_ready(pod), NAMESPACE, "status")
+    assert not is_ready(world.api.get("Pod", name, NAMESPACE))
+
+
+def not_ready(thing: Object) -> Object:
+    """Return the patch that sets the Ready condition of a Pod or a Node to False."""
+    conditions = [
+        one | {"status": "False"} if one["type"] == "Ready" else one
+        for one in thing["status"]["conditions"]
+    ]
+    return {"status": {"conditions": conditions}}
+
+
+def set_drifted(world: World, claim: str, *, drifted: bool) -> None:
+    """Make Karpenter set or clear the Drifted condition, by changing the NodeClaim's template hash."""
+    value = "outdated" if drifted else world.pool()["metadata"]["annotations"][NODEPOOL_HASH]
+    if world.claim(claim)["metadata"]["annotations"][NODEPOOL_HASH] != value:
+        world.api.patch("NodeClaim", claim, {"metadata": {"annotations": {NODEPOOL_HASH: value}}})
