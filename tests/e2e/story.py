@@ -89,7 +89,8 @@ class Story:
             pool = self.world.api.get("NodePool", self.world.name)
             last.append(int(pool["metadata"]["resourceVersion"]))
             idle = annotation(pool, ANCHOR) is None and not verified_claims(pool)
-            return not left and idle and self.world.is_settled()
+            quiet = idle and not self.world.has_marked_node()
+            return not left and quiet and self.world.is_settled()
 
         # Seldom: what is measured meanwhile shares the processors with this.
         with checked_on_timeout(lambda: self.history.of(self.world.name)):

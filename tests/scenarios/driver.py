@@ -153,9 +153,10 @@ class RotationDriver(Steps):
         self.catch_up()
 
     def is_at_rest(self) -> bool:
-        """Whether there is no anchor, no verification, no placeholder, and the world is as it should be."""
+        """Whether there is no anchor, verification, mark or placeholder, and the world is as it should be."""
         idle = self.unanchored() and not verified_claims(self.world.pool())
-        return idle and self.no_placeholder() and self.world.is_settled()
+        quiet = idle and self.no_placeholder() and not self.world.has_marked_node()
+        return quiet and self.world.is_settled()
 
     def catch_up(self) -> None:
         """Wait until the history has all that is there now."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
-from simulator.verdict.queries import POOL_LABEL, is_leaving, is_ready
+from simulator.verdict.queries import POOL_LABEL, SURGE_FOR, is_leaving, is_ready
 from tests.scenarios.manifests import (
     NAMESPACE,
     WORKLOADS,
@@ -100,6 +100,11 @@ class World:
         selector = f"{POOL_LABEL}={self.name},karpenter.sh/initialized=true"
         nodes = self.api.find("Node", labelSelector=selector)
         return sorted(node["metadata"]["name"] for node in nodes if is_ready(node))
+
+    def has_marked_node(self) -> bool:
+        """Return whether a Node is marked. A successor loses its marks one sync after its verification."""
+        nodes = self.api.find("Node", labelSelector=f"{POOL_LABEL}={self.name},{SURGE_FOR}")
+        return not all(map(is_leaving, nodes))
 
     def claims(self) -> list[str]:
         """The names of the pool's NodeClaims."""

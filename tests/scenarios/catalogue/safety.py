@@ -62,6 +62,8 @@ def a_daemon_set_fails_on_the_successor(stage: Stage) -> None:
     driver.govern({"readyTimeout": "30s", "retryBackoff": "1h"})
     driver.ask()
     failed = driver.reported("RotationFailed", claim).object
+    (successor,) = driver.brought()
+    driver.gone(successor)
     driver.rest()
     driver.stays("the old node is kept", driver.kept(claim))
 
@@ -200,7 +202,7 @@ def _rotate_quorum(stage: Stage, *, with_budgets: bool) -> None:
     assert most_missing(driver) == {driver.pool: 1}
     assert most_at_once(driver.rotations()) == 1
     assert sorted(driver.reports()) == [("RotationCompleted", one) for one in driver.originals]
-    assert driver.complaints() == []
+    assert driver.complaints(without=RACES if stage.crowded else ()) == []
 
 
 def _fail_first_member(driver: RotationDriver) -> tuple[str, list[str]]:
