@@ -60,8 +60,9 @@ RESTLESS = Mutant(
     (
         Substitution(
             "hooks/rotation/steps/start.py",
-            "if replaced else {},",
-            "if replaced else {'noderotation.io/abort': __import__('uuid').uuid4().hex},",
+            "        resync_after=delay_until_next_sync(view.now, *resync_times),\n",
+            "        annotations={'noderotation.io/abort': __import__('uuid').uuid4().hex},\n"
+            "        resync_after=delay_until_next_sync(view.now, *resync_times),\n",
         ),
     ),
 )
