@@ -27,6 +27,7 @@ from simulator.verdict.queries import (
     of_pool,
     other_remains,
     placeholders,
+    verified_claims,
 )
 from simulator.verdict.rotations import in_flight
 
@@ -125,13 +126,17 @@ def placeholder_leaves_with_the_delete(case: Case) -> list[str]:
 def marks_go_with_the_anchor(case: Case) -> list[str]:
     """When an anchor is cleared, no mark of its rotation is left on a Node or on the NodePool."""
     found: list[str] = []
+    verified: set[str] = set()
     for moment in case.moments():
         if not case.is_pool(moment):
             continue
         before, after = anchors(moment.before), anchors(moment.change.object)
+        verified |= verified_claims(moment.before)
         for lane in sorted(before.keys() - after.keys()):
             of_operators = case.set_by_operators(moment.change.revision)
-            left = marks(moment.world, case.pool, of_operators, after.values())
+            # The successor of another rotation loses its marks one sync after its verification.
+            others = {*after.values(), *(verified - {before[lane]})}
+            left = marks(moment.world, case.pool, of_operators, others)
             found += [f"after {before[lane]}: {one}" for one in left]
     return found
 
