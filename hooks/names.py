@@ -183,6 +183,12 @@ FROZEN_ATTEMPT: Final = PREFIX + "frozen-attempt"
 
 If that attempt times out, it does not count as a failure.
 """
+WAITED_ATTEMPT: Final = PREFIX + "waited-attempt"
+"""The ``started-at`` time of an attempt whose successor was up, but whose delete had to wait too long.
+
+For example, the attempt waited for a canary or for a degraded workload. Its timeout is not a failure.
+"""
+
 SURGE_CLAIM: Final = PREFIX + "surge-claim"
 """The name of the successor NodeClaim, that is, the NodeClaim of the Node that runs the placeholder Pod."""
 DUE: Final = PREFIX + "due"

@@ -42,6 +42,7 @@ CLAIM_KEYS: Final = (
     names.RETRY_COUNT,
     names.OTHER_FAILURES,
     names.FROZEN_ATTEMPT,
+    names.WAITED_ATTEMPT,
     names.SURGE_CLAIM,
     names.DUE,
 )

@@ -111,6 +111,7 @@ class Claim:
     retry_count: int | Malformed = 0
     other_failures: int = 0
     frozen_attempt: ParsedTime = None
+    waited_attempt: ParsedTime = None
     surge_claim: str | None = None
     due_requested: bool = False
     # The remaining fields are set only if the NodeClaim was read from the API server. They are empty if the

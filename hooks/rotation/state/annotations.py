@@ -172,4 +172,6 @@ def record_attempt_end(state: ClaimState | None, now: datetime) -> Changes:
     changes: Changes = {names.STATE: state}
     if state is ClaimState.FAILED:
         changes[names.FAILED_AT] = format_timestamp(now)
-    return changes | dict.fromkeys((names.STARTED_AT, names.SURGE_CLAIM, names.FROZEN_ATTEMPT))
+    return changes | dict.fromkeys(
+        (names.STARTED_AT, names.SURGE_CLAIM, names.FROZEN_ATTEMPT, names.WAITED_ATTEMPT)
+    )

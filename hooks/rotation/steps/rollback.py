@@ -53,6 +53,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     ):
         change = record_successor(rotation) if claim.surge_claim is None else {}
         change |= record_freeze(rotation)
+        change |= _record_wait(rotation) if reason is Reason.ROTATION_FAILED else {}
         return Decision(
             Step.ROLL_BACK,
             Reason.WITHDRAWING,
@@ -78,6 +79,9 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         # Only another rotation is sure to end soon. In the other cases the successor would stand idle.
         soon = wait.reason is Reason.WORKLOAD_BUSY
         return _postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
+    if not rotation.aborted and claim.waited_attempt and claim.waited_attempt == claim.started_at:
+        text = "The surge was rolled back, because its delete had to wait beyond readyTimeout"
+        return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, text)
     waited = format_go_duration(rotation.policy.ready_timeout)
     timed_out = f"no successor was ready within {waited}"
     text = ABORTED if rotation.aborted else timed_out + _describe_daemon_sets(rotation)
@@ -219,6 +223,15 @@ def _postpone_attempt(
         annotations=clear_rotation(rotation.pool),
         reports=(LogLine("attempt postponed", (("why", text),), once=event.name),),
     )
+
+
+def _record_wait(rotation: GovernedRotation) -> Changes:
+    """Return the annotation that records that the successor is not to blame for the timeout, if it is not."""
+    # The cause of the wait may be gone by the next sync, which then could not tell it from a failure.
+    started_at, objection = rotation.started_at, rotation.objection
+    if started_at is None or objection is None or objection != _reason_to_wait(rotation):
+        return {}
+    return {names.WAITED_ATTEMPT: format_timestamp(started_at)}
 
 
 def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
