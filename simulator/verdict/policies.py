@@ -11,6 +11,13 @@ from simulator.verdict.history import Object
 from simulator.verdict.queries import MODE, World, anchors, annotation, lane_key, policies_of
 from simulator.verdict.times import parse_duration
 
+_DEFAULTS = {
+    "surge.readyTimeout": "15m",
+    "surge.cooldownAfter": "10m",
+    "safety.recoveryTimeout": "15m",
+    "safety.canarySoak": "5m",
+}
+
 
 def specs_over(world: World, pool: str) -> list[Object]:
     """The specs of the policies that select the pool."""
@@ -28,6 +35,18 @@ def cooldown(world: World, pool: str) -> timedelta:
     """The pause after a success; a policy that gives none is not judged by the API's default."""
     asked = (spec.get("surge", {}).get("cooldownAfter", "0s") for spec in specs_over(world, pool))
     return min((parse_duration(text) or timedelta() for text in asked), default=timedelta())
+
+
+def seconds_of(spec: Object, field: str) -> float:
+    """Return a duration of a policy's spec in seconds, such as ``safety.canarySoak``, or its default."""
+    section, _, name = field.partition(".")
+    text = spec.get(section, {}).get(name, _DEFAULTS[field])
+    return (parse_duration(text) or timedelta()).total_seconds()
+
+
+def is_enforced(spec: Object) -> bool:
+    """Return whether the policy waits for workloads and halts, instead of only warning."""
+    return bool(spec.get("safety", {}).get("workloadChecks") != "Warn")
 
 
 def is_recreated(world: World, pool: str, claim: str) -> bool:

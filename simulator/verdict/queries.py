@@ -6,6 +6,7 @@ Owns the outside view of a rotation's objects; the names are spelt out here on p
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Collection, Iterator, Mapping
 from typing import TypeAlias
@@ -23,6 +24,8 @@ DO_NOT_DISRUPT_OWNED = f"{PREFIX}do-not-disrupt-owned"
 STATE = f"{PREFIX}state"
 SURGE_CLAIM = f"{PREFIX}surge-claim"
 VERIFYING = f"{PREFIX}verifying"
+LAST_VERIFIED = f"{PREFIX}last-verified"
+VERIFICATION_FAILED = f"{PREFIX}verification-failed"
 STAYS_ON_THE_POOL = frozenset(
     {
         f"{PREFIX}last-rotation-at",
@@ -33,15 +36,17 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}freeze",
         f"{PREFIX}awaited",
         VERIFYING,
-        f"{PREFIX}last-verified",
-        f"{PREFIX}verification-failed",
+        LAST_VERIFIED,
+        VERIFICATION_FAILED,
         f"{PREFIX}drift-probe",
         f"{PREFIX}registered-since",
     }
 )
-"""What an operator wrote, and what later gates need."""
+"""The annotations that outlast a rotation: those that a user wrote, and those that later checks need.
+
+:mod:`.verification` verifies that ``verifying`` and ``last-verified`` are removed in time.
+"""
 _OURS = re.compile(r"(?:lane-([0-9]{1,4})\.)?(noderotation\.io/.*)")
-_CLAIM_IN_RECORD = re.compile(r'"claim":"([^"]*)"')
 World: TypeAlias = Mapping[str, Objects]
 
 
@@ -181,10 +186,24 @@ def is_cordoned_for(node: Object, claim: str, *, by_operator: bool = False) -> b
     return ours and told and bool(node.get("spec", {}).get("unschedulable"))
 
 
+def record_in(text: str | None) -> Object:
+    """Return the JSON object in an annotation's value, or an empty one if the value is missing or invalid."""
+    try:
+        record = json.loads(text or "{}")
+    except ValueError:
+        return {}
+    return record if isinstance(record, dict) else {}
+
+
+def verifications(pool: Object | None) -> dict[str, Object]:
+    """Return the ``verifying`` record of each lane, by the name of the old NodeClaim."""
+    records = (record_in(value) for _, key, value in _in_lanes(pool) if key == VERIFYING)
+    return {str(record["claim"]): record for record in records if "claim" in record}
+
+
 def verified_claims(pool: Object | None) -> set[str]:
     """The old NodeClaims of the finished rotations that are being verified, or whose cooldown lasts."""
-    records = (value for _, key, value in _in_lanes(pool) if key == VERIFYING)
-    return {claim for record in records for claim in _CLAIM_IN_RECORD.findall(record)}
+    return set(verifications(pool))
 
 
 def marks(
@@ -202,13 +221,14 @@ def marks(
     ]
     for node in of_pool(world, "Node", pool):
         whose = annotation(node, SURGE_FOR) or label(node, SURGE_FOR)
-        # A successor stays protected while its rotation is verified, and during the cooldown.
-        if whose in others or whose in verified_claims(marked):
+        if whose in others:
             continue
         name = node["metadata"]["name"]
-        found += [f"{mark} on Node {name}" for mark in _marks_of(node)]
-        if annotation(node, DO_NOT_DISRUPT):
-            found.append(f"do-not-disrupt on Node {name}")
+        # A successor stays protected while its rotation is verified, and during the cooldown.
+        if verifications(marked).get(whose or "", {}).get("successor") != name:
+            found += [f"{mark} on Node {name}" for mark in _marks_of(node)]
+            if annotation(node, DO_NOT_DISRUPT):
+                found.append(f"do-not-disrupt on Node {name}")
         if node.get("spec", {}).get("unschedulable") and not is_leaving(node):
             found.append(f"cordon on Node {name}")
     return [mark for mark in found if mark not in of_operators]
