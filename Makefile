@@ -85,7 +85,7 @@ bench-webhook: $(VENV)/.wheel ## part of bench-plane: how long an eviction waits
 bench-share: $(VENV)/.wheel ## part of bench-plane: our share of the time of a rotation
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
-.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-fleet soak-lanes
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-fleet soak-lanes soak-safety
 bench-lanes: $(VENV)/.wheel ## six rotations at once against one, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
 
@@ -98,6 +98,9 @@ soak-lanes: $(VENV)/.wheel ## part of soak: 200 nodes in a night, ten mutants, 1
 	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto -v
 	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
+
+soak-safety: $(VENV)/.wheel ## part of soak: 10,000 rotations with bad images, degraded workloads, Jobs and deadlines
+	PYTHONPATH=. $(RUN) tests.soak.safety $(if $(SEED),--seed=$(SEED)) $(if $(ROTATIONS),--rotations=$(ROTATIONS))
 
 web: $(VENV)/.wheel ## try the page in a browser; needs Chromium (on PATH, or CHROMIUM=file)
 	$(RUN) pytest tests/web $(ARGS)

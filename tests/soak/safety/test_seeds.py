@@ -1,0 +1,30 @@
+"""Plays a few of the worlds of ``make soak-safety``, chosen so that each promise is put to the test."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.soak.safety.judging import judge_seed
+
+
+@pytest.mark.parametrize(
+    ("seed", "shown"),
+    [
+        (4, "rotations by recreate"),
+        (188, "replays with Warn"),
+        (15, "rotations by forceful-fallback"),
+        (27, "worlds with the Event LastChance"),
+        (82, "worlds with the Event RotationHalted"),
+    ],
+)
+def test_a_world_keeps_the_promises(seed: int, shown: str) -> None:
+    outcome = judge_seed(seed)
+    assert outcome.breaches == []
+    assert shown in outcome.counts
+
+
+@pytest.mark.parametrize(
+    ("seed", "check"), [(27, "forced_only_on_last_chance"), (82, "bad_image_is_contained")]
+)
+def test_the_same_world_breaks_a_promise_without_the_workload_checks(seed: int, check: str) -> None:
+    assert check in {breach.partition(":")[0] for breach in judge_seed(seed, "Warn").breaches}
