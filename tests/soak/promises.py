@@ -3,24 +3,27 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from math import inf
 
 from simulator.cluster.objects import uid_of
 from simulator.cluster.scheduling.snapshot import node_name_of
 from simulator.verdict.checks import complaints
+from simulator.verdict.forcing import pod_key, pods_named_by
 from simulator.verdict.history import Change
 from simulator.verdict.lifecycle import marks_go_with_the_anchor, placeholder_leaves_with_the_delete
+from simulator.verdict.recovery import Workload, workload_of
 from simulator.verdict.rotations import rotations
 from tests.scenarios.reports import about, is_report
 from tests.scenarios.usable import is_work
 from tests.soak.playing import PACE, Played
 
-FOREWARNINGS = ("SurgeClampBandExceeded", "PodsMayWait")
-"""The Warnings which say that Pods will have to wait. No other one is an excuse."""
+FOREWARNING = "PodsMayWait"
+"""The Warning that a Pod may have to wait. It excuses one replacement of each Pod that it names."""
 
 
 def no_pod_waits_for_a_node(world: Played) -> Iterator[str]:
-    """No Pod is without a node for longer than its own start takes, unless that was said before."""
+    """Yield each Pod that had no node for longer than its own start takes, unless a Warning excuses it."""
     born: dict[str, Change] = {}
     unbound: dict[str, Change] = {}
     bound: dict[str, float] = {}
@@ -32,26 +35,53 @@ def no_pod_waits_for_a_node(world: Played) -> Iterator[str]:
             else:
                 born.setdefault(uid, change)
                 unbound[uid] = change
+    excuses = list(_excuses(world))
     for uid, first in born.items():
         waited = bound.get(uid, inf) - first.at
-        if waited > PACE.pod_start.total_seconds() and not _was_foretold(world, first):
-            why = [
-                one.get("message") for one in unbound[uid].object["status"].get("conditions", ())
-            ]
-            yield f"{first.name} had no node for {waited:.0f} s: {why}"
+        if waited <= PACE.pod_start.total_seconds():
+            continue
+        if excuse := next((one for one in excuses if one.covers(first)), None):
+            excuses.remove(excuse)
+            continue
+        why = [one.get("message") for one in unbound[uid].object["status"].get("conditions", ())]
+        yield f"{first.name} had no node for {waited:.0f} s: {why}"
 
 
-def _was_foretold(world: Played, birth: Change) -> bool:
-    """Whether a node was being drained then whose attempt had warned of it."""
-    return any(
-        is_report(change, reason) and about(change.object) == one.claim
-        for pool in world.pools
-        for one in rotations(world.changes, pool)
-        if one.deleted and one.gone and one.deleted.revision < birth.revision < one.gone.revision
-        for change in world.changes
-        if one.anchored.revision < change.revision < one.deleted.revision
-        for reason in FOREWARNINGS
-    )
+@dataclass(frozen=True, slots=True)
+class _Excuse:
+    """Allows the replacement of one named Pod to wait.
+
+    A replacement has a new name, so it is recognized by its controller and by the drain that caused it.
+    """
+
+    workload: Workload | None
+    drain: range
+    """The revisions from the delete of the NodeClaim until it was gone."""
+
+    def covers(self, birth: Change) -> bool:
+        """Return whether the Pod that ``birth`` creates can be the replacement."""
+        return birth.revision in self.drain and workload_of(birth.object) == self.workload
+
+
+def _excuses(world: Played) -> Iterator[_Excuse]:
+    """Yield an excuse for each Pod that a Warning named before the drain of the Pod's node."""
+    pods = {
+        pod_key(change.object): change.object for change in world.changes if change.kind == "Pod"
+    }
+    warnings = [change for change in world.changes if is_report(change, FOREWARNING)]
+    for one in (one for pool in world.pools for one in rotations(world.changes, pool)):
+        if one.deleted and one.gone:
+            named = {
+                key
+                for warning in warnings
+                if one.anchored.revision < warning.revision < one.deleted.revision
+                and about(warning.object) == one.claim
+                for key in pods_named_by(warning.object)
+            }
+            drain = range(one.deleted.revision, one.gone.revision)
+            yield from (
+                _Excuse(workload_of(pods[key]), drain) for key in sorted(named & pods.keys())
+            )
 
 
 def what_can_go_goes(world: Played) -> Iterator[str]:
