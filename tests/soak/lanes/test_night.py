@@ -19,7 +19,7 @@ from simulator.cluster.objects import name_of
 from simulator.demo.installation import SERVICE, drain_controller, webhook
 from simulator.hookserver import EvictionServer
 from simulator.verdict.lifecycle import one_new_node_each
-from simulator.verdict.queries import anchors, is_ready
+from simulator.verdict.queries import anchors, is_ready, verifications
 from simulator.verdict.rotations import most_at_once
 from tests.scenarios.apps import begin_apps, budget_over, most_missing
 from tests.scenarios.driver import RotationDriver
@@ -42,6 +42,9 @@ SURGE = {
 PACE = Pace(register=timedelta(seconds=42), pod_start=timedelta(seconds=10), spread=0)
 """A node takes 50 s. Machines that are equally fast cost the embedded cluster fewer moments."""
 OPENS, LENGTH = START + timedelta(minutes=20), timedelta(hours=4)
+NEW_IMAGE = {"metadata": {"annotations": {"example.com/image": "2"}}}
+"""A change of the NodePool's template, which gives the new nodes an unproven revision."""
+CANARY_SOAK = timedelta(minutes=5)
 
 
 class Failing(DirectStage):
@@ -93,6 +96,17 @@ def _fleet(stage: DirectStage) -> RotationDriver:
     return driver
 
 
+def _canaries(driver: RotationDriver) -> set[str]:
+    """Return the old NodeClaims of the rotations that were verified as canaries."""
+    pools = (change.object for change in driver.changes if change.kind == "NodePool")
+    return {
+        claim
+        for pool in pools
+        for claim, record in verifications(pool).items()
+        if record.get("canary")
+    }
+
+
 @pytest.mark.timeout(60 * NODES)
 @pytest.mark.parametrize("kind", [DirectStage, Failing], ids=["plain", "failing"])
 def test_a_fleet_is_renewed_in_one_window(kind: type[DirectStage]) -> None:
@@ -104,7 +118,9 @@ def test_a_fleet_is_renewed_in_one_window(kind: type[DirectStage]) -> None:
         driver = _fleet(stage)
         stage.cluster.services[SERVICE] = evictions.url
         window = ALWAYS_OPEN | {"start": f"{OPENS:%H:%M}", "end": f"{OPENS + LENGTH:%H:%M}"}
-        governing = policy(stage.name, surge=SURGE, maintenanceWindows=[window])
+        # An empty `safety` gives the policy the default canarySoak.
+        governing = policy(stage.name, surge=SURGE, safety={}, maintenanceWindows=[window])
+        stage.api.patch("NodePool", stage.name, {"spec": {"template": NEW_IMAGE}})
         stage.api.apply_objects(drain_controller(stage.hooks_url), webhook(), governing)
         driver.ask()
         stage.wait_until(
@@ -120,6 +136,13 @@ def test_a_fleet_is_renewed_in_one_window(kind: type[DirectStage]) -> None:
     )
     assert len(attempts) - NODES == (len(attempts) // 10 if kind is Failing else 0)
     assert most_at_once(attempts) == SURGE["parallelism"]
+    canary, *others = attempts
+    assert _canaries(driver) == {canary.claim}
+    assert canary.deleted is not None
+    assert (
+        min(one.deleted.at for one in others if one.deleted)
+        >= canary.deleted.at + CANARY_SOAK.total_seconds()
+    )
     assert len(missing) == WORKLOADS + SINGLES
     assert missing == {app: 0 if "single" in app else 1 for app in missing}
     # Lanes may bring a node too many, which a later rotation uses: so the whole night is counted.
