@@ -19,13 +19,15 @@ from tests.support.live import CLAIM, NODE, POD, Json
 from tests.support.mishaps import Fault, Journey, Run
 from tests.support.recording import Passed, Point, record
 
-STAMP: Final = re.compile(r"20\d\d-\d\d-\d\dT.*Z")
+STAMP: Final = re.compile(r"20\d\d-\d\d-\d\dT[\d:.]+Z")
 ANY_TIME: Final = "some time"
 LINES: Final = {
     "candidate selected surge": names.ROTATION_STARTED,
     "rotation complete": names.ROTATION_COMPLETED,
     "rotation expired": Reason.ROTATION_EXPIRED,
     "attempt failed": Reason.ROTATION_FAILED,
+    "verification failed": names.VERIFICATION_HAS_FAILED,
+    "rotations resumed": names.ROTATION_RESUMED,
 }
 """The lines that stand for a transition, and the Event of the same."""
 SERIES: Final = {
@@ -84,9 +86,7 @@ def _whole(run: Run, found: int, reason: str) -> int:
 def _notes(thing: Json) -> dict[str, object]:
     notes = thing["metadata"].get("annotations", {})
     return {
-        key: ANY_TIME if STAMP.fullmatch(str(value)) else str(value)
-        for key, value in notes.items()
-        if key.startswith(OURS)
+        key: STAMP.sub(ANY_TIME, str(value)) for key, value in notes.items() if key.startswith(OURS)
     }
 
 

@@ -14,6 +14,7 @@ from hooks import names
 from tests.support.live import CLAIM, NODE, POD, POOL, Json
 from tests.support.metamodel import PREFIX
 from tests.support.stage import Stage
+from tests.support.workloads import app_of, is_ready, set_drifted, set_ready
 from tests.support.world import node, nodeclaim
 
 
@@ -28,12 +29,17 @@ class Surroundings:
         """Whether a node, its placeholder bound and running, is there between two passes."""
         self.brings = True
         self.drains = True
+        self.pods_start = True
+        """Whether the Pods that a drain has moved become Ready."""
+        self.born_drifted = False
+        """Whether a new NodeClaim is Drifted from its creation."""
         self.born = 0
 
     def act(self) -> None:
         """One round."""
         rules: tuple[Callable[[], bool], ...] = (
             self._bury, self._run, self._bind, self._bring, self._finish, self._move,
+            self._start,
         )  # fmt: skip
         for rule in reversed(rules) if self.at_once else rules:
             if rule() and not self.at_once:
@@ -108,6 +114,7 @@ class Surroundings:
         # Later than the attempt began, which may have been in this very second.
         now = later(self.cluster.now, 1)
         claim = nodeclaim(name, created=now)
+        set_drifted(claim, now if self.born_drifted else None)
         host = node(name, created=now, ready=self.ready)
         for kind, key, thing in ((CLAIM, name, claim), (NODE, f"node-{name}", host)):
             self.cluster.touch(thing)
@@ -143,8 +150,24 @@ class Surroundings:
                 self.cluster.remove_pod(PREFIX + pod["metadata"]["name"])
             else:
                 pod["spec"]["nodeName"] = next(iter(self._free()), "node-young")
+                if app_of(pod):
+                    set_ready(pod, None)
                 self.cluster.touch(pod)
         return bool(moving)
+
+    def _start(self) -> bool:
+        """Make a moved Pod Ready, ten seconds after the NodePool's latest rotation has ended."""
+        notes, pods = self.cluster.notes(), self.cluster.objects[POD].values()
+        pod = next((pod for pod in pods if app_of(pod) and not is_ready(pod)), None)
+        if pod is None or not self.pods_start:
+            return False
+        ends = [later(at, 10) for key, at in notes.items() if key.endswith(names.LAST_ROTATION_AT)]
+        draining = any(key.endswith(names.ACTIVE_ROTATION_STATE) for key in notes)
+        if draining or self.cluster.now < max(ends, default=""):
+            return False
+        set_ready(pod, self.cluster.now)
+        self.cluster.touch(pod)
+        return True
 
     def _pool_goes(self) -> None:
         """A NodePool that is deleted goes once its Nodes bear no marks, with what it owns."""
