@@ -10,8 +10,10 @@ from functools import cache, partial
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from hooks import names
+from tests.search import apps, safety_judge
 from tests.search.hands import CLOCK, LAST
-from tests.search.judge import FROZEN, LANES, ready
+from tests.search.judge import FROZEN
+from tests.search.promises import LANES, ready
 from tests.search.state import State, after, drop, find, put
 from tests.search.things import (
     Thing,
@@ -25,6 +27,7 @@ from tests.search.things import (
 )
 from tests.support.live import CLAIM, NODE
 from tests.support.metamodel import POLICY
+from tests.support.workloads import is_ready
 from tests.support.world import node, nodeclaim, policy
 
 BORN: Final = tuple(text[:-2] + "9Z" for text in CLOCK)
@@ -58,6 +61,13 @@ def helpful(state: State) -> Iterator[Move]:
     for claim in state.claims:
         if claim.deleting:
             yield Move(f"{claim.name} is gone", 0, partial(_vanish, state, claim))
+    for pod in apps.unready(state):
+        started = apps.ready_since(pod, CLOCK[state.phase])
+        yield Move(f"{pod.name} becomes Ready", 0, partial(_app, state, started))
+
+
+def _app(state: State, pod: Thing) -> State:
+    return state._replace(apps=put(state.apps, pod))
 
 
 def _bury(state: State, pod: Thing) -> State:
@@ -82,7 +92,8 @@ def _scheduled(state: State, pod: Thing) -> Iterator[Move]:
 def _takes(state: State, host: Thing) -> bool:
     spec = host.obj["spec"]
     shut = spec.get("unschedulable") or spec.get("taints")
-    return not shut and host.name not in state.lived_on and host.name != "node-old"
+    full = host.name in state.lived_on or any(apps.node_of(pod) == host.name for pod in state.apps)
+    return not shut and not full and host.name != "node-old"
 
 
 def _is_free(state: State, pod: Thing, host: Thing) -> bool:
@@ -126,6 +137,8 @@ def _vanish(state: State, claim: Thing) -> State:
         claims=drop(state.claims, claim.name),
         nodes=drop(state.nodes, where),
         pods=put(state.pods, *(going(pod, CLOCK[state.phase]) for pod in there)),
+        apps=apps.moved_off(state, claim),
+        moved=safety_judge.without_recovered(state, where),
         lived_on=state.lived_on - {where},
         planted=frozenset(pair for pair in state.planted if pair[0] != where),
     )
@@ -147,8 +160,26 @@ def cluster(state: State) -> Iterator[Move]:
     for host in state.nodes:
         if host.name.startswith(FRESH):
             yield from _host(state, host)
+    yield from _crashes(state)
     if state.flight is None and state.old is None and state.phase < LAST:
         yield Move("time passes", 1, partial(state._replace, phase=state.phase + 1))
+
+
+def _crashes(state: State) -> Iterator[Move]:
+    for pod in state.apps:
+        if is_ready(pod.obj):
+            yield Move(f"{pod.name} crashes", 1, partial(_app, state, apps.crashed(pod)))
+
+
+def reprieves(state: State) -> Iterator[Move]:
+    """Yield the moves that end a drift or a halt. They cost nothing, but nothing depends on them."""
+    for claim in state.claims:
+        if claim.value.drifted:
+            claims = put(state.claims, apps.without_drift(claim))
+            yield Move(f"the drift of {claim.name} ends", 0, partial(after, state, claims=claims))
+    if state.pool is not None and state.pool.note(names.VERIFICATION_FAILED):
+        resume = partial(_note, state, state.pool, names.VERIFICATION_FAILED, None)
+        yield Move("an operator resumes", 0, resume)
 
 
 def _expire(state: State, claim: Thing) -> State:

@@ -9,6 +9,7 @@ from tests.search.state import Groups, State, shown
 from tests.search.things import Thing, thing
 from tests.support import scene
 from tests.support.live import CLAIM, NODE, POD, POOL
+from tests.support.workloads import app_of
 from tests.support.world import World, node, nodeclaim, placeholder, uid_of
 
 LATER = "2026-11-16T21:00:00Z"
@@ -27,6 +28,7 @@ def state_of(world: World, policy: Thing, phase: int = 0) -> State:
         policy=policy,
         phase=phase,
         before=empty,
+        apps=tuple(sorted((thing(POD, p) for p in world.pods if app_of(p)), key=lambda t: t.name)),
     )  # fmt: skip
     tries = tuple((claim.uid, 1) for claim in state.claims if claim.note(names.STATE) is not None)
     return state._replace(before=shown(state), tries=tries)
@@ -41,7 +43,7 @@ def _two(world: World) -> World:
     return world
 
 
-def _side_by_side(name: str) -> World:
+def side_by_side(name: str) -> World:
     """A second lane's successor is up as well; the Pods came after both anchors."""
     world = scene.running()
     scene.drop(world.claims, "young")
@@ -58,7 +60,7 @@ def _side_by_side(name: str) -> World:
 
 
 def beginnings() -> tuple[Beginning, ...]:
-    """All of them."""
+    """Return the beginnings whose Pods have no ReplicaSet, so that no rotation is verified."""
     surge, fallback = rules(), rules(forcefulFallback={"enabled": True})
     late = _two(scene.idle())
     late.claims[0] = nodeclaim("old", created=scene.LATE)
@@ -73,6 +75,6 @@ def beginnings() -> tuple[Beginning, ...]:
         Beginning("the window closes", state_of(late, fallback[0], phase=3), fallback),
         Beginning("failed", state_of(_two(scene.failed()), surge[0]), surge),
         Beginning("two lanes", state_of(three, lanes[0]), lanes),
-        Beginning("two successors", state_of(_side_by_side("third"), lanes[0]), lanes),
-        Beginning("two lanes, one workload", state_of(_side_by_side("other"), lanes[0]), lanes),
+        Beginning("two successors", state_of(side_by_side("third"), lanes[0]), lanes),
+        Beginning("two lanes, one workload", state_of(side_by_side("other"), lanes[0]), lanes),
     )

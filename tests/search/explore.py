@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from tests.search.around import Move
-from tests.search.judge import Broken
 from tests.search.moves import moves
+from tests.search.promises import Broken
 from tests.search.rest import Rest, core, core_key, endings
 from tests.search.state import State
 from tests.search.things import Thing

@@ -24,6 +24,7 @@ from tests.support.live import CLAIM, NODE, POD, POOL, Json
 from tests.support.mergepatch import IS
 from tests.support.metamodel import CONTROLLER
 from tests.support.wire import Objects, objects_of
+from tests.support.workloads import replica_sets
 
 BEGINS = "a pass begins"
 
@@ -91,12 +92,14 @@ def _request(state: State, groups: Groups) -> Json:
 
 def _live(state: State) -> Objects:
     residents = [pod for host in state.nodes for pod in RESIDENTS.get(host.name, ())]
+    residents += state.apps
     pool = () if state.pool is None else (state.pool,)
     return {
         POOL: _named(pool),
         CLAIM: _named(state.claims),
         NODE: _named(state.nodes),
         POD: _named(state.pods, f"{names.NAMESPACE}/") | _named(residents, "default/"),
+        "replicasets": replica_sets(pod.obj for pod in state.apps),
     }
 
 
@@ -115,7 +118,7 @@ def dump(beginning: Beginning, steps: Sequence[str], promise: str, folder: Path)
 
 def file_of(one: Fixture) -> Json:
     """What the file of a fixture tells; of live objects what the request shows otherwise."""
-    shown = objects_of(one.request)
+    shown: Objects = {"replicasets": {}} | objects_of(one.request)
     live = {
         kind: {
             name: {IS: thing} for name, thing in things.items() if shown[kind].get(name) != thing

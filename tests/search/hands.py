@@ -18,11 +18,12 @@ from typing_extensions import override
 from hooks import names
 from hooks.cluster.errors import Conflict, NotFound
 from hooks.cluster.reader import ApiReader
-from hooks.cluster.resources import Resource
+from hooks.cluster.resources import DAEMONSETS, PODDISRUPTIONBUDGETS, PODS, REPLICASETS, Resource
 from hooks.rotation.model.objects import Claim, Node, Pod, Pool
 from tests.search.state import State, find
 from tests.search.things import Thing, going, thing
 from tests.support.live import POD, Json
+from tests.support.workloads import APP, app_of, replica_sets
 from tests.support.world import workload
 
 CLOCK: Final = (
@@ -32,9 +33,11 @@ CLOCK: Final = (
     "2026-11-29T20:47:00Z",
     "2026-11-29T22:30:00Z",
     "2026-11-29T22:40:00Z",
+    "2026-11-29T22:50:00Z",
+    "2026-11-29T23:10:00Z",
 )
 """The phases of time: at first; past readyTimeout; past the pauses; past the backoff; the window
-shut; past readyTimeout then."""
+shut; past readyTimeout then; and two more, in which the last verifications end."""
 LAST: Final = 4
 """The last phase of a search; only what comes to rest afterwards goes on to the very last."""
 
@@ -111,7 +114,8 @@ class Hands:
             return ()
         own = tuple(p for p in self.whole("pods") if p.obj["spec"].get("nodeName") == node)
         landed = (LANDED,) if node in self.whole("lived_on") else ()
-        return RESIDENTS.get(node, ()) + landed + own
+        apps = tuple(p for p in self.whole("apps") if p.obj["spec"]["nodeName"] == node)
+        return RESIDENTS.get(node, ()) + landed + own + apps
 
     def get_nodepool(self, name: str) -> Json | None:
         pool = self.whole("pool")
@@ -133,7 +137,10 @@ class Hands:
         return [pod.obj for pod in self.residents(node)]
 
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
-        raise AssertionError((kind, name, namespace))
+        if kind is DAEMONSETS:
+            return None
+        assert kind is REPLICASETS
+        return replica_sets(pod.obj for pod in self.whole("apps")).get(f"{namespace}/{name}")
 
     def list_all(
         self,
@@ -144,9 +151,11 @@ class Hands:
         namespace: str | None = None,
         labels: str = "",
     ) -> list[Json]:
+        if labels:
+            assert kind.plural == POD
+            return [pod.obj for pod in self.whole("apps") if labels == f"{APP}={app_of(pod.obj)}"]
         assert most is None
-        assert not labels
-        assert namespace or kind.plural == POD
+        assert kind in {DAEMONSETS, PODS} or (kind is PODDISRUPTIONBUDGETS and namespace)
         assert not fields or kind.plural == POD
         return []
 

@@ -8,32 +8,22 @@ to be remembered of it.
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
+from tests.search import safety_judge
 from tests.search.hands import CLOCK, WORKLOADS, Hands
+from tests.search.promises import LANES, LIFE, expect, ready
 from tests.search.state import Flight, Job, State, find
 from tests.search.things import Thing
 from tests.support.live import Json
 
-LIFE: Final = timedelta(hours=336)
 T_ROT: Final = timedelta(minutes=9)
 COMPLETED, EXPIRED, FAILED = "RotationCompleted", "RotationExpired", "RotationFailed"
 MARKS: Final = (names.SURGE_FOR, names.DO_NOT_DISRUPT_OWNED, names.CORDONED)
-LANES: Final = ("", "lane-2.")
 FROZEN: Final = "2026-11-30T20:00:00Z"
 """The only freeze there is: for longer than the search lasts."""
-
-
-class Broken(Exception):
-    """A promise doesn't hold."""
-
-
-def expect(*, holds: bool, promise: str) -> None:
-    """A promise, and whether it holds."""
-    if not holds:
-        raise Broken(promise)
 
 
 def is_open(state: State) -> bool:
@@ -94,6 +84,7 @@ def deleted(state: State, job: Job, claim: Thing) -> State:
     )
     apart = all(WORKLOADS[one.name] != WORKLOADS[claim.name] for one in living)
     expect(holds=apart, promise="S5: two nodes of one workload at once")
+    state = safety_judge.deleted(state, pool, claim, lane)
     raced = {claim.uid} if _taken_back(state, lane) else set()
     return state._replace(ours=state.ours | {claim.uid}, raced=state.raced | raced)
 
@@ -138,12 +129,6 @@ def _has_successor(state: State, claim: Thing) -> None:
     expect(holds=not spec.get("unschedulable"), promise="S1: the host is cordoned")
     expect(holds=not spec.get("taints"), promise="S1: the host is disrupted")
     expect(holds=not owner.deleting and not host.deleting, promise="S1: the host goes")
-
-
-def ready(host: Thing) -> bool:
-    """Whether a Node is ready."""
-    conditions: list[Any] = host.obj["status"]["conditions"]
-    return any(c["type"] == "Ready" and c["status"] == "True" for c in conditions)
 
 
 def _reaped(state: State, victim: Thing, anchor: str) -> None:
@@ -210,7 +195,8 @@ def updated(state: State, flight: Flight, new: Thing) -> State:
     """The NodePool is updated by an answer."""
     for lane in LANES:
         state = _lane_updated(state, flight, new, lane)
-    return state
+    assert state.pool is not None
+    return safety_judge.updated(state, state.pool, new)
 
 
 def _lane_updated(state: State, flight: Flight, new: Thing, lane: str) -> State:
@@ -226,6 +212,7 @@ def _lane_updated(state: State, flight: Flight, new: Thing, lane: str) -> State:
         expect(holds=bool(known), promise="started without a policy")
         suspended = any(getattr(policy, "suspend", False) for policy in known)
         expect(holds=not suspended, promise="started while suspended")
+        safety_judge.started(state, pool, lane)
         if new.note(lane + names.ROTATION_MODE) is not None:
             state = _tried(state, uid)
     if new.note(lane + names.ACTIVE_ROTATION_STATE) == "draining":
@@ -287,7 +274,7 @@ def left(state: State) -> list[str]:
     """What of a rotation is still there, apart from what only Karpenter can end."""
     pool = state.pool
     going = pool is None or pool.deleting
-    found: list[str] = []
+    found = safety_judge.left(state)
     if pool is not None and not going:
         found += [key for key in pool.notes if key.endswith(names.ACTIVE_ROTATION_KEYS)]
         found += [pod.name for pod in state.pods if not pod.deleting]

@@ -12,7 +12,7 @@ from functools import cache, partial
 from itertools import combinations
 
 from tests.search import passes
-from tests.search.around import Move, Rules, cluster, helpful, operators
+from tests.search.around import Move, Rules, cluster, helpful, operators, reprieves
 from tests.search.state import ANSWERED, WRITING, Flight, Groups, State, shown
 from tests.search.things import Thing
 
@@ -23,6 +23,7 @@ def moves(state: State, rules: Rules, *, free: bool = False) -> Iterator[Move]:
     if not free:
         yield from _mishaps(state)
     yield from helpful(state)
+    yield from reprieves(state)
     if not free or _may_be_undone(state.pool, state.nodes, state.policy, rules):
         yield from cluster(state)
         yield from operators(state, rules)

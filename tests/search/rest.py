@@ -12,8 +12,10 @@ from hooks import names
 from hooks.rotation.reconcile import decide
 from tests.search import passes
 from tests.search.around import delete_pool, helpful
-from tests.search.hands import CLOCK, reads
-from tests.search.judge import FROZEN, expect, left
+from tests.search.hands import CLOCK, LAST, reads
+from tests.search.judge import FROZEN, left
+from tests.search.promises import expect
+from tests.search.safety_judge import is_halted
 from tests.search.state import ANSWERED, WRITING, State, after, shown
 from tests.search.things import noted
 
@@ -87,7 +89,8 @@ class Rest:
             ends = move.name.endswith("is gone")
             if move.cost == 0 and (helped or ends):
                 return core(move.happens()), move.name
-        if state.phase + 1 < len(CLOCK):
+        # Only a world with `apps` has verifications, which need the last phases.
+        if state.phase < (len(CLOCK) - 1 if state.apps else LAST + 1):
             return state._replace(phase=state.phase + 1), "time passes"
         return None
 
@@ -95,7 +98,8 @@ class Rest:
 def _at_rest(state: State) -> None:
     found = left(state)
     expect(holds=not found, promise=f"L1: left at rest: {', '.join(found)}")
-    if state.pool is not None and not state.pool.deleting:
+    # A halted NodePool keeps reading its workloads, because their recovery causes no sync.
+    if state.pool is not None and not state.pool.deleting and not is_halted(state.pool):
         reader = reads(state)
         decide(passes.observation(state, shown(state)), reader)
         expect(holds=not reader.api.looked_at, promise="L2: a steady state asks")

@@ -108,6 +108,10 @@ class State(NamedTuple):
     """UIDs of the claims whose delete was decided."""
     tries: tuple[tuple[str, int], ...] = ()
     """How many attempts have begun, by claim."""
+    apps: tuple[Thing, ...] = ()
+    """The Pods whose health can change. See :mod:`tests.search.apps`."""
+    moved: frozenset[tuple[str, str]] = frozenset()
+    """The lane and the name of each Pod that a rotation has evicted, unless its verification failed."""
 
     def flying(self, flight: Flight | None) -> State:
         """The same with another pass in flight: what most steps are, and cheaper than ``_replace``."""

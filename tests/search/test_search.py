@@ -19,17 +19,23 @@ from pathlib import Path
 
 import pytest
 
+from tests.search.around import helpful
 from tests.search.beginnings import beginnings
 from tests.search.explore import Beginning, Search
 from tests.search.fixture import again, dump, file_of, fixture_of
-from tests.search.judge import Broken
-from tests.search.rest import Rest
+from tests.search.promises import Broken
+from tests.search.rest import Rest, whole_pass
+from tests.search.safety_beginnings import safety_beginnings
+from tests.search.state import State
 from tests.support.calls import call
 from tests.support.fixtures import NODEPOOL, made
+from tests.support.world import uid_of
 
 DISTURBANCES = {
     "idle": 2, "failed": 2, "running": 2, "a deadline is near": 2, "the window closes": 2,
     "two successors": 0, "two lanes, one workload": 1, "two lanes": 0,
+    "a lane awaits recovery": 1, "drift": 1, "the last chance": 1, "a degraded workload": 1,
+    "a verification times out": 0, "two lanes, a new image": 0,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
@@ -72,13 +78,17 @@ def _search(name: str) -> Found:
     return Found(line, frozenset(search.seen), broken, not search.stopped)
 
 
+def _every_beginning() -> tuple[Beginning, ...]:
+    return (*beginnings(), *safety_beginnings())
+
+
 def _named(name: str) -> Beginning:
-    return next(one for one in beginnings() if one.name == name)
+    return next(one for one in _every_beginning() if one.name == name)
 
 
 @pytest.mark.timeout(2400)
 def test_the_promises_hold_in_every_state(capsys: pytest.CaptureFixture[str]) -> None:
-    assert {one.name for one in beginnings()} == set(DISTURBANCES)
+    assert {one.name for one in _every_beginning()} == set(DISTURBANCES)
     # Forked workers hash alike, so that their states can be counted together.
     context = multiprocessing.get_context("fork")
     with ProcessPoolExecutor(WORKERS, mp_context=context) as workers:
@@ -113,6 +123,41 @@ def test_a_rotation_that_nothing_disturbs_is_among_what_is_searched() -> None:
     end = taken[-1].move.happens()
     assert [claim.name for claim in end.claims] == ["new-1", "other"]
     assert [outcome for _, outcome, _ in end.events] == ["RotationCompleted"]
+
+
+@pytest.mark.parametrize(
+    ("name", "rotated"),
+    [
+        ("a lane awaits recovery", ["third"]),
+        ("two lanes, a new image", ["old", "third"]),
+        ("a degraded workload", ["old"]),
+        ("the last chance", ["old"]),
+        ("drift", ["old"]),
+    ],
+)
+def test_the_safety_promises_are_not_kept_by_doing_nothing(name: str, rotated: list[str]) -> None:
+    """When everything helps, each due node of a beginning is rotated."""
+    end = _settled(_named(name).state)
+    assert end.ours == {uid_of(claim) for claim in rotated}
+
+
+def test_on_its_last_chance_a_node_is_drained_although_its_workload_is_degraded() -> None:
+    for name, is_drained in (("the last chance", True), ("a degraded workload", False)):
+        state = _named(name).state
+        for _ in range(3):
+            state = whole_pass(state)
+        assert bool(state.ours) is is_drained
+
+
+def _settled(state: State) -> State:
+    """Return the state after the syncs, Karpenter, the kubelets and one step of the clock are done."""
+    for phase in (0, 1):
+        before, state = None, state._replace(phase=phase)
+        while before != state:
+            before, state = state, whole_pass(state)
+            if before == state:
+                state = next((m.happens() for m in helpful(state) if m.cost == 0), state)
+    return state
 
 
 ONCE_BROKEN = {

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -15,21 +16,25 @@ import pytest
 from hooks import names
 from hooks.cluster import apply
 from hooks.rotation import context, reconcile
-from hooks.rotation.checks import guards
-from hooks.rotation.model.objects import Node
+from hooks.rotation.checks import guards, pre_delete, start
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.model.objects import Node, StartBlocker
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state.node_marks import NodeChange
-from hooks.rotation.steps import finish, placeholder
+from hooks.rotation.steps import finish, placeholder, verify
 from tests.search import passes
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
 from tests.search.explore import Beginning, Search, Trace
 from tests.search.fixture import again, dump
-from tests.search.judge import Broken
+from tests.search.promises import Broken
 from tests.search.rest import Rest
+from tests.search.safety_beginnings import safety_beginnings
 from tests.support import scene
 
 SOON = 10_000
 """States within which a fault is found."""
+FAR_FUTURE = datetime(2100, 1, 1, tzinfo=UTC)
 
 
 @pytest.fixture(autouse=True)
@@ -116,6 +121,54 @@ def test_a_fault_is_found(mutant: str, monkeypatch: pytest.MonkeyPatch, tmp_path
     assert alone or list(tmp_path.glob("trace/pass-*.json")) != []
     again_broken = _breaks(beginning, told["steps"])
     assert again_broken.startswith(promise) if alone else again_broken in trace.promise
+
+
+def _no_hazards(*_any: object) -> list[object]:
+    return []
+
+
+def _halted(situation: Situation) -> StartBlocker | None:
+    return None if situation.pool.failures is None else StartBlocker(Reason.HALTED)
+
+
+SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., object]], ...]]] = {
+    "halt: started in a halted pool": (
+        "a verification times out",
+        ((start, "halt_of", _none), (guards, "not_halted", _halted)),
+    ),
+    "halt: deleted in a halted pool": (
+        "a verification times out",
+        ((guards, "not_halted", _none),),
+    ),
+    "health: drained a degraded workload": (
+        "a degraded workload",
+        ((pre_delete, "find_hazards", _no_hazards),),
+    ),
+    "canary: two nodes drained": ("two lanes, a new image", ((pre_delete, "canary_ahead", _none),)),
+    "canary: drained before the soak": ("two lanes, a new image", ((verify, "proven_at", _none),)),
+    "recovery: a lane was reused": ("a lane awaits recovery", ((start, "blocks_lane", _none),)),
+    "drift: deleted a node": ("drift", ((guards, "is_due", _yes),)),
+    "L1: left at rest: noderotation.io/verifying": (
+        "a lane awaits recovery",
+        ((verify, "_deadline", lambda *_: FAR_FUTURE),),
+    ),
+}
+"""For each promise of workload safety, a beginning and the faults with which the promise must break."""
+
+
+@pytest.mark.parametrize("promise", SAFETY_MUTANTS)
+def test_a_fault_of_workload_safety_is_found(
+    promise: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    beginning_name, changes = SAFETY_MUTANTS[promise]
+    for where, name, instead in changes:
+        monkeypatch.setattr(where, name, instead)
+    beginning = next(each for each in safety_beginnings() if each.name == beginning_name)
+    trace = Search(beginning, 0, most=SOON).run().broken
+    assert trace is not None
+    assert trace.promise.startswith(promise)
+    dump(beginning, trace.steps, trace.promise, tmp_path)
+    assert _breaks(beginning, list(trace.steps)).startswith(promise)
 
 
 def _breaks(beginning: Beginning, steps: list[str]) -> str:

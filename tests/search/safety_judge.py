@@ -1,0 +1,146 @@
+"""The promises of workload safety, judged at each start and each delete.
+
+Like :mod:`tests.search.judge`, this module does not ask the software. It knows from ``State.moved`` which
+Pods a rotation has evicted, and does not trust the records on the NodePool for that.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks import names
+from tests.search.apps import node_of
+from tests.search.hands import CLOCK
+from tests.search.promises import LANES, LIFE, expect, ready
+from tests.search.state import State, find
+from tests.search.things import Thing
+from tests.support.workloads import app_of, is_ready
+from tests.support.world import DUE, YOUNG
+
+SOAK: Final = timedelta(minutes=5)
+NEXT_WINDOW: Final = datetime.fromisoformat("2026-11-30T18:00:00Z")
+"""A node that expires before this time has its last chance in the window of the search."""
+RECORDS: Final = (names.VERIFYING, names.LAST_VERIFIED)
+
+
+def is_halted(pool: Thing) -> bool:
+    """Return whether the NodePool is halted. Every policy of the search halts at the first failure."""
+    return pool.note(names.VERIFICATION_FAILED) is not None
+
+
+def deleted(state: State, pool: Thing, claim: Thing, lane: str) -> State:
+    """Judge the delete of a rotated NodeClaim, and return the state that remembers the evicted Pods."""
+    expect(holds=not is_halted(pool), promise="halt: deleted in a halted pool")
+    created = claim.obj["metadata"]["creationTimestamp"]
+    is_due = created < YOUNG or _condition(claim, "Drifted").get("status") == "True"
+    expect(holds=is_due, promise="drift: deleted a node that is no longer due")
+    here = [pod for pod in state.apps if node_of(pod) == claim.obj["status"]["nodeName"]]
+    if datetime.fromisoformat(created) + LIFE >= NEXT_WINDOW:
+        # No workload has more than two Pods, so the drain would leave none of them Ready.
+        harms = any(is_ready(pod.obj) and _is_degraded(state, pod) for pod in here)
+        expect(
+            holds=not harms, promise="health: drained a degraded workload before its last chance"
+        )
+    if _changes_image(claim):
+        _waits_for_the_canary(state)
+    # A rotation counts the Ready Pods when it decides to delete. The judge does not know that moment, so
+    # it follows only workloads whose Pods have been Ready all along.
+    steady = {
+        (lane, pod.name)
+        for pod in here
+        if all(is_ready(each.obj) and _ready_at(each) == DUE for each in _replicas(state, pod))
+    }
+    return state._replace(moved=state.moved | steady)
+
+
+def _waits_for_the_canary(state: State) -> None:
+    """Require that no earlier drain onto the new image is unfinished, unless that image is proven."""
+    now = datetime.fromisoformat(CLOCK[state.phase])
+    runs_since = [
+        datetime.fromisoformat(_ready_at(pod) or "")
+        for pod in state.apps
+        if is_ready(pod.obj) and _is_on_healthy_new_node(state, pod)
+    ]
+    # A workload that has landed on a new node by chance counts from the creation of that node.
+    landed = [host.value.created for host in state.nodes if host.name in state.lived_on]
+    if any(now - since >= SOAK for since in (*runs_since, *landed)) or not state.moved:
+        return
+    recovering = any(_is_recovering(state, name) for _, name in state.moved)
+    expect(holds=not recovering, promise="canary: two nodes drained onto an unproven image")
+    expect(holds=not runs_since, promise="canary: drained before the soak was over")
+
+
+def started(state: State, pool: Thing, lane: str) -> None:
+    """Judge the start of a rotation in a lane. ``pool`` is the NodePool before the start."""
+    expect(holds=not is_halted(pool), promise="halt: started in a halted pool")
+    # After the accepted race of `judge.deleted`, the outcome of a rotation and its record can be lost.
+    recovering = any(own == lane and _is_recovering(state, name) for own, name in state.moved)
+    expect(
+        holds=not recovering or bool(state.raced),
+        promise="recovery: a lane was reused before its workloads had recovered",
+    )
+
+
+def updated(state: State, pool: Thing, new: Thing) -> State:
+    """Judge an update of the NodePool, and return the state without the Pods of rotations that failed."""
+    if not is_halted(new) or new.note(names.VERIFICATION_FAILED) == pool.note(
+        names.VERIFICATION_FAILED
+    ):
+        return state
+    busy = (names.VERIFYING, names.ACTIVE_ROTATION)
+    unfinished = {lane for lane in LANES if any(new.note(lane + key) for key in busy)}
+    return state._replace(moved=frozenset(each for each in state.moved if each[0] in unfinished))
+
+
+def without_recovered(state: State, node: str) -> frozenset[tuple[str, str]]:
+    """Return ``State.moved`` without the Pods that had recovered on a Node that is now gone."""
+    gone = {p.name for p in state.apps if node_of(p) == node and not _is_recovering(state, p.name)}
+    return frozenset(each for each in state.moved if each[1] not in gone)
+
+
+def left(state: State) -> list[str]:
+    """Return what workload safety has left on a NodePool that is at rest, although it should be gone."""
+    pool = state.pool
+    if pool is None or pool.deleting:
+        return []
+    found = [key for key in pool.notes if key.endswith(RECORDS)]
+    healthy = all(is_ready(pod.obj) for pod in state.apps) and all(map(ready, state.nodes))
+    if is_halted(pool) and healthy and state.policy is not None:
+        found.append("a halt, although every Pod and Node is Ready")
+    return found
+
+
+def _condition(thing: Thing, kind: str) -> dict[str, str]:
+    return next((each for each in thing.obj["status"]["conditions"] if each["type"] == kind), {})
+
+
+def _ready_at(pod: Thing) -> str | None:
+    """Return when the Pod last became Ready, or None if it has never been Ready."""
+    return _condition(pod, "Ready").get("lastTransitionTime")
+
+
+def _replicas(state: State, pod: Thing) -> list[Thing]:
+    return [other for other in state.apps if app_of(other.obj) == app_of(pod.obj)]
+
+
+def _is_degraded(state: State, pod: Thing) -> bool:
+    return not all(is_ready(other.obj) for other in _replicas(state, pod))
+
+
+def _is_recovering(state: State, name: str) -> bool:
+    """Return whether an evicted Pod is still on its old node, or its replacement has never been Ready."""
+    pod = find(state.apps, name)
+    return pod is not None and _ready_at(pod) in {None, DUE}
+
+
+def _changes_image(claim: Thing) -> bool:
+    # New nodes report no image.
+    return "imageID" in claim.obj["status"]
+
+
+def _is_on_healthy_new_node(state: State, pod: Thing) -> bool:
+    host, claim = find(state.nodes, node_of(pod)), find(state.claims, node_of(pod)[len("node-") :])
+    if host is None or claim is None or claim.deleting or _changes_image(claim):
+        return False
+    return ready(host) and not host.obj["spec"].get("taints")
