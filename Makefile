@@ -93,7 +93,7 @@ bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes; t
 	$(RUN) pytest benchmarks/fleet/test_observer.py -q
 	$(RUN) pytest benchmarks/fleet/test_fleet.py -s $(ARGS)
 
-soak: $(if $(SEEDS),,soak-lanes)
+soak: $(if $(SEEDS),,soak-lanes soak-safety)
 soak-lanes: $(VENV)/.wheel ## part of soak: 200 nodes in a night, ten mutants, 10,000 rotations under faults
 	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto -v
