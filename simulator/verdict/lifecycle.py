@@ -126,16 +126,21 @@ def placeholder_leaves_with_the_delete(case: Case) -> list[str]:
 def marks_go_with_the_anchor(case: Case) -> list[str]:
     """When an anchor is cleared, no mark of its rotation is left on a Node or on the NodePool."""
     found: list[str] = []
-    verified: set[str] = set()
+    verified_meanwhile: dict[str, set[str]] = {}
     for moment in case.moments():
         if not case.is_pool(moment):
             continue
         before, after = anchors(moment.before), anchors(moment.change.object)
-        verified |= verified_claims(moment.before)
+        for claim in before.values():
+            verified_meanwhile.setdefault(claim, set()).update(verified_claims(moment.before))
         for lane in sorted(before.keys() - after.keys()):
             of_operators = case.set_by_operators(moment.change.revision)
-            # The successor of another rotation loses its marks one sync after its verification.
-            others = {*after.values(), *(verified - {before[lane]})}
+            # A successor loses its marks one sync after its verification. That sync may still be due if
+            # another lane's verification has ended during this rotation.
+            others = {
+                *after.values(),
+                *(verified_meanwhile.pop(before[lane], set()) - {before[lane]}),
+            }
             left = marks(moment.world, case.pool, of_operators, others)
             found += [f"after {before[lane]}: {one}" for one in left]
     return found
