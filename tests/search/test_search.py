@@ -19,13 +19,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.search.around import helpful
+from tests.search.around import helpful, rules
 from tests.search.beginnings import beginnings
 from tests.search.explore import Beginning, Search
 from tests.search.fixture import again, dump, file_of, fixture_of
 from tests.search.promises import Broken
 from tests.search.rest import Rest, whole_pass
-from tests.search.safety_beginnings import safety_beginnings
+from tests.search.safety_beginnings import SAFETY, safety_beginnings
 from tests.search.state import State
 from tests.support.calls import call
 from tests.support.fixtures import NODEPOOL, made
@@ -147,6 +147,13 @@ def test_on_its_last_chance_a_node_is_drained_although_its_workload_is_degraded(
         for _ in range(3):
             state = whole_pass(state)
         assert bool(state.ours) is is_drained
+
+
+def test_a_lane_that_waits_for_a_canary_beyond_its_timeout_has_not_failed() -> None:
+    """The soak ends between the two syncs of the rollback, and with it the reason for the wait."""
+    short_timeout = rules(safety=SAFETY, cooldownAfter="0s", parallelism=2, readyTimeout="5m")
+    end = _settled(_named("two lanes, a new image").state._replace(policy=short_timeout[0]))
+    assert [outcome for _, outcome, _ in end.events] == ["RotationCompleted"] * 2
 
 
 def _settled(state: State) -> State:

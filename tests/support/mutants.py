@@ -81,11 +81,11 @@ MUTANTS = (
                 "        writes=(*released, announce),\n",
                 "        writes=(announce,),\n",
             ),
-            # After a verification, the successor's markers are removed as orphans.
+            # A verification would be a valid reason for the successor to keep its markers.
             Substitution(
-                "hooks/rotation/cleanup/orphans.py",
-                "    return node.marked and not any(",
-                "    return False and not any(",
+                "hooks/rotation/state/annotations.py",
+                "changes[names.VERIFYING] = to_annotation(",
+                "_ = to_annotation(",
             ),
         ),
     ),

@@ -136,6 +136,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "retry-count",
             "other-failures",
             "frozen-attempt",
+            "waited-attempt",
             "surge-claim",
             "due",
         )
