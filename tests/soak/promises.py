@@ -10,7 +10,7 @@ from simulator.cluster.objects import uid_of
 from simulator.cluster.scheduling.snapshot import node_name_of
 from simulator.verdict.checks import complaints
 from simulator.verdict.forcing import pod_key, pods_named_by
-from simulator.verdict.history import Change
+from simulator.verdict.history import Change, Object
 from simulator.verdict.lifecycle import marks_go_with_the_anchor, placeholder_leaves_with_the_delete
 from simulator.verdict.recovery import Workload, workload_of
 from simulator.verdict.rotations import rotations
@@ -18,8 +18,15 @@ from tests.scenarios.reports import about, is_report
 from tests.scenarios.usable import is_work
 from tests.soak.playing import PACE, Played
 
-FOREWARNING = "PodsMayWait"
+MAY_WAIT = "PodsMayWait"
 """The Warning that a Pod may have to wait. It excuses one replacement of each Pod that it names."""
+TOO_SMALL = "SurgeClampBandExceeded"
+"""The Warning that the successor may be too small for all Pods of the old node together.
+
+It cannot name a Pod, because the scheduler decides only during the drain which Pods no longer fit. It
+therefore excuses one replacement of each Pod of that node, and only for a lack of capacity.
+"""
+_NO_CAPACITY = ("Insufficient ", "Too many pods")
 
 
 def no_pod_waits_for_a_node(world: Played) -> Iterator[str]:
@@ -40,16 +47,16 @@ def no_pod_waits_for_a_node(world: Played) -> Iterator[str]:
         waited = bound.get(uid, inf) - first.at
         if waited <= PACE.pod_start.total_seconds():
             continue
-        if excuse := next((one for one in excuses if one.covers(first)), None):
+        why = [one.get("message") for one in unbound[uid].object["status"].get("conditions", ())]
+        if excuse := next((one for one in excuses if one.covers(first, str(why))), None):
             excuses.remove(excuse)
             continue
-        why = [one.get("message") for one in unbound[uid].object["status"].get("conditions", ())]
         yield f"{first.name} had no node for {waited:.0f} s: {why}"
 
 
 @dataclass(frozen=True, slots=True)
 class _Excuse:
-    """Allows the replacement of one named Pod to wait.
+    """Allows the replacement of one Pod to wait.
 
     A replacement has a new name, so it is recognized by its controller and by the drain that caused it.
     """
@@ -57,31 +64,43 @@ class _Excuse:
     workload: Workload | None
     drain: range
     """The revisions from the delete of the NodeClaim until it was gone."""
+    only_for_capacity: bool
 
-    def covers(self, birth: Change) -> bool:
-        """Return whether the Pod that ``birth`` creates can be the replacement."""
-        return birth.revision in self.drain and workload_of(birth.object) == self.workload
+    def covers(self, birth: Change, why: str) -> bool:
+        """Return whether this excuses the Pod that ``birth`` creates, given the scheduler's message."""
+        replaces = birth.revision in self.drain and workload_of(birth.object) == self.workload
+        return replaces and (
+            not self.only_for_capacity or any(text in why for text in _NO_CAPACITY)
+        )
 
 
 def _excuses(world: Played) -> Iterator[_Excuse]:
-    """Yield an excuse for each Pod that a Warning named before the drain of the Pod's node."""
-    pods = {
-        pod_key(change.object): change.object for change in world.changes if change.kind == "Pod"
-    }
-    warnings = [change for change in world.changes if is_report(change, FOREWARNING)]
+    """Yield an excuse for each Pod that a Warning was about before the drain of the Pod's node."""
+    pods = {pod_key(one.object): one.object for one in world.changes if one.kind == "Pod"}
     for one in (one for pool in world.pools for one in rotations(world.changes, pool)):
-        if one.deleted and one.gone:
-            named = {
-                key
-                for warning in warnings
-                if one.anchored.revision < warning.revision < one.deleted.revision
-                and about(warning.object) == one.claim
-                for key in pods_named_by(warning.object)
-            }
-            drain = range(one.deleted.revision, one.gone.revision)
-            yield from (
-                _Excuse(workload_of(pods[key]), drain) for key in sorted(named & pods.keys())
-            )
+        if not (one.deleted and one.gone):
+            continue
+        events = [
+            change.object
+            for change in world.changes
+            if one.anchored.revision < change.revision < one.deleted.revision
+            and is_report(change)
+            and about(change.object) == one.claim
+        ]
+        drain = range(one.deleted.revision, one.gone.revision)
+        named = {key for e in events if e["reason"] == MAY_WAIT for key in pods_named_by(e)}
+        for key in sorted(named & pods.keys()):
+            yield _Excuse(workload_of(pods[key]), drain, only_for_capacity=False)
+        if any(event["reason"] == TOO_SMALL for event in events):
+            for pod in _pods_evicted(world, one.node, drain):
+                yield _Excuse(workload_of(pod), drain, only_for_capacity=True)
+
+
+def _pods_evicted(world: Played, node: str, drain: range) -> Iterator[Object]:
+    for change in world.changes:
+        removed = change.kind == "Pod" and change.type == "DELETED" and change.revision in drain
+        if removed and node_name_of(change.object) == node:
+            yield change.object
 
 
 def what_can_go_goes(world: Played) -> Iterator[str]:
