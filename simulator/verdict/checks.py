@@ -34,6 +34,7 @@ from simulator.verdict.readability import readable
 from simulator.verdict.rollouts import one_rollout_each, tracking_ends
 from simulator.verdict.rotations import Rotation
 from simulator.verdict.singletons import ready_endpoint_remains, ready_pod_remains, singletons_there
+from simulator.verdict.verification import successor_stays_protected, verification_ends
 from simulator.verdict.windows import inside_the_windows
 from simulator.verdict.workloads import one_rotation_per_workload, replacement_first
 
@@ -57,6 +58,8 @@ IN_THEIR_TIME: tuple[Check, ...] = (
     cooldown_kept,
     earliest_first,
     protected_meanwhile,
+    successor_stays_protected,
+    verification_ends,
     operators_marks_kept,
     forbidden_stay,
 )

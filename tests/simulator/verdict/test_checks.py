@@ -134,6 +134,7 @@ def test_each_promise_can_be_broken(steps: tuple[Step, ...], expected: tuple[str
 def test_each_check_has_a_case_that_breaks_it() -> None:
     broken = {one for case in CASES for one in case[2]} | {"operators_marks_kept"}
     broken |= {"one_rotation_per_workload", "replacement_first"}  # in test_lanes.py
+    broken |= {"successor_stays_protected", "verification_ends"}  # in test_verification.py
     every = [check.__name__ for check in (*ALWAYS, *AT_THE_END, *IN_THEIR_TIME)]
     assert [name for name in every if not name.startswith(tuple(broken))] == []
 
