@@ -138,10 +138,12 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         rotation.pool, workloads_on(rotation.reader, rotation.claim.node_name)
     )
     # Count the Ready Pods again too. The successor is known now, which decides whether this is a canary.
-    view = rotation.view
-    successor = view.claim_named(rotation.successor)
-    if successor is None and rotation.host is not None:
-        successor = read_claim_of_node(rotation.reader, rotation.host, None)
+    # The request's copy of the successor may still lack its Node's name and its image, so use the one that
+    # the checks have just read.
+    view, host = rotation.view, rotation.host
+    successor = (
+        None if host is None else read_claim_of_node(rotation.reader, host, rotation.successor)
+    )
     move = plan_move(
         view.obs, rotation.reader, rotation.policy, rotation.claim, Mode.SURGE, successor
     )
