@@ -14,7 +14,7 @@ from typing import Final
 
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import ExpectedHazard, SimulatedNode
-from hooks.rotation.checks.hazards import Hazard, find_hazards
+from hooks.rotation.checks.hazards import EVICTABLE_REASONS, Hazard, find_hazards
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Claim, Policy, Safety
 from hooks.rotation.model.reasons import Reason
@@ -80,14 +80,31 @@ class LastChances:
 
     def __init__(self, policy: Policy) -> None:
         self._policy = policy
-        self._nodes: list[SimulatedNode] = []
-        self._begins: dict[str, datetime] = {}
+        self._cache: dict[
+            object, tuple[list[tuple[SimulatedNode, Reason]], dict[str, datetime]]
+        ] = {}
 
-    def of(self, nodes: Sequence[SimulatedNode], now: datetime) -> dict[SimulatedNode, datetime]:
-        """Return when the last chance of each node begins. ``nodes`` must be in the order of rotation."""
+    def of(
+        self,
+        skipped: Sequence[tuple[SimulatedNode, Reason]],
+        now: datetime,
+        rival: Claim | None = None,
+    ) -> dict[SimulatedNode, datetime]:
+        """Return when the last chance of each node begins. The nodes must be in the order of rotation.
+
+        ``rival`` is a less urgent NodeClaim that would otherwise take the last free lane.
+        """
+        key = None if rival is None else (rival.termination_grace_period,)
+        known, begins = self._cache.get(key, ([], {}))
         # A node's last chance depends only on the nodes behind it, so the result stays valid while nodes
         # leave the front of the queue.
-        if nodes and self._nodes[-len(nodes) :] != nodes:
-            queue = (Queued(node.claim, workloads=node.load.workloads) for node in nodes)
-            self._nodes, self._begins = list(nodes), last_chances(self._policy, queue, now)
-        return {n: self._begins[n.claim.name] for n in nodes if n.claim.name in self._begins}
+        if skipped and known[-len(skipped) :] != list(skipped):
+            queue = (
+                Queued(
+                    node.claim, workloads=node.load.workloads, evictable=why in EVICTABLE_REASONS
+                )
+                for node, why in skipped
+            )
+            begins = last_chances(self._policy, queue, now, rival)
+            self._cache[key] = list(skipped), begins
+        return {node: begins[node.claim.name] for node, _ in skipped if node.claim.name in begins}

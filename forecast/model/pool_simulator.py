@@ -299,7 +299,7 @@ class PoolSimulator:
         skipped: list[tuple[SimulatedNode, StartBlocker]] = []
         node = self._select(situation, sync, skipped)
         if node is not None:
-            node = self._first_on_last_chance(sync, skipped) or node
+            node = self._first_on_last_chance(sync, skipped, node) or node
         if self.waiting_for_workload is not None:
             self.schedule_sync(min((until for _, until in reservations if until), default=None))
         if not isinstance(node, SimulatedNode):
@@ -315,13 +315,18 @@ class PoolSimulator:
         return blocker
 
     def _first_on_last_chance(
-        self, sync: SimulatedSync, skipped: Sequence[tuple[SimulatedNode, StartBlocker]]
+        self,
+        sync: SimulatedSync,
+        skipped: Sequence[tuple[SimulatedNode, StartBlocker]],
+        selected: SimulatedNode | StartBlocker,
     ) -> SimulatedNode | None:
         """Return the most urgent of the ``skipped`` nodes that must be rotated in spite of its Pods."""
         if not self._policy.safety.rotate_on_last_chance:
             return None
-        forcible = [node for node, blocker in skipped if blocker.reason in FORCIBLE_REASONS]
-        begins = self._last_chances.of(forcible, sync.now)
+        forcible = [(node, why.reason) for node, why in skipped if why.reason in FORCIBLE_REASONS]
+        is_last_lane = len(self.lanes.in_progress) + 1 >= self._policy.parallelism
+        rival = selected.claim if isinstance(selected, SimulatedNode) and is_last_lane else None
+        begins = self._last_chances.of(forcible, sync.now, rival)
         pressed = (node for node, at in begins.items() if at <= sync.now)
         self.schedule_sync(min((at for at in begins.values() if at > sync.now), default=None))
         # A node for which the NodePool's limits leave no room must not keep smaller nodes waiting.

@@ -76,7 +76,7 @@ def _skipped_nodes(
         if node.skip_cause is None and (found := node.load.hazards_at(now))
     }
     forcible = [
-        node
+        (node, found[0].reason)
         for node, found in hazards.items()
         if blocking_hazard(found, policy.safety, last_chance=True) is None
     ]

@@ -206,6 +206,7 @@ def pod_from(shape: PodShape) -> Pod:
         volumes=placement.volumes(spec, meta),
         foreign_controller=owner.get("apiVersion") not in _BUILTIN_API_VERSIONS,
         assigned_at_creation=_was_assigned_at_creation(shape),
+        restarted=any(each.get("restartCount") for each in status.get("containerStatuses") or ()),
         restarts_always=spec.get("restartPolicy") in {None, _ALWAYS},
         grace=timedelta(
             seconds=min(max(spec.get("terminationGracePeriodSeconds") or 0, 0), _MAX_GRACE_SECONDS)

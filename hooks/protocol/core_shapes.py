@@ -100,6 +100,7 @@ class ResourceStatus(TypedDict, total=False):
     """The resources that the kubelet has granted, as reported in the status of a container or a Pod."""
 
     name: str | None
+    restartCount: StrictInt | None
     allocatedResources: Quantities | None
     resources: ResourcesShape | None
 

@@ -52,15 +52,17 @@ STORED: dict[str, Move | Failures | DriftProbe] = {
     '{"claim":"api-1","started":"2026-11-29T20:00:00Z","new":[]}': Move(
         "api-1", AT, new=Revision()
     ),
+    '{"claim":"api-1","started":"2026-11-29T20:00:00Z","relapsed":true,"drifted":true}': Move(
+        "api-1", AT, relapsed=True, drifted=True
+    ),
     FAILED_ONCE: Failures(1, AT, Move("api-1", AT)),
     f'{{"count":2,"at":"2026-11-29T20:01:00Z","move":{SMALLEST},"node_failed":true,'
-    '"instance_type":"m7i.large","drifted":true,"deadline":"2026-11-29T20:02:00Z"}': Failures(
+    '"instance_type":"m7i.large","deadline":"2026-11-29T20:02:00Z"}': Failures(
         count=2,
         at=AT + MINUTE,
         move=Move("api-1", AT),
         node_failed=True,
         instance_type="m7i.large",
-        drifted=True,
         deadline=AT + 2 * MINUTE,
     ),
     '{"claim":"api-2","started":"2026-11-29T20:00:00Z"}': DriftProbe("api-2", AT),
@@ -219,6 +221,8 @@ class RandomRecords:
             canary=self.flag(),
             completed=self.optional_time(),
             recovered=self.optional_time(),
+            relapsed=self.flag(),
+            drifted=self.flag(),
         )
 
     def failures(self) -> Failures:
@@ -228,7 +232,6 @@ class RandomRecords:
             move=self.move(),
             node_failed=self.flag(),
             instance_type=self.text(),
-            drifted=self.flag(),
             deadline=self.optional_time(),
         )
 

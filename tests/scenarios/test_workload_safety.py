@@ -15,10 +15,10 @@ from simulator.verdict.history import replay
 from simulator.verdict.queries import has_condition, is_leaving, is_ready, label, node_of
 from simulator.verdict.rotations import rotations
 from tests.scenarios.apps import budget_over
-from tests.scenarios.faults import fail_pod, not_ready, set_drifted, set_image
+from tests.scenarios.faults import NEVER_READY, fail_pod, not_ready, set_drifted, set_image
 from tests.scenarios.hard_pools import Pools
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, ZONES, Shape, job, lodgers
-from tests.scenarios.policies import OPERATOR_MANAGED, SAFETY, policy
+from tests.scenarios.policies import OPERATOR_MANAGED, SAFETY, policy, stamp
 from tests.scenarios.stage import Object
 from tests.scenarios.wishes import CPU
 from tests.scenarios.world import World
@@ -314,3 +314,40 @@ def test_a_budget_that_opens_after_the_cordon_blocks_only_until_the_policy_names
     stage.pause(2 * MINUTE)
     assert len(stage.told("RotationCompleted")) == 1
     assert [is_ready(pod) for pod in _pods(stage, "a")] == [True]
+
+
+def _crash_loop(stage: Pools, apps: str, minutes: int) -> None:
+    """Rotate onto an image on which the Pods of ``apps`` are Ready for 30 seconds in every 330."""
+    old = set(map(name_of, stage.api.find("Node")))
+    stage.rotate({"cooldownAfter": "30s", "parallelism": 4}, safety=DEFAULTS)
+    for _ in range(2 * minutes):
+        for pod in stage.pods("Running"):
+            if pod["spec"]["nodeName"] not in old and label(pod, "app") and not is_leaving(pod):
+                age = stage.now() - datetime.fromisoformat(pod["metadata"]["creationTimestamp"])
+                crashes = str(label(pod, "app")).removeprefix("pa-") in set(apps)
+                _set_ready(stage, pod, ready=not crashes or age.total_seconds() % 330 < 30)
+        stage.pause(30)
+
+
+def _set_ready(stage: Pools, pod: Object, *, ready: bool) -> None:
+    if is_ready(pod) != ready:
+        change = {"status": str(ready), "lastTransitionTime": stamp(stage.now())}
+        conditions = [
+            c | change if c["type"] == "Ready" else c for c in pod["status"]["conditions"]
+        ]
+        stage.api.patch("Pod", name_of(pod), {"metadata": {"annotations": NEVER_READY}}, NAMESPACE)
+        stage.api.patch(
+            "Pod", name_of(pod), {"status": {"conditions": conditions}}, NAMESPACE, "status"
+        )
+
+
+def test_a_crash_looping_pod_neither_passes_the_soak_nor_ends_the_halt(stage: Pools) -> None:
+    world = stage.pool(Shape(grace="2m"))
+    for app in "ab":
+        stage.app(app, "2500m")
+        stage.app(f"healthy-{app}", "1")
+    set_image(world, "never")
+    _crash_loop(stage, "ab", 29)
+    assert len(_deleted(stage)) == 1
+    assert stage.told("RotationHalted")
+    assert not stage.told("RotationResumed")

@@ -47,6 +47,7 @@ def plan_move(
         template=obs.pool.template_hash,
         surge=mode is Mode.SURGE,
         canary=unproven and policy.safety.enforce,
+        drifted=successor is not None and successor.drifted,
     )
 
 

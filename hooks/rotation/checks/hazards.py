@@ -43,6 +43,8 @@ HAZARD_REASONS: Final = (
 """The reasons why a drain is harmful. If several apply to a node, the first one is reported."""
 FORCIBLE_REASONS: Final = frozenset(HAZARD_REASONS) - {Reason.JOB_PROTECTED}
 """The reasons that stop blocking a node on its last chance."""
+EVICTABLE_REASONS: Final = frozenset({Reason.WORKLOAD_DEGRADED, Reason.HEALTH_UNKNOWN})
+"""The reasons for which a node is skipped although no eviction is known to be refused."""
 _TOLERATED_SHARE: Final = Fraction(1, 4)
 """The share of a workload's Pods that may be unavailable, as in a rolling update with default settings."""
 

@@ -58,6 +58,33 @@ def missing_pods(reader: Reader, workload: Workload, since: datetime) -> int:
     return max(missing, 0)
 
 
+def has_relapsed(reader: Reader, move: Move, workload: Workload, recovered: datetime) -> bool:
+    """Return whether a Pod that the move created before the time ``recovered`` is unready again.
+
+    Pods that an autoscaler or a rollout has created since then do not count.
+    """
+    return any(
+        not pod.ready and not _is_newer(pod, recovered)
+        for pod in _moved_pods(reader, move, workload)
+    )
+
+
+def may_be_crash_looping(reader: Reader, move: Move, workload: Workload, since: datetime) -> bool:
+    """Return whether a moved Pod has crashed before, and has only been Ready since after ``since``."""
+    return any(
+        (move.relapsed or pod.restarted) and _changed_after(pod, since)
+        for pod in _moved_pods(reader, move, workload)
+    )
+
+
+def _moved_pods(reader: Reader, move: Move, workload: Workload) -> list[Pod]:
+    try:
+        pods = [] if workload.finite else read_pods(reader, workload)
+    except ListTooLongError:
+        pods = [pod for pod in reader.pods_on(move.successor) if belongs_to(pod, workload)]
+    return [pod for pod in pods if _is_newer(pod, move.started)]
+
+
 def has_scaled_down(reader: Reader, workload: Workload) -> bool:
     """Return whether a custom controller has fewer Pods than before, all of which are Ready.
 
@@ -89,8 +116,11 @@ def fails_by_itself(
     on_old = [pod for pod in unready if _is_on_old_node(reader, claims, move, pod)]
     on_new = [pod for pod in unready if pod not in on_old]
     if workload.finite:
-        # A Job always has Pods that are just starting. Only a Pod that has been stuck is evidence.
-        return all(_is_newer(pod, now - timeout / 2) for pod in on_new)
+        # A Job always has Pods that are just starting. The evidence is a Pod that is stuck, or that
+        # every Pod on the successor has failed.
+        tried = {pod.phase for pod in reader.pods_on(move.successor) if belongs_to(pod, workload)}
+        only_failures = "Failed" in tried and "Succeeded" not in tried
+        return not only_failures and all(_is_newer(pod, now - timeout / 2) for pod in on_new)
     if not on_new:
         # Pods are missing. A StatefulSet, for one, creates none while an earlier Pod is not Ready.
         return bool(on_old)
@@ -98,7 +128,9 @@ def fails_by_itself(
         _template_of(pod) for pod in pods if pod.ready
     }
     # A Pod that was failing on an old node before the drain excuses nothing, unless its whole rollout fails.
-    return len(on_old) > workload.unready or all(
+    # Nor does one that has only just failed, perhaps under the load of the missing Pods.
+    lasting = [pod for pod in on_old if not _changed_after(pod, now - timeout / 2)]
+    return len(lasting) > workload.unready or all(
         _template_of(pod) in broken_templates - {None} for pod in on_new
     )
 
@@ -116,6 +148,13 @@ def _is_on_old_node(reader: Reader, claims: Sequence[Claim], move: Move, pod: Po
 
 def _template_of(pod: Pod) -> str | None:
     return next((pod.labels[key] for key in _TEMPLATE_LABELS if key in pod.labels), None)
+
+
+def _changed_after(pod: Pod, time: datetime) -> bool:
+    """Return whether the Pod was created, or its Ready condition last changed, after ``time``."""
+    return _is_newer(pod, time) or (
+        isinstance(pod.ready_since, datetime) and pod.ready_since > time
+    )
 
 
 def _is_newer(pod: Pod, than: datetime) -> bool:

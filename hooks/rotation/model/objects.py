@@ -312,6 +312,8 @@ class Pod:
     assigned_at_creation: bool = False
     """Whether the Pod was created with ``spec.nodeName``, so that the scheduler never placed it."""
     restarts_always: bool = True
+    restarted: bool = False
+    """Whether any container of the Pod has been restarted."""
     grace: timedelta = timedelta(0)
     """The Pod's ``terminationGracePeriodSeconds``."""
     ready_since: ParsedTime = None

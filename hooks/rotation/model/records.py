@@ -69,6 +69,10 @@ class Move:
     """When the old NodeClaim was gone. ``recoveryTimeout`` counts from then."""
     recovered: datetime | None = None
     """When the workloads of a canary had recovered. The canary soaks from then."""
+    relapsed: bool = False
+    """Whether a moved Pod has turned unready again during the soak, as a crash-looping Pod does."""
+    drifted: bool = False
+    """Whether the successor was Drifted from the beginning, so that its drift shows no change of image."""
 
     @property
     def pending(self) -> bool:
@@ -88,8 +92,6 @@ class Failures:
     """Whether the successor turned NotReady."""
     instance_type: str = ""
     """The instance type of the successor."""
-    drifted: bool = False
-    """Whether the successor was Drifted already at the time of the failure."""
     deadline: datetime | None = None
     """When the next node of the NodePool expires. The RotationPolicy's status shows this time."""
 

@@ -29,15 +29,20 @@ class Queued:
 
     claim: Claim
     blocked: bool = True
-    """Whether a workload blocks the drain, so that the rotation would take as long as a rotation can."""
+    """Whether the node is skipped for a workload, which may then take all of ``recoveryTimeout``."""
     workloads: frozenset[str] = frozenset()
     """The workloads on the node. Nodes that share a workload are rotated one after another."""
+    evictable: bool = False
+    """Whether nothing refuses the eviction of a skipped node's Pods, so that the drain is not slow."""
 
 
-def last_chances(policy: Policy, queue: Iterable[Queued], now: datetime) -> dict[str, datetime]:
+def last_chances(
+    policy: Policy, queue: Iterable[Queued], now: datetime, rival: Claim | None = None
+) -> dict[str, datetime]:
     """Return the time at which each node's last chance begins, by NodeClaim name.
 
     A time at or before ``now`` means that the node is on its last chance. Nodes without one are left out.
+    ``rival`` is a less urgent NodeClaim that would otherwise take the last free lane now.
     """
     horizon = add_clamped(now, _LOOKAHEAD)
     waiting = [
@@ -64,14 +69,19 @@ def last_chances(policy: Policy, queue: Iterable[Queued], now: datetime) -> dict
         lanes[-1] = start
         workloads |= dict.fromkeys(each.workloads, start)
         # Begin one rotation early, because another node may have just taken the lane.
-        margin = _time_in_lane(policy, Queued(each.claim, blocked=False))
+        # A rotation that is about to take the last lane may even need as long as a rotation can.
+        margin = _time_in_lane(policy, Queued(rival or each.claim, blocked=rival is not None))
         begins[each.claim.name] = max(period.start, add_clamped(start, -margin))
     return begins
 
 
-def on_last_chance(policy: Policy, queue: Iterable[Queued], now: datetime) -> frozenset[str]:
+def on_last_chance(
+    policy: Policy, queue: Iterable[Queued], now: datetime, rival: Claim | None = None
+) -> frozenset[str]:
     """Return the names of the queue's NodeClaims that are on their last chance at ``now``."""
-    return frozenset(name for name, at in last_chances(policy, queue, now).items() if at <= now)
+    return frozenset(
+        name for name, at in last_chances(policy, queue, now, rival).items() if at <= now
+    )
 
 
 def _time_in_lane(policy: Policy, queued: Queued) -> timedelta:
@@ -79,7 +89,8 @@ def _time_in_lane(policy: Policy, queued: Queued) -> timedelta:
     if not queued.blocked:
         return expected_rotation_time(policy, grace) + policy.cooldown_after
     afterwards = max(policy.cooldown_after, policy.safety.recovery_timeout)
-    return max_rotation_time(policy, grace) + afterwards
+    rotation_time = expected_rotation_time if queued.evictable else max_rotation_time
+    return rotation_time(policy, grace) + afterwards
 
 
 def _last_period_before(periods: Sequence[Occurrence], at: datetime) -> Occurrence | None:

@@ -14,7 +14,7 @@ from typing import Final
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.hazards import FORCIBLE_REASONS
+from hooks.rotation.checks.hazards import EVICTABLE_REASONS, FORCIBLE_REASONS
 from hooks.rotation.checks.start import (
     HEALTH_CHECKS,
     NODE_CHECKS,
@@ -94,7 +94,7 @@ def select(
         elif blocker.reason is Reason.AWAITING_REPLACEMENT and (obs.pool.static or obs.pool.limits):
             # The unscheduled Pod would take the next node's replacement, and the NodePool cannot grow.
             break
-    forced = search.first_on_last_chance(blocked)
+    forced = search.first_on_last_chance(blocked, found.claim)
     if forced is not None:
         workloads = search.results[forced.uid].workloads
         found = replace(found, claim=forced, workloads=workloads, last_chance=True)
@@ -146,16 +146,27 @@ class _Search:
         # again.
         return known if still_blocked else self._read_if_in_time(claim)
 
-    def first_on_last_chance(self, blocked: Sequence[tuple[Claim, StartBlocker]]) -> Claim | None:
-        """Return the most urgent of the ``blocked`` NodeClaims that must be rotated in spite of its Pods."""
+    def first_on_last_chance(
+        self, blocked: Sequence[tuple[Claim, StartBlocker]], selected: Claim | None
+    ) -> Claim | None:
+        """Return the most urgent of the ``blocked`` NodeClaims that must be rotated in spite of its Pods.
+
+        ``selected`` is the less urgent NodeClaim that is rotated otherwise, or None.
+        """
         policy, known = self._situation.policy, {**self._obs.examined, **self.results}
         # Only the blocked nodes count. The others are not waiting, so they are rotated in the meantime.
         queue = [
-            Queued(claim, workloads=known[claim.uid].workloads)
+            Queued(
+                claim,
+                workloads=known[claim.uid].workloads,
+                evictable=blocker.reason in EVICTABLE_REASONS,
+            )
             for claim, blocker in blocked
             if blocker.reason in FORCIBLE_REASONS and policy.safety.rotate_on_last_chance
         ]
-        pressed = on_last_chance(policy, queue, self._obs.now) if queue else frozenset()
+        is_last_lane = len(self._situation.claims_of_other_lanes) + 1 >= policy.parallelism
+        rival = selected if is_last_lane else None
+        pressed = on_last_chance(policy, queue, self._obs.now, rival) if queue else frozenset()
         for claim in (each.claim for each in queue if each.claim.name in pressed):
             # This read must not be put off for lack of time, and a sync makes it for one node at most.
             result = self.results[claim.uid] = self._read(claim, self._reader, pressed=True)

@@ -11,7 +11,7 @@ from hooks import names
 from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
-from hooks.rotation.health.recovery import missing_pods
+from hooks.rotation.health.recovery import may_be_crash_looping, missing_pods
 from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.objects import Claim, Policy
 from hooks.rotation.model.reader import ReadError
@@ -66,7 +66,6 @@ def _failure_of(view: View, move: Move, *, node_failed: bool) -> Failures:
         move=move,
         node_failed=node_failed,
         instance_type="" if successor is None else successor.instance_type,
-        drifted=successor is not None and successor.drifted,
         deadline=_first_deadline(view),
     )
 
@@ -117,7 +116,7 @@ def _has_revision_changed(view: View, failures: Failures) -> bool:
     if move.template != view.pool.template_hash:
         return True
     # Karpenter marks the failed node as Drifted when the node class gets another image.
-    if successor is not None and successor.drifted and not failures.drifted:
+    if successor is not None and successor.drifted and not move.drifted:
         return True
     newer = (c for c in view.obs.claims if c.registered and c.created > failures.at)
     # A NodePool can use several images at once, such as one for each architecture. Another image therefore
@@ -133,7 +132,10 @@ def _has_revision_changed(view: View, failures: Failures) -> bool:
 
 def _has_recovered(view: View, policy: Policy, failures: Failures) -> bool:
     reader, move = view.reader, failures.move
-    if failures.node_failed and not _new_nodes_stay_ready(view, policy, move):
+    if failures.node_failed and not _new_nodes_stay_ready(view, policy, failures):
+        return False
+    stable_since = view.now - policy.safety.canary_soak
+    if any(may_be_crash_looping(reader, move, each, stable_since) for each in move.workloads):
         return False
     # An operator may delete a crashing Pod in order to recreate it, so fewer Pods do not end a halt. A
     # workload without any Pod has been deleted.
@@ -143,25 +145,27 @@ def _has_recovered(view: View, policy: Policy, failures: Failures) -> bool:
     )
 
 
-def _new_nodes_stay_ready(view: View, policy: Policy, move: Move) -> bool:
-    """Return whether the failed successor, or else a node created since, has been Ready for ``canarySoak``.
+def _new_nodes_stay_ready(view: View, policy: Policy, failures: Failures) -> bool:
+    """Return whether the failed successor, or a node created since, has stayed Ready for long enough.
 
-    If every new node fails after a few minutes, the workloads recover for a while on each of them.
+    If every new node fails after a few minutes, the workloads recover for a while on each of them. Another
+    node must therefore last for ``canarySoak``, and for longer than the successor did.
     """
+    move, soak = failures.move, policy.safety.canary_soak
     successor = _successor_claim(view, move)
-    newer = sorted(
-        (c for c in view.obs.claims if c.created >= move.started), key=lambda claim: claim.created
+    witnesses = sorted(
+        (c for c in view.obs.claims if c is successor or c.created >= move.started),
+        key=lambda claim: (claim is not successor, claim.created),
     )
-    witnesses = [successor] if successor is not None and not successor.deleting else newer
-    nodes = [
-        node
-        for claim in witnesses[:_MAX_NODES_TO_READ]
-        if claim.node_name and (node := view.reader.node(claim.node_name)) is not None
-        if not is_being_removed(node, claim)
-    ]
-    stable_since = view.now - policy.safety.canary_soak
+    longer = max(soak, failures.at - move.started)
     return not witnesses or any(
-        node.ready
-        and not (isinstance(node.ready_since, datetime) and node.ready_since > stable_since)
-        for node in nodes
+        _has_been_ready(view, claim, soak if claim is successor else longer)
+        for claim in witnesses[:_MAX_NODES_TO_READ]
     )
+
+
+def _has_been_ready(view: View, claim: Claim, span: timedelta) -> bool:
+    node = view.reader.node(claim.node_name) if claim.node_name else None
+    if node is None or not node.ready or is_being_removed(node, claim):
+        return False
+    return not isinstance(node.ready_since, datetime) or view.now - node.ready_since >= span

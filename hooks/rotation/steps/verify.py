@@ -17,7 +17,12 @@ from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.checks.start import claim_is_due
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_pods
-from hooks.rotation.health.recovery import fails_by_itself, has_scaled_down, missing_pods
+from hooks.rotation.health.recovery import (
+    fails_by_itself,
+    has_relapsed,
+    has_scaled_down,
+    missing_pods,
+)
 from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.decision import POLL_DELAY, LogLine, Upkeep, delay_until_next_sync
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed, format_go_duration
@@ -137,12 +142,12 @@ class _Verification:
         soak = ZERO if move.recovered is None else policy.safety.canary_soak
         if view.now >= add_clamped(_deadline(move, policy), soak):
             return self._judge([first, *lagging])
-        waiting = self._wait_for(first)
-        if move.recovered is None or view.now - move.recovered < POLL_DELAY:
+        waiting, recovered = self._wait_for(first), move.recovered
+        if recovered is None or not has_relapsed(view.reader, move, first, recovered):
             return waiting
         # Pods that crash a while after each start must not pass the soak between two crashes.
-        restarted = replace(move, recovered=view.now.replace(microsecond=0))
-        return waiting + Review(Upkeep({self._key: to_annotation(restarted)}))
+        relapsed = replace(move, recovered=None, relapsed=True)
+        return waiting + Review(Upkeep({self._key: to_annotation(relapsed)}))
 
     def _wait_for(self, workload: Workload) -> Review:
         move = self._move
@@ -202,7 +207,8 @@ class _Verification:
         first = min(new_claims, key=lambda c: (not c.ready, c.created, c.name), default=None)
         if move.successor or first is None:
             return move
-        return replace(move, successor=first.node_name if first.ready else "", new=first.revision)
+        node = first.node_name if first.ready else ""
+        return replace(move, successor=node, new=first.revision, drifted=first.drifted)
 
     def _soak(self) -> Review:
         """Finish the verification of recovered workloads, unless a changed revision must soak first."""
@@ -220,12 +226,14 @@ class _Verification:
         # Pods that landed on old nodes prove nothing, so there is nothing to wait for. The next rotation is
         # then a canary again. Nor does a soak add anything if the old node had the same revision.
         if proof is not None and move.new != move.old:
-            until = min(proof, add_clamped(recovered, safety.canary_soak))
-            if view.now < until and not self._is_pressed_for_time():
+            soaked = add_clamped(recovered, safety.canary_soak)
+            # After a relapse, a proof by some other Pod does not end the soak, and neither does haste.
+            until = soaked if move.relapsed else min(proof, soaked)
+            if view.now < until and (move.relapsed or not self._is_pressed_for_time()):
                 soaking = replace(move, canary=True, recovered=recovered)
                 delay = delay_until_next_sync(view.now, until, view.now + POLL_DELAY * 2)
                 return Review(self._store(soaking) + Upkeep(resync_after=delay))
-        verified = replace(move, workloads=(), canary=False, recovered=None)
+        verified = replace(move, workloads=(), canary=False, recovered=None, relapsed=False)
         took = format_go_duration(elapsed(self._completed, view.now))
         fields = (("nodeclaim", move.claim), ("took", took))
         line = LogLine(

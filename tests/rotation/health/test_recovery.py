@@ -8,7 +8,13 @@ from dataclasses import replace
 import pytest
 
 from hooks.cluster.errors import OutOfTime, Refused
-from hooks.rotation.health.recovery import count_before_drain, fails_by_itself, missing_pods
+from hooks.rotation.health.recovery import (
+    count_before_drain,
+    fails_by_itself,
+    has_relapsed,
+    may_be_crash_looping,
+    missing_pods,
+)
 from hooks.rotation.model.objects import Node, Pod
 from hooks.rotation.model.records import Move, Revision, Workload
 from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, claim, pod, reader_of
@@ -127,3 +133,45 @@ def test_the_successor_stands_for_a_workload_that_is_too_large_to_list(
 ) -> None:
     pods = [*(up(f"db-{n}") for n in range(500)), down("db-500", node)]
     assert blames_the_workload(pods) is own_fault
+
+
+def test_a_pod_that_has_only_just_failed_on_an_old_node_excuses_nothing() -> None:
+    recent = replace(down("db-1", "old"), ready_since=NOW - MINUTE)
+    assert not blames_the_workload([down("db-0", "new"), recent, up("db-2")])
+
+
+@pytest.mark.parametrize(
+    ("phases", "excused"), [(["Failed"], False), (["Failed", "Succeeded"], True)]
+)
+def test_a_job_whose_pods_all_fail_on_the_successor_is_not_excused(
+    phases: list[str], excused: bool
+) -> None:
+    tried = [
+        replace(pod(f"report-{n}", "new", ready=False, controller_kind="Job"), phase=phase)
+        for n, phase in enumerate(phases)
+    ]
+    assert blames_the_workload(tried, JOB) is excused
+
+
+@pytest.mark.parametrize(("age", "relapsed"), [(60, False), (15, True), (1, False)])
+def test_only_a_pod_that_the_move_created_can_relapse(age: int, relapsed: bool) -> None:
+    reader = reader_of(replace(down("db-0", "new"), created=NOW - age * MINUTE), wanted={"db": 1})
+    assert has_relapsed(reader, MOVE, DB, NOW - 10 * MINUTE) is relapsed
+
+
+@pytest.mark.parametrize("replicas", [1, 500])
+@pytest.mark.parametrize(
+    ("restarted", "ready_for", "looping"), [(True, 1, True), (True, 6, False), (False, 1, False)]
+)
+def test_a_pod_that_has_crashed_must_stay_ready_for_a_while(
+    replicas: int, restarted: bool, ready_for: int, looping: bool
+) -> None:
+    moved = replace(
+        pod("db-0", "new"),
+        created=STARTED,
+        restarted=restarted,
+        ready_since=NOW - ready_for * MINUTE,
+    )
+    others = (pod(f"db-{n}") for n in range(1, replicas))
+    reader = reader_of(moved, *others, wanted={"db": replicas})
+    assert may_be_crash_looping(reader, MOVE, DB, NOW - 5 * MINUTE) is looping

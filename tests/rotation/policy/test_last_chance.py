@@ -136,3 +136,15 @@ def test_nodes_that_no_longer_fit_are_on_their_last_chance_at_once() -> None:
     queue = [queued(f"node-{n}", f"03T12:{n:02}") for n in range(30)]
     # Tomorrow's window takes ten nodes, and seven more can begin later than 19:00 today.
     assert on_last_chance(EVENINGS, queue, NOW) == {f"node-{n}" for n in range(13)}
+
+
+def test_a_last_chance_begins_earlier_if_a_slow_rival_would_take_the_last_lane() -> None:
+    node, rival = queued("a", "01T20:30"), claim("b", termination_grace_period=60 * MINUTE)
+    assert on_last_chance(EVENINGS, (node,), NOW) == set()
+    assert on_last_chance(EVENINGS, (node,), NOW, rival) == {"a"}
+
+
+def test_a_node_whose_pods_can_be_evicted_takes_the_usual_time_and_the_recovery_timeout() -> None:
+    first, second = queued("a", "10T21:00"), queued("b", "10T21:00")
+    assert begins(EVENINGS, first, second) == ["10T20:10", "10T20:34"]
+    assert begins(EVENINGS, replace(first, evictable=True), second) == ["10T20:12", "10T20:34"]
