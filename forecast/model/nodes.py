@@ -110,7 +110,7 @@ def _workloads_in_motion(fleet: Fleet) -> frozenset[str]:
     for lane in (lane for pool in fleet.pools() for lane in lanes_of(pool)):
         if lane.anchor is not None and lane.delete_decided:
             moving |= lane.workloads
-        if lane.verifying is not None and lane.verifying.pending:
+        if lane.pending_verification:
             moving |= lane.last_workloads
     return frozenset(moving)
 

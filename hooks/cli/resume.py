@@ -100,9 +100,9 @@ def _plan(
     causes |= {key: f"The annotation {key} was invalid." for key, _ in pool.invalid_records}
     keys = {*causes, names.VERIFICATION_FAILED, names.LAST_VERIFIED} if causes else set()
     pending = {
-        names.lane_key(lane.lane, names.VERIFYING): lane.verifying.claim
+        names.lane_key(lane.lane, names.VERIFYING): move.claim
         for lane in lanes_of(pool)
-        if lane.verifying is not None and lane.verifying.pending
+        if (move := lane.pending_verification)
     }
     # The other lanes moved their Pods onto the same image, so their verifications would halt the NodePool
     # again at once.

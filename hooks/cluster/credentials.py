@@ -5,7 +5,7 @@ This module reads kubeconfig files, service account files and token files.
 
 A token file is read again for every request, because a ServiceAccount token is rotated while the
 process runs. The client library (37.0.2) is not enough for this: it reads the in-cluster token at
-most once a minute, and a kubeconfig's ``tokenFile`` only once (kubernetes-client issue 1768).
+most once a minute, and a kubeconfig's ``tokenFile`` only once.
 """
 
 from __future__ import annotations

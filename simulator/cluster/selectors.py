@@ -47,7 +47,11 @@ class Selector:
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Tell whether labels (or annotations) meet every condition."""
-        return all(requirement.holds_for(labels) for requirement in self.requirements)
+        # A generator would double the cost of this test, which long simulations run most often.
+        for requirement in self.requirements:  # noqa: SIM110
+            if not requirement.holds_for(labels):
+                return False
+        return True
 
 
 EVERYTHING: Final = Selector()

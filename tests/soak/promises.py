@@ -10,7 +10,7 @@ from simulator.cluster.objects import uid_of
 from simulator.cluster.scheduling.snapshot import node_name_of
 from simulator.verdict.checks import complaints
 from simulator.verdict.forcing import pod_key, pods_named_by
-from simulator.verdict.history import Change, Object
+from simulator.verdict.history import Change
 from simulator.verdict.lifecycle import marks_go_with_the_anchor, placeholder_leaves_with_the_delete
 from simulator.verdict.recovery import Workload, workload_of
 from simulator.verdict.rotations import rotations
@@ -21,11 +21,7 @@ from tests.soak.playing import PACE, Played
 MAY_WAIT = "PodsMayWait"
 """The Warning that a Pod may have to wait. It excuses one replacement of each Pod that it names."""
 TOO_SMALL = "SurgeClampBandExceeded"
-"""The Warning that the successor may be too small for all Pods of the old node together.
-
-It cannot name a Pod, because the scheduler decides only during the drain which Pods no longer fit. It
-therefore excuses one replacement of each Pod of that node, and only for a lack of capacity.
-"""
+"""The Warning that the successor may be too small. It excuses the Pods that it names, for that cause only."""
 _NO_CAPACITY = ("Insufficient ", "Too many pods")
 
 
@@ -88,19 +84,10 @@ def _excuses(world: Played) -> Iterator[_Excuse]:
             and about(change.object) == one.claim
         ]
         drain = range(one.deleted.revision, one.gone.revision)
-        named = {key for e in events if e["reason"] == MAY_WAIT for key in pods_named_by(e)}
-        for key in sorted(named & pods.keys()):
-            yield _Excuse(workload_of(pods[key]), drain, only_for_capacity=False)
-        if any(event["reason"] == TOO_SMALL for event in events):
-            for pod in _pods_evicted(world, one.node, drain):
-                yield _Excuse(workload_of(pod), drain, only_for_capacity=True)
-
-
-def _pods_evicted(world: Played, node: str, drain: range) -> Iterator[Object]:
-    for change in world.changes:
-        removed = change.kind == "Pod" and change.type == "DELETED" and change.revision in drain
-        if removed and node_name_of(change.object) == node:
-            yield change.object
+        for reason in (MAY_WAIT, TOO_SMALL):
+            named = {key for e in events if e["reason"] == reason for key in pods_named_by(e)}
+            for key in sorted(named & pods.keys()):
+                yield _Excuse(workload_of(pods[key]), drain, only_for_capacity=reason == TOO_SMALL)
 
 
 def what_can_go_goes(world: Played) -> Iterator[str]:

@@ -16,7 +16,7 @@ from typing import Final, TypeAlias
 from hooks import names
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision
+from hooks.rotation.model.records import UNKNOWN_REVISION, DriftProbe, Failures, Move, Revision
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,7 +103,7 @@ class Claim:
     instance_type: str = ""
     expire_after: ParsedDuration = None
     termination_grace_period: ParsedDuration = None
-    revision: Revision = Revision()  # noqa: RUF009 - a named tuple is immutable
+    revision: Revision = UNKNOWN_REVISION
     # None if the NodeClaim has no `state` annotation.
     state: ClaimState | Malformed | None = None
     started_at: ParsedTime = None
@@ -446,6 +446,11 @@ class Pool:
     """The number that distinguishes this rotation from the NodePool's other concurrent rotations."""
     siblings: tuple[Pool, ...] = ()
     """The NodePool's other concurrent rotations, including finished ones that still have annotations."""
+
+    @property
+    def pending_verification(self) -> Move | None:
+        """The lane's finished rotation if its workloads have not been verified yet, and otherwise None."""
+        return self.verifying if self.verifying is not None and self.verifying.pending else None
 
 
 @dataclass(frozen=True, slots=True)

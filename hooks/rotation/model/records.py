@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 
 class Revision(NamedTuple):
@@ -19,6 +19,9 @@ class Revision(NamedTuple):
     """The NodeClaim's ``status.imageID``."""
     nodepool_hash: str = ""
     nodeclass_hash: str = ""
+
+
+UNKNOWN_REVISION: Final = Revision()
 
 
 class Workload(NamedTuple):
@@ -54,7 +57,7 @@ class Move:
     started: datetime
     workloads: tuple[Workload, ...] = ()
     """The workloads that must recover. The tuple is emptied when the rotation has been verified."""
-    old: Revision = Revision()  # noqa: RUF009 - a named tuple is immutable
+    old: Revision = UNKNOWN_REVISION
     new: Revision | None = None
     """The revision of the successor, or None while the successor is unknown."""
     successor: str = ""

@@ -19,17 +19,20 @@ Warnings about a NodePool's configuration belong in :mod:`hooks.rotation.reports
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.durations import elapsed, format_timestamp, parse_duration
-from hooks.rotation.model.objects import Claim, Mode, ParsedTime, Pool
+from hooks.rotation.model.objects import Claim, Mode, ParsedTime, Pod, Pool
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
+from hooks.rotation.successor.scheduling_warnings import Risk
 
 SUCCESS: Final = "success"
 FAILURE: Final = "failure"
@@ -143,6 +146,9 @@ def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
 EVENT_REPEAT_PERIOD: Final = timedelta(minutes=30)
 """How long the creation of an Event is retried, and also how often the DrainStuck Event is repeated."""
 
+MAX_MESSAGE: Final = 980
+"""The length up to which a message is filled. The API server refuses more than 1,024 bytes."""
+
 _CLAMP_REASONS: Final = {
     ClampOutcome.CLAMPED: names.SURGE_CLAMPED,
     ClampOutcome.REFUSED: names.SURGE_CLAMP_REFUSED,
@@ -251,12 +257,51 @@ def attempt_event(pool: Pool, claim: Claim, reason: str, note: str, now: datetim
     return claim_event(claim, name, reason, note, now)
 
 
-def clamp_events(
-    pool: Pool, claim: Claim, clamp: ClampResult, now: datetime
+def _attempt_events(
+    pool: Pool, claim: Claim, reason: str, notes: Iterable[str], now: datetime
 ) -> tuple[EmitEvent, ...]:
-    """Return an Event if the old node's Pods request more resources than a new node of the same type offers.
+    """Return one Event about the current attempt for each of the messages."""
+    events = [attempt_event(pool, claim, reason, note, now) for note in notes]
+    return tuple(
+        replace(event, name=event_name(event.name, str(index))) if index else event
+        for index, event in enumerate(events)
+    )
 
-    The Event names each such resource, for example memory. Return an empty tuple if there is none.
+
+def join_into_parts(details: Iterable[str], separator: str, length: int) -> list[str]:
+    """Join ``details`` into as few texts of about ``length`` as possible, for one Event each."""
+    parts: list[str] = []
+    for detail in details:
+        if parts and len(parts[-1]) + len(detail) < length:
+            parts[-1] += f"{separator}{detail}"
+        else:
+            parts.append(detail)
+    return parts
+
+
+def _naming_pods(text: str, pods: Sequence[Pod]) -> list[str]:
+    """Return ``text`` followed by the Pods' names, in as many messages as the names need."""
+    listed = (f"Pod {pod.key}" for pod in pods)
+    return [f"{text} {part}." for part in join_into_parts(listed, ", ", MAX_MESSAGE - len(text))]
+
+
+def pods_may_wait_events(
+    pool: Pool, claim: Claim, risks: Iterable[Risk], now: datetime
+) -> tuple[EmitEvent, ...]:
+    """Return the Warnings that name every Pod that may stay Pending after the drain."""
+    notes: list[str] = []
+    for (first, *others), reason in risks:
+        text = f"Pod {first.key} {reason}"
+        notes += _naming_pods(f"{text}. The same applies to", others) or [text]
+    return _attempt_events(pool, claim, names.PODS_MAY_WAIT, notes, now)
+
+
+def clamp_events(
+    pool: Pool, claim: Claim, clamp: ClampResult, moving_pods: Sequence[Pod], now: datetime
+) -> tuple[EmitEvent, ...]:
+    """Return Events if the old node's Pods request more resources than a new node of the same type offers.
+
+    The message names each such resource, for example memory. Return an empty tuple if there is none.
     """
     # The placeholder Pod reserves capacity for the old node's Pods. `clamp` is the result of trying to
     # reduce the placeholder's requests to fit a new node of the same type. The Event's reason reports
@@ -265,7 +310,12 @@ def clamp_events(
     if reason is None:
         return ()
     cuts = ", ".join(_format_clamped_resource(cut) for cut in clamp.cuts)
-    return (attempt_event(pool, claim, reason, f"{_CLAMP_MESSAGES[clamp.outcome]}: {cuts}", now),)
+    notes = [f"{_CLAMP_MESSAGES[clamp.outcome]}: {cuts}"]
+    if clamp.outcome is ClampOutcome.BAND_EXCEEDED:
+        # The scheduler decides only during the drain which of the Pods no longer fit.
+        lead = f"{notes[0]}. Any of these Pods may have to wait for another node:"
+        notes = _naming_pods(lead, moving_pods) or notes
+    return _attempt_events(pool, claim, reason, notes, now)
 
 
 def _format_clamped_resource(cut: ClampedResource) -> str:

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from datetime import datetime
-from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.hazards import Hazard
@@ -13,11 +12,15 @@ from hooks.rotation.model.objects import Claim, Pool
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Workload
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, claim_event, event_name, pool_event
+from hooks.rotation.reports.events import (
+    EVENT_REPEAT_PERIOD,
+    MAX_MESSAGE,
+    claim_event,
+    event_name,
+    join_into_parts,
+    pool_event,
+)
 from hooks.rotation.state.halt import describe_failure, describe_halt, name_workloads
-
-_MAX_DETAILS_LENGTH: Final = 850
-"""The length of the details in one Event. The API server limits the whole message to 1,024 bytes."""
 
 
 def forced_drain_events(
@@ -33,22 +36,13 @@ def forced_drain_events(
     for hazard in hazards:
         reason = names.LAST_CHANCE_TAKEN if enforced else hazard.reason
         by_reason.setdefault(reason, []).append(hazard.detail)
+    lead = f"Node {claim.node_name[:64]} is drained anyway, because {cause}:"
     for reason, details in by_reason.items():
-        for text in _join_into_parts(details):
-            note = f"Node {claim.node_name[:64]} is drained anyway, because {cause}: {text}"
+        for text in join_into_parts(details, "; ", MAX_MESSAGE - len(lead)):
+            note = f"{lead} {text}"
             yield claim_event(
                 claim, event_name(pool.uid, claim.uid, reason, text), reason, note, now
             )
-
-
-def _join_into_parts(details: Iterable[str]) -> list[str]:
-    parts: list[str] = []
-    for detail in details:
-        if parts and len(parts[-1]) + len(detail) < _MAX_DETAILS_LENGTH:
-            parts[-1] += f"; {detail}"
-        else:
-            parts.append(detail)
-    return parts
 
 
 def move_event(pool: Pool, move: Move, reason: str, note: str, now: datetime) -> EmitEvent:

@@ -15,8 +15,7 @@ from hooks.rotation.state.lanes import lanes_of
 
 def pending_verifications(pool: Pool) -> list[Move]:
     """Return the finished rotations whose workloads have not been verified yet."""
-    moves = (lane.verifying for lane in lanes_of(pool))
-    return [move for move in moves if move is not None and move.pending]
+    return [move for lane in lanes_of(pool) if (move := lane.pending_verification)]
 
 
 def is_verification_overdue(move: Move, safety: Safety, now: datetime) -> bool:

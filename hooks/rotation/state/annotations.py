@@ -60,7 +60,7 @@ def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) ->
     changes = clear_rotation(pool) | {names.LAST_ROTATION_AT: format_timestamp(now)}
     # With `workloadChecks: Warn` the lane's previous rotation may still be unverified. That verification is
     # kept, because no verification would ever time out if each replaced the last.
-    if pool.moving is not None and not (pool.verifying is not None and pool.verifying.pending):
+    if pool.moving is not None and pool.pending_verification is None:
         changes[names.VERIFYING] = to_annotation(replace(pool.moving, completed=now))
     # The `last-workloads` annotation remembers which workloads had Pods on the old node, so that later
     # rotations can wait for them. It is needed only during a verification or a cooldown, or if the policy

@@ -126,9 +126,7 @@ def lanes_to_sync(obs: Observation) -> list[Observation]:
     # Add one free lane for a new rotation: the lane that has been idle longest.
     if len(numbers) < max_lanes:
         last_ended = {lane.lane: lane.last_rotation_at for lane in lanes_of(pool)}
-        unverified = {
-            lane.lane for lane in lanes_of(pool) if lane.verifying and lane.verifying.pending
-        }
+        unverified = {lane.lane for lane in lanes_of(pool) if lane.pending_verification}
         free = (number for number in range(1, max_lanes + 1) if number not in numbers)
         numbers.append(
             min(free, key=lambda n: (n in unverified, idle_lane_sort_key(last_ended.get(n))))

@@ -29,8 +29,8 @@ from hooks.rotation.model.writes import Write
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, SYNC_MARGIN
 from hooks.rotation.reports.events import (
     EVENT_REPEAT_PERIOD,
-    attempt_event,
     deleted_without_successor_event,
+    pods_may_wait_events,
 )
 from hooks.rotation.reports.safety_events import forced_drain_events
 from hooks.rotation.reports.stuck_drain import report_drain_problems
@@ -43,7 +43,7 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.steps.placeholder import desired_placeholder
 from hooks.rotation.steps.protect import protect, protect_successor, unprotect
 from hooks.rotation.steps.wait import candidate_selected_line
-from hooks.rotation.successor.scheduling_warnings import pinned_pod_warning
+from hooks.rotation.successor.scheduling_warnings import pinned_pod_risks
 
 MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
 """The annotation change that marks a NodeClaim ``draining`` just before noderotation deletes it."""
@@ -75,12 +75,8 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
     """
     claim = rotation.claim
     selected_line = candidate_selected_line(rotation, claim, rotation.pool.mode)
-    risk = pinned_pod_warning(rotation.reader.pods_on(claim.node_name))
-    warnings = (
-        (attempt_event(rotation.pool, claim, names.PODS_MAY_WAIT, risk, rotation.now),)
-        if risk
-        else ()
-    )
+    risks = pinned_pod_risks(rotation.reader.pods_on(claim.node_name))
+    warnings = pods_may_wait_events(rotation.pool, claim, risks, rotation.now)
     return Decision(
         Step.DELETE_WITHOUT_SUCCESSOR,
         # A forceful fallback rotates a node that is about to expire. Recreate applies to every node.

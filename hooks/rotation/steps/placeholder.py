@@ -12,7 +12,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
-from hooks import names
 from hooks.rotation.checks.guards import create_guard
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine, LogValue, Manifest
@@ -23,14 +22,15 @@ from hooks.rotation.model.reader import pods_with_volumes
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.schedule import PLACEHOLDER_CREATION_TIMEOUT
-from hooks.rotation.reports.events import attempt_event, clamp_events
+from hooks.rotation.reports.events import clamp_events, pods_may_wait_events
 from hooks.rotation.selection.candidates import near_deadline_hosts
 from hooks.rotation.state.lanes import lane_of
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.placeholder_size import ClampOutcome
-from hooks.rotation.successor.scheduling_warnings import pending_pod_warning
+from hooks.rotation.successor.pod_requests import reschedulable_pods
+from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,17 +147,17 @@ def _new_placeholder(
     )
     if isinstance(built, str):
         return DesiredPlaceholder(None, Reason.NO_SUCCESSOR_POSSIBLE, detail=built)
-    risk = pending_pod_warning(node, pods, rotation.reader.briefly())
-    warnings = (
-        (attempt_event(pool, claim, names.PODS_MAY_WAIT, risk, rotation.now),) if risk else ()
-    )
+    risks = pending_pod_risks(node, pods, rotation.reader.briefly())
     # If a successor is recorded, the Pod existed before. It was preempted, not rejected.
     refused = rotation.now > placeholder_creation_deadline(rotation) and claim.surge_claim is None
     return DesiredPlaceholder(
         built.manifest,
         Reason.SURGE_NOT_CREATED if refused else Reason.SURGE_PENDING,
         reports=(_created_line(built, f"{claim.uid} {claim.started_at}", obs.none_missing_at),),
-        announcements=clamp_events(pool, claim, built.clamped, rotation.now) + warnings,
+        announcements=(
+            *clamp_events(pool, claim, built.clamped, reschedulable_pods(pods), rotation.now),
+            *pods_may_wait_events(pool, claim, risks, rotation.now),
+        ),
     )
 
 

@@ -8,11 +8,10 @@ ready for the other Pods.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from itertools import chain
-from typing import Protocol
+from typing import Protocol, TypeAlias
 
 from hooks import names
 from hooks.rotation.model.objects import Node, Pod, PodTerm
@@ -41,99 +40,98 @@ class TopologyReader(Protocol):
         """Return all Pods in the namespace."""
 
 
-def pending_pod_warning(old: Node, pods: Sequence[Pod], cluster: TopologyReader) -> str | None:
-    """Return a warning about the first Pod of the old node that may stay Pending after the drain, or None.
+Risk: TypeAlias = tuple[Sequence[Pod], str]
+"""Pods that may stay Pending, and the reason. The reason continues a sentence that begins with one Pod."""
 
-    The warning gives the reason and says what to change.
-    """
-    if pinned_warning := pinned_pod_warning(pods):
-        return pinned_warning
+
+def pending_pod_risks(old: Node, pods: Sequence[Pod], cluster: TopologyReader) -> list[Risk]:
+    """Return the Pods of the old node that may stay Pending after the drain, grouped by the reason."""
+    risks = [*pinned_pod_risks(pods), *_hostname_risks(pods)]
     # The cluster is queried only for Pods whose affinity or topology spread depends on other nodes. If
-    # a query fails, there is no warning.
+    # a query fails, there is no warning about those Pods.
     with suppress(ReadError):
-        for pod, reason in chain(
-            _hostname_risks(pods),
-            _daemon_set_spread_risks(old, pods, cluster),
-            _topology_domain_risks(old, reschedulable_pods(pods), cluster),
-        ):
-            return f"Pod {pod.key} {reason}"
-    return None
+        risks += _daemon_set_spread_risks(old, pods, cluster)
+        risks += _topology_domain_risks(old, reschedulable_pods(pods), cluster)
+    return risks
 
 
-def pinned_pod_warning(pods: Sequence[Pod]) -> str | None:
-    """Return a warning about the first Pod whose spec ties it to its current node, or None."""
+def pinned_pod_risks(pods: Sequence[Pod]) -> list[Risk]:
+    """Return the Pods whose spec ties them to their current node."""
     reason = "can run on this node only: take the node's name out of its spec"
-    pinned_pods = (pod for pod in pods if pod_skip_reason(pod) is PodSkipReason.NODE_PINNED)
-    return next((f"Pod {pod.key} {reason}" for pod in pinned_pods), None)
+    pinned = [pod for pod in pods if pod_skip_reason(pod) is PodSkipReason.NODE_PINNED]
+    return [(pinned, reason)] if pinned else []
 
 
-def _hostname_risks(pods: Sequence[Pod]) -> Iterator[tuple[Pod, str]]:
-    """Yield (Pod, reason) for each Pod of the old node that may stay Pending after the drain.
+def _by_term(
+    pods: Sequence[Pod], terms_of: Callable[[Pod], Iterable[PodTerm]]
+) -> list[tuple[PodTerm, list[Pod]]]:
+    """Return each term with the Pods of one namespace that have it, so that it is evaluated only once."""
+    groups: dict[tuple[PodTerm, str], list[Pod]] = {}
+    for pod in pods:
+        for term in terms_of(pod):
+            groups.setdefault((term, pod.namespace), []).append(pod)
+    return [(term, group) for (term, _), group in groups.items()]
 
-    This function checks only Pod affinity and topology spread rules whose topology key is the hostname.
-    """
+
+def _hostname_risks(pods: Sequence[Pod]) -> Iterator[Risk]:
+    """Yield the Pods that may stay Pending because of affinity or topology spread by hostname."""
     moving_pods = reschedulable_pods(pods)
     daemons = [pod for pod in pods if pod.is_daemon]
-    for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
+    for term, group in _by_term(moving_pods, lambda pod: hostname_terms(pod.spread)):
         # Until the drained node is deleted, the scheduler counts it as a node with no matching Pods.
         matching = sum(term_matches_pod(term, other) for other in moving_pods)
         if matching > term.max_skew:
-            yield pod, _skew_message(term, f"{matching} like it leave this node")
-    for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.affinity)}.items():
+            yield group, _skew_message(term, f"{matching} like it leave this node")
+    for term, group in _by_term(moving_pods, lambda pod: hostname_terms(pod.affinity)):
         if not any(term_matches_pod(term, other) for other in daemons):
-            yield pod, _affinity_message(term)
+            yield group, _affinity_message(term)
 
 
 def _daemon_set_spread_risks(
     old: Node, pods: Sequence[Pod], cluster: TopologyReader
-) -> Iterator[tuple[Pod, str]]:
-    """Yield (Pod, reason) for each Pod of the old node that may exceed its ``maxSkew`` on the new node.
-
-    This function checks the case where the Pod's spread across hostnames also counts DaemonSet Pods.
-    """
+) -> Iterator[Risk]:
+    """Yield the Pods that may exceed their ``maxSkew`` because their spread also counts DaemonSet Pods."""
     moving_pods = reschedulable_pods(pods)
-    for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
+    for term, group in _by_term(moving_pods, lambda pod: hostname_terms(pod.spread)):
         # The selector of a spread across hostnames can also match a DaemonSet. If that DaemonSet runs
         # on the new node but not on every node, the new node can exceed `maxSkew`.
         daemon_count = sum(term_matches_pod(term, other) for other in pods if other.is_daemon)
         if daemon_count:
-            counts = _pods_per_domain(
-                term, pod, _nodes_in_spread(term, pod, old, cluster.all_nodes()), cluster
-            )
+            nodes = _nodes_in_spread(term, group[-1], old, cluster.all_nodes())
+            counts = _pods_per_domain(term, group[-1], nodes, cluster)
             on_successor = daemon_count + sum(
                 term_matches_pod(term, other) for other in moving_pods
             )
             if on_successor - min(counts.values(), default=0) > term.max_skew:
-                yield (
-                    pod,
-                    _skew_message(term, "it counts Pods of a DaemonSet that not every node has"),
-                )
+                detail = "it counts Pods of a DaemonSet that not every node has"
+                yield group, _skew_message(term, detail)
 
 
 def _topology_domain_risks(
     old: Node, moving_pods: Sequence[Pod], cluster: TopologyReader
-) -> Iterator[tuple[Pod, str]]:
-    """Yield (Pod, reason) for Pods that may stay Pending because of affinity or topology spread by zone."""
+) -> Iterator[Risk]:
+    """Yield the Pods that may stay Pending because of affinity or topology spread by zone."""
     # The new node is in the old node's zone. That zone suited the Pod when it was scheduled, but other
     # Pods may have moved since. Every other topology key except the hostname is checked in the same
     # way.
     keys = old.labels.keys() - {names.HOSTNAME_LABEL}
-    for term, pod in {
-        t: p for p in moving_pods for t in p.spread if t.topology_key in keys
-    }.items():
-        nodes = _nodes_in_spread(term, pod, old, cluster.all_nodes())
-        counts, domain = _pods_per_domain(term, pod, nodes, cluster), old.labels[term.topology_key]
+
+    def by_domain(terms: Iterable[PodTerm]) -> Iterator[PodTerm]:
+        return (term for term in terms if term.topology_key in keys)
+
+    for term, group in _by_term(moving_pods, lambda pod: by_domain(pod.spread)):
+        nodes = _nodes_in_spread(term, group[-1], old, cluster.all_nodes())
+        counts = _pods_per_domain(term, group[-1], nodes, cluster)
+        domain = old.labels[term.topology_key]
         skew = counts[domain] - (
             min(counts.values(), default=0) if len(counts) >= term.min_domains else 0
         )
         if skew > term.max_skew:
-            yield pod, _skew_message(term, f"{domain} has {skew} more like it than another")
-    for term, pod in {
-        t: p for p in moving_pods for t in p.affinity if t.topology_key in keys
-    }.items():
+            yield group, _skew_message(term, f"{domain} has {skew} more like it than another")
+    for term, group in _by_term(moving_pods, lambda pod: by_domain(pod.affinity)):
         others = (node for node in cluster.all_nodes() if node.name != old.name)
-        if not _pods_per_domain(term, pod, others, cluster)[old.labels[term.topology_key]]:
-            yield pod, _affinity_message(term)
+        if not _pods_per_domain(term, group[-1], others, cluster)[old.labels[term.topology_key]]:
+            yield group, _affinity_message(term)
 
 
 def _nodes_in_spread(term: PodTerm, pod: Pod, old: Node, nodes: Iterable[Node]) -> Iterator[Node]:

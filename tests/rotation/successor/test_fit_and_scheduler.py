@@ -13,7 +13,7 @@ from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.storage import parse_volume, parse_volume_limits
 from hooks.rotation.model.objects import Node, Pod
 from hooks.rotation.successor.node_fit import Host, first_fit_failure
-from hooks.rotation.successor.scheduling_warnings import pending_pod_warning
+from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
 from simulator.cluster.scheduling.podaffinity import affinity_terms
 from simulator.cluster.scheduling.snapshot import NAMESPACE_NAME, Snapshot
 from simulator.cluster.scheduling.volumes import Volumes
@@ -115,9 +115,8 @@ class Move:
         there, limits = list(map(read, self.there)), parse_volume_limits(self.drivers)
         host = Host(parse_node(self.host), there, limits)
         movers, old = list(map(read, self.movers)), parse_node(self.old)
-        return (
-            first_fit_failure(movers, old, host) is None
-            and pending_pod_warning(old, movers, self) is None
+        return first_fit_failure(movers, old, host) is None and not pending_pod_risks(
+            old, movers, self
         )
 
     def all_nodes(self) -> tuple[Node, ...]:

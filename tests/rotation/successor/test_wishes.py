@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, replace
+from datetime import UTC, datetime
 from fractions import Fraction
 
 import pytest
 
 from hooks import names
+from hooks.cluster.events import MAX_NOTE_BYTES
 from hooks.protocol.core import parse_pod_leniently
 from hooks.protocol.storage import parse_volume
 from hooks.rotation.model.objects import Node, Pod, Pool, Requirement, Taint, Volume
 from hooks.rotation.model.reader import ReadError
+from hooks.rotation.reports.events import pods_may_wait_events
 from hooks.rotation.successor.node_fit import AvoidReason, Host, first_fit_failure
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.pod_constraints import combine_pod_constraints
-from hooks.rotation.successor.scheduling_warnings import pending_pod_warning
+from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
 from tests.rotation.successor.test_placeholder import CLAIM, NODE, POLICY, POOL, workload
 from tests.scenarios.stage import Object
 from tests.scenarios.wishes import (
@@ -156,21 +160,36 @@ class Around:
 )
 def test_what_no_successor_can_promise_is_told(spec: Object, other: Pod, words: str | None) -> None:
     pods = (pod(spec), other)
-    told = pending_pod_warning(OLD, [one for one in pods if one.node_name == "old"], Around(pods))
-    assert told is None if words is None else words in str(told) and "shop/web-1" in str(told)
+    risks = pending_pod_risks(OLD, [one for one in pods if one.node_name == "old"], Around(pods))
+    assert len(risks) == (words is not None)
+    for named, reason in risks:
+        assert str(words) in reason
+        assert "shop/web-1" in [one.key for one in named]
 
 
 @pytest.mark.parametrize("nodes", [("old", "near"), ("old", "near", "far")])
 def test_a_daemon_set_skews_a_spread_only_where_a_node_lacks_it(nodes: tuple[str, ...]) -> None:
     daemons = [replace(pod({}, f"web-on-{n}", n), controller_kind="DaemonSet") for n in nodes]
-    told = pending_pod_warning(
+    told = pending_pod_risks(
         OLD, [pod(spread(WEB)), daemons[0]], Around((pod(spread(WEB)), *daemons))
     )
-    assert told is None if "far" in nodes else "DaemonSet that not every node has" in str(told)
+    assert told == [] if "far" in nodes else "DaemonSet that not every node has" in str(told)
+
+
+def test_the_warnings_name_every_pod_that_may_wait() -> None:
+    spread_pods = [pod(spread(WEB), f"web-{number}") for number in range(250)]
+    attached = pod(beside(CACHE), "reader-1")
+    pods = (*spread_pods, attached)
+    risks = pending_pod_risks(OLD, pods, Around(pods))
+    events = pods_may_wait_events(POOL, CLAIM, risks, datetime(2026, 1, 1, tzinfo=UTC))
+    named = {key for event in events for key in re.findall(r"Pod (shop/[\w-]+)", event.note)}
+    assert named == {one.key for one in pods}
+    assert len({event.name for event in events}) == len(events)
+    assert max(len(event.note) for event in events) <= MAX_NOTE_BYTES
 
 
 def test_a_cluster_that_doesnt_answer_holds_no_placeholder_up() -> None:
-    assert pending_pod_warning(OLD, [pod(beside(CACHE, ZONE))], Around(None)) is None
+    assert pending_pod_risks(OLD, [pod(beside(CACHE, ZONE))], Around(None)) == []
 
 
 def built(pods: int, *avoided: AvoidReason, failures: int = 0, pool: Pool = POOL) -> Placeholder:
