@@ -38,6 +38,9 @@ DISTURBANCES = {
     "a verification times out": 0, "two lanes, a new image": 0,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
+if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
+    # With two disturbances, these two beginnings take three quarters of the time.
+    DISTURBANCES |= {"idle": 1, "failed": 1}
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
 CUSTOMARY = 1_500_000
 MOST = int(os.environ.get("NODEROTATION_SEARCH_STATES", str(CUSTOMARY)))
