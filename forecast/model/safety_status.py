@@ -51,10 +51,11 @@ def safety_status_of(
     fleet: Fleet, obs: Observation, policy: Policy, waiting: Sequence[SimulatedNode]
 ) -> SafetyStatus:
     """Return the NodePool's state of workload safety. ``waiting`` holds the due nodes that are idle."""
+    halt = halt_of(obs.pool, policy)
     return SafetyStatus(
-        halt_of(obs.pool, policy),
+        halt,
         pending_verifications(fleet, obs, policy),
-        tuple(_skipped_nodes(policy, waiting, obs.now)),
+        tuple(_skipped_nodes(policy, waiting, obs.now, halted=halt is not None)),
         drift_loop_of(obs.pool, policy, obs.now),
     )
 
@@ -68,7 +69,7 @@ def drift_loop_of(pool: Pool, policy: Policy, now: datetime) -> DriftLoop | None
 
 
 def _skipped_nodes(
-    policy: Policy, waiting: Sequence[SimulatedNode], now: datetime
+    policy: Policy, waiting: Sequence[SimulatedNode], now: datetime, *, halted: bool
 ) -> Iterator[SkippedNode]:
     hazards = {
         node: found
@@ -80,6 +81,7 @@ def _skipped_nodes(
         for node, found in hazards.items()
         if blocking_hazard(found, policy.safety, last_chance=True) is None
     ]
-    begins = LastChances(policy).of(forcible, now)
+    # A halted NodePool starts no rotation, not even on a last chance.
+    begins = {} if halted else LastChances(policy).of(forcible, now)
     for node, found in hazards.items():
         yield SkippedNode(node.claim.name, causes.cause_of_hazards(found), begins.get(node))

@@ -11,6 +11,7 @@ from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
+from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan, PoolPlan
 from forecast.output import words
 from forecast.report import Report
@@ -82,6 +83,12 @@ def _collapse_rows(similar_rows: list[tuple[str, ...]]) -> list[tuple[str, ...]]
     return [(*first, f"{remark}; {more}" if remark else more)]
 
 
+def _window_remark(pool: PoolPlan, window: WindowDemand) -> str:
+    if pool.halt is not None:
+        return "the NodePool is halted"
+    return "more are due than fit" if window.due > window.capacity else ""
+
+
 def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
     if pool.policy is None:
         return []
@@ -91,7 +98,7 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
             words.local(window.start, time_zone),
             words.roughly(window.end - window.start),
             *map(str, (window.due, window.capacity, window.started)),
-            "more are due than fit" if window.due > window.capacity else "",
+            _window_remark(pool, window),
         )
         for window in pool.windows
         if window.due

@@ -126,7 +126,9 @@ def _advise(
         else "The list replaces the NodePool's budgets, so it begins with those that apply now."
     )
     budgets = (*disruption.budgets, *map(budget_for, pauses))
-    yield Advice(policy.name, name, (risk, effect, cost, replaces), budgets)
+    outdated = ("If you have moved the windows, remove the budgets for the old ones.",)
+    sentences = (risk, effect, cost, replaces, *(outdated if existing else ()))
+    yield Advice(policy.name, name, sentences, budgets)
 
 
 def _to_yaml(value: object) -> str:

@@ -133,6 +133,13 @@ def test_a_nodepool_that_cannot_consolidate_in_the_windows_gets_no_advice(disrup
     assert "advice" not in check(policy(), nodepool(**disruption))[1]
 
 
+def test_advice_mentions_a_pause_for_windows_that_have_moved() -> None:
+    (moved,) = advice(policy(), nodepool(budgets=[PAUSE | {"schedule": "0 2 * * tue"}]))
+    (fresh,) = advice(policy(), nodepool())
+    assert "remove the budgets for the old ones" in moved["message"]
+    assert "remove" not in fresh["message"].split()
+
+
 def test_static_built_in_and_ungoverned_nodepools_get_no_advice() -> None:
     static, built_in, selective = nodepool(), nodepool(), policy()
     static["spec"]["replicas"] = 3

@@ -244,6 +244,19 @@ def test_a_halt_fails_a_plan_that_ends_before_any_deadline(output: str) -> None:
     assert [fact for fact in (*FACTS, "NodePool api is halted.") if fact not in done.stdout] == []
 
 
+def test_the_plan_blames_the_halt_and_not_the_length_of_the_windows() -> None:
+    text = run(
+        "plan", policy(), HALTED, *(node(f"n{number}", "44h") for number in range(30))
+    ).stdout
+    assert "the NodePool is halted" in text
+    assert "more are due than fit" not in text
+
+
+def test_a_skipped_node_of_a_halted_pool_has_no_last_chance() -> None:
+    (skipped,) = status(policy("00:00-06:00"), HALTED, A, pod("web", "a", KEPT))["skipped"]
+    assert (skipped["reason"], skipped["lastChanceAt"]) == ("PodProtected", None)
+
+
 def test_a_halt_rolls_back_a_surge_in_progress() -> None:
     marks = HALTED["metadata"]["annotations"] | ours(active_rotation="a")
     surging = node("a", "44h", marks=ours(state="pending", started_at=at("-2m")))
