@@ -17,7 +17,7 @@ from hooks.rotation.health.controllers import (
 )
 from hooks.rotation.model.objects import Claim, Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
-from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.records import Move, Revision, Workload
 
 _TEMPLATE_LABELS: Final = (names.POD_TEMPLATE_HASH_LABEL, "controller-revision-hash")
 _MAX_PODS_EXAMINED: Final = 100
@@ -100,10 +100,13 @@ def fails_by_itself(
     workload: Workload,
     now: datetime,
     timeout: timedelta,
+    *,
+    suspects: frozenset[Revision],
 ) -> bool:
     """Return whether a workload that has not recovered fails for a reason other than the new nodes.
 
-    That is the case if its Pods fail on old nodes too, for example because of a broken rollout.
+    That is the case if its Pods fail on old nodes too, for example because of a broken rollout. A node with
+    one of the revisions in ``suspects`` is not an old node, even if an earlier rotation created it.
     """
     try:
         pods = read_pods(reader, workload)
@@ -113,7 +116,7 @@ def fails_by_itself(
             not pod.ready and belongs_to(pod, workload) for pod in reader.pods_on(move.successor)
         )
     unready = [pod for pod in pods if not pod.ready][:_MAX_PODS_EXAMINED]
-    on_old = [pod for pod in unready if _is_on_old_node(reader, claims, move, pod)]
+    on_old = [pod for pod in unready if _is_on_old_node(reader, claims, move, pod, suspects)]
     on_new = [pod for pod in unready if pod not in on_old]
     if workload.finite:
         # A Job always has Pods that are just starting. The evidence is a Pod that is stuck, or that
@@ -135,13 +138,14 @@ def fails_by_itself(
     )
 
 
-def _is_on_old_node(reader: Reader, claims: Sequence[Claim], move: Move, pod: Pod) -> bool:
+def _is_on_old_node(
+    reader: Reader, claims: Sequence[Claim], move: Move, pod: Pod, suspects: frozenset[Revision]
+) -> bool:
     if pod.node_name in {"", move.successor}:
         return False
     claim = next((claim for claim in claims if claim.node_name == pod.node_name), None)
     if claim is not None:
-        has_new_revision = move.new != move.old and claim.revision == move.new
-        return claim.created < move.started and not has_new_revision
+        return claim.created < move.started and claim.revision not in suspects
     node = reader.node(pod.node_name)
     return node is not None and isinstance(node.created, datetime) and node.created < move.started
 

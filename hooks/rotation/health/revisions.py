@@ -15,7 +15,7 @@ from hooks.rotation.health.controllers import ready_pods_to_move
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Claim, Observation, Pod
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.records import Revision
+from hooks.rotation.model.records import Move, Revision
 
 _NODES_TO_READ: Final = 4
 """How many of the oldest nodes, and how many of the newest, are read in search of a proof."""
@@ -33,6 +33,18 @@ def expected_revision(obs: Observation) -> Revision | None:
     )
     newest = max(current, key=lambda claim: (claim.created, claim.name), default=None)
     return None if newest is None else newest.revision
+
+
+def suspect_revisions(obs: Observation, move: Move) -> frozenset[Revision]:
+    """Return the new revisions that may be the reason why the workloads of ``move`` have not recovered.
+
+    These are the revisions that this rotation and the last failed rotation have moved Pods onto.
+    """
+    failures = obs.pool.failures
+    moves = (move,) if failures is None else (move, failures.move)
+    # Without a surge, the Pods can land on an existing node, and then no successor is recorded.
+    changes = ((each.old, each.new or expected_revision(obs)) for each in moves)
+    return frozenset(new for old, new in changes if new is not None and new != old)
 
 
 def proven_at(

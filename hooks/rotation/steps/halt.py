@@ -54,7 +54,8 @@ def update_halt(view: View, review: Review) -> Upkeep:
     if stored is None or policy is None:
         return Upkeep()
     if halt_of(view.pool, policy) is None:
-        return _FORGET if review.succeeded or _has_revision_changed(view, stored) else Upkeep()
+        # A changed template does not reset the count, because the change may have fixed nothing.
+        return _FORGET if review.succeeded else Upkeep()
     return _stay_halted_or_resume(view, policy, stored)
 
 

@@ -23,7 +23,7 @@ from hooks.rotation.health.recovery import (
     has_scaled_down,
     missing_pods,
 )
-from hooks.rotation.health.revisions import proven_at
+from hooks.rotation.health.revisions import proven_at, suspect_revisions
 from hooks.rotation.model.decision import POLL_DELAY, LogLine, Upkeep, delay_until_next_sync
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed, format_go_duration
 from hooks.rotation.model.objects import Policy, Pool, Selector
@@ -175,10 +175,13 @@ class _Verification:
         broken = [each for each in lagging if not has_scaled_down(view.reader, each)]
         if not broken:
             return self._soak()
+        suspects = suspect_revisions(view.obs, move)
         blamed = [
             each
             for each in broken
-            if not fails_by_itself(view.reader, view.obs.claims, move, each, view.now, timeout)
+            if not fails_by_itself(
+                view.reader, view.obs.claims, move, each, view.now, timeout, suspects=suspects
+            )
         ]
         if not blamed:
             event = not_recovered_event(view.pool, move, broken, view.now)

@@ -38,7 +38,9 @@ def up(name: str) -> Pod:
 
 def blames_the_workload(pods: Sequence[Pod], workload: Workload = DB) -> bool:
     reader = reader_of(*pods, wanted={"db": 3, "report": 2}, nodes=NODES)
-    return fails_by_itself(reader, CLAIMS, MOVE, workload, NOW, 15 * MINUTE)
+    return fails_by_itself(
+        reader, CLAIMS, MOVE, workload, NOW, 15 * MINUTE, suspects=frozenset({NEW})
+    )
 
 
 def test_only_workloads_with_a_ready_pod_that_can_move_are_recorded() -> None:

@@ -97,8 +97,8 @@ def _build(stage: _Stage, world: World) -> None:
 
 def _rotate_on_request(stage: _Stage, world: World) -> set[str]:
     for _ in range(ROUNDS):
-        stage.pause(1)  # due-before counts in whole seconds.
         due = stage.claims()
+        stage.pause(1)  # due-before counts in whole seconds.
         for pool in world.pools:
             request = {"metadata": {"annotations": {names.DUE_BEFORE: stamp(stage.now())}}}
             stage.api.patch("NodePool", pool.name, request)

@@ -15,6 +15,10 @@ from tests.soak.safety.judging import judge_seed
         (15, "rotations by forceful-fallback"),
         (27, "worlds with the Event LastChance"),
         (82, "worlds with the Event RotationHalted"),
+        # Recreate moves Pods onto a bad node that an earlier rotation has created.
+        (208, "worlds with the Event RotationHalted"),
+        # The template changes between two failed verifications, and the image is still bad.
+        (248, "worlds with the Event RotationHalted"),
     ],
 )
 def test_a_world_keeps_the_promises(seed: int, shown: str) -> None:
