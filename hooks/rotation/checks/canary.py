@@ -58,11 +58,19 @@ def running_canary(pool: Pool) -> str | None:
 
 
 def canary_ahead(reader: Reader, pool: Pool) -> str | None:
-    """Return the old NodeClaim's name of a canary that must be verified before this lane's drain, or None."""
-    is_decided_canary = pool.delete_decided and pool.moving is not None and pool.moving.canary
+    """Return the old NodeClaim's name of a rotation that must be verified before this lane's drain, or None.
+
+    Every lane waits for a canary. A canary in turn waits for Pods that other lanes have moved, because those
+    Pods may have landed on the unproven revision too.
+    """
+    is_canary = pool.moving is not None and pool.moving.canary
+    is_decided_canary = is_canary and pool.delete_decided
+    # A forceful fallback has no time to wait for a rotation that is no canary.
+    is_surging_canary = is_canary and pool.moving is not None and pool.moving.surge
     for lane in pool.siblings:
-        if lane.verifying is not None and lane.verifying.canary:
-            return lane.verifying.claim
+        move = lane.verifying
+        if move is not None and (move.canary or (is_surging_canary and move.pending)):
+            return move.claim
         if lane.moving is None or not (lane.moving.canary and lane.delete_decided):
             continue
         # Two lanes can decide in the same sync. The lower lane then goes first, unless the other lane's

@@ -8,7 +8,7 @@ import pytest
 
 from hooks.rotation.checks.canary import canary_ahead
 from hooks.rotation.model.objects import ClaimState, Pool
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import Move, Workload
 from tests.rotation.health.objects import NOW, claim, reader_of
 
 
@@ -45,3 +45,14 @@ def test_a_lane_waits_for_a_decided_canary_unless_it_is_one_itself() -> None:
 def test_no_lane_waits_for_an_undecided_canary_or_an_ordinary_drain() -> None:
     assert ahead(lane(2, "b"), lane(1, "a", decided=False)) is None
     assert ahead(lane(2, "b"), lane(1, "a", canary=False)) is None
+
+
+def test_only_a_surging_canary_waits_for_the_verification_of_an_ordinary_rotation() -> None:
+    moved = Move("b", NOW, (Workload("shop", "StatefulSet", "db", 3),))
+    unverified = Pool(name="api", uid="api", lane=2, verifying=moved)
+    verified = replace(unverified, verifying=replace(moved, workloads=()))
+    fallback = replace(lane(1, "a"), moving=Move("a", NOW, canary=True, surge=False))
+    assert ahead(lane(1, "a"), unverified) == "b"
+    assert ahead(lane(1, "a"), verified) is None
+    assert ahead(lane(1, "a", canary=False), unverified) is None
+    assert ahead(fallback, unverified) is None

@@ -19,6 +19,8 @@ from tests.soak.safety.judging import judge_seed
         (208, "worlds with the Event RotationHalted"),
         # The template changes between two failed verifications, and the image is still bad.
         (248, "worlds with the Event RotationHalted"),
+        # A Pod of an ordinary rotation lands on the bad image just before the canary starts.
+        (426, "worlds with the Event RotationHalted"),
     ],
 )
 def test_a_world_keeps_the_promises(seed: int, shown: str) -> None:
