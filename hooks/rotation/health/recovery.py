@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final
@@ -51,11 +51,21 @@ def missing_pods(reader: Reader, workload: Workload, since: datetime) -> int:
     unknown = health.wanted is None and not workload.finite
     missing = min(workload.ready, workload.ready if unknown else health.size) - health.ready
     if missing > 0 and workload.finite:
-        # Short-lived Pods are never all Ready at the same time. One new Pod that runs is enough.
         with suppress(ListTooLongError):
-            if any(pod.ready and _is_newer(pod, since) for pod in read_pods(reader, workload)):
+            if _new_pods_run(read_pods(reader, workload), since):
                 return 0
     return max(missing, 0)
+
+
+def _new_pods_run(pods: Iterable[Pod], since: datetime) -> bool:
+    """Return whether a Job's Pods that were created after ``since`` are able to run.
+
+    Short-lived Pods are never all Ready at the same time, so one Ready Pod is enough. It must be among the
+    oldest, or a Pod that runs on an old node would hide one that is stuck on a new node.
+    """
+    new = [pod for pod in pods if pod.node_name and _is_newer(pod, since)]
+    first = min((pod.created for pod in new if isinstance(pod.created, datetime)), default=None)
+    return any(pod.ready and pod.created == first for pod in new)
 
 
 def has_relapsed(reader: Reader, move: Move, workload: Workload, recovered: datetime) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from datetime import datetime
 
 import pytest
 
@@ -90,6 +91,17 @@ def test_a_job_has_recovered_once_a_new_pod_runs() -> None:
         missing_pods(reader_of(replace(earlier, created=NOW), wanted={"report": 2}), JOB, STARTED)
         == 0
     )
+
+
+@pytest.mark.parametrize(("unready_since", "missing"), [(NOW - 9 * MINUTE, 1), (NOW, 0)])
+def test_a_new_pod_of_a_job_does_not_hide_an_earlier_one_that_is_stuck(
+    unready_since: datetime, missing: int
+) -> None:
+    running = replace(pod("report-a", controller_kind="Job"), created=NOW - MINUTE)
+    unready = replace(
+        pod("report-b", "new", ready=False, controller_kind="Job"), created=unready_since
+    )
+    assert missing_pods(reader_of(running, unready, wanted={"report": 2}), JOB, STARTED) == missing
 
 
 @pytest.mark.parametrize(

@@ -21,6 +21,8 @@ from tests.soak.safety.judging import judge_seed
         (248, "worlds with the Event RotationHalted"),
         # A Pod of an ordinary rotation lands on the bad image just before the canary starts.
         (426, "worlds with the Event RotationHalted"),
+        # One Pod of a Job is stuck on the bad image, while later ones run on an old node.
+        (489, "worlds with the Event RotationHalted"),
     ],
 )
 def test_a_world_keeps_the_promises(seed: int, shown: str) -> None:
