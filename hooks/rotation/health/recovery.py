@@ -15,6 +15,8 @@ from hooks.rotation.health.controllers import (
     ready_pods_to_move,
     workloads_of_pods,
 )
+from hooks.rotation.health.revisions import proven_at
+from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.objects import Claim, Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import Move, Revision, Workload
@@ -155,7 +157,13 @@ def _is_on_old_node(
         return False
     claim = next((claim for claim in claims if claim.node_name == pod.node_name), None)
     if claim is not None:
-        return claim.created < move.started and claim.revision not in suspects
+        if claim.created >= move.started or claim.revision in suspects:
+            return False
+        # A revision between the old and the new one may have the same fault, unless other Pods run on it.
+        return claim.revision == move.old or (
+            proven_at(reader, claims, claim.revision, ZERO, move.started, first=claim.name)
+            is not None
+        )
     node = reader.node(pod.node_name)
     return node is not None and isinstance(node.created, datetime) and node.created < move.started
 

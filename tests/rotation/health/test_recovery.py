@@ -124,6 +124,19 @@ def test_a_workload_fails_by_itself_if_it_fails_on_old_nodes(
     assert blames_the_workload(pods) is own_fault
 
 
+@pytest.mark.parametrize("others_run", [True, False])
+def test_a_node_of_a_third_revision_is_old_only_if_other_pods_run_on_it(others_run: bool) -> None:
+    claims = (*CLAIMS, claim("third", revision=Revision("ami-third")))
+    other = pod("web-0", "third", ready=others_run, controller_name="web", labels={"app": "web"})
+    reader = reader_of(
+        down("db-0", "third"), other, wanted={"db": 3}, nodes=[Node("third", ready=True)]
+    )
+    own_fault = fails_by_itself(
+        reader, claims, MOVE, DB, NOW, 15 * MINUTE, suspects=frozenset({NEW})
+    )
+    assert own_fault is others_run
+
+
 @pytest.mark.parametrize(("revision", "own_fault"), [("1", False), ("2", True)])
 def test_a_pod_that_failed_before_is_an_excuse_only_if_its_whole_rollout_fails(
     revision: str, own_fault: bool

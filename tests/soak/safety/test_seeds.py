@@ -23,6 +23,8 @@ from tests.soak.safety.judging import judge_seed
         (426, "worlds with the Event RotationHalted"),
         # One Pod of a Job is stuck on the bad image, while later ones run on an old node.
         (489, "worlds with the Event RotationHalted"),
+        # A Pod is stuck on a bad node that is older than the last change of the template.
+        (1010, "worlds with the Event RotationHalted"),
     ],
 )
 def test_a_world_keeps_the_promises(seed: int, shown: str) -> None:
