@@ -117,8 +117,9 @@ def fails_by_itself(
 ) -> bool:
     """Return whether a workload that has not recovered fails for a reason other than the new nodes.
 
-    That is the case if its Pods fail on old nodes too, for example because of a broken rollout. A node with
-    one of the revisions in ``suspects`` is not an old node, even if an earlier rotation created it.
+    That is the case if its Pods fail on old nodes too, for example because of a broken rollout, or if a
+    rollout keeps replacing its Pods. A node with one of the revisions in ``suspects`` is not an old node,
+    even if an earlier rotation created it.
     """
     try:
         pods = read_pods(reader, workload)
@@ -139,6 +140,8 @@ def fails_by_itself(
     if not on_new:
         # Pods are missing. A StatefulSet, for one, creates none while an earlier Pod is not Ready.
         return bool(on_old)
+    if _is_rolling_out(pods, move.completed or move.started, now - timeout / 2):
+        return True
     broken_templates = {_template_of(pod) for pod in on_old} - {
         _template_of(pod) for pod in pods if pod.ready
     }
@@ -147,6 +150,19 @@ def fails_by_itself(
     lasting = [pod for pod in on_old if not _changed_after(pod, now - timeout / 2)]
     return len(lasting) > workload.unready or all(
         _template_of(pod) in broken_templates - {None} for pod in on_new
+    )
+
+
+def _is_rolling_out(pods: Sequence[Pod], drained: datetime, recently: datetime) -> bool:
+    """Return whether the Pods that are not Ready are only the latest ones of a rollout that progresses.
+
+    A StatefulSet lacks one Ready Pod throughout a rolling update, which can outlast ``recoveryTimeout``.
+    """
+    working = {_template_of(pod) for pod in pods if pod.ready and _is_newer(pod, drained)}
+    return all(
+        _is_newer(pod, recently) and _template_of(pod) in working - {None}
+        for pod in pods
+        if not pod.ready
     )
 
 

@@ -124,6 +124,25 @@ def test_a_workload_fails_by_itself_if_it_fails_on_old_nodes(
     assert blames_the_workload(pods) is own_fault
 
 
+@pytest.mark.parametrize(
+    ("ready_age", "unready_age", "revision", "own_fault"),
+    [
+        pytest.param(3, 1, "1", True, id="the rollout progresses"),
+        pytest.param(12, 9, "1", False, id="its latest Pod is stuck"),
+        pytest.param(30, 1, "1", False, id="no Pod has started since the drain"),
+        pytest.param(3, 1, "2", False, id="no Pod of that version has started"),
+    ],
+)
+def test_a_long_rollout_is_not_blamed_on_the_new_node(
+    ready_age: int, unready_age: int, revision: str, own_fault: bool
+) -> None:
+    pods = [
+        replace(up("db-1"), created=NOW - ready_age * MINUTE),
+        replace(down("db-0", "new", revision), created=NOW - unready_age * MINUTE),
+    ]
+    assert blames_the_workload(pods) is own_fault
+
+
 @pytest.mark.parametrize("others_run", [True, False])
 def test_a_node_of_a_third_revision_is_old_only_if_other_pods_run_on_it(others_run: bool) -> None:
     claims = (*CLAIMS, claim("third", revision=Revision("ami-third")))

@@ -25,6 +25,8 @@ from tests.soak.safety.judging import judge_seed
         (489, "worlds with the Event RotationHalted"),
         # A Pod is stuck on a bad node that is older than the last change of the template.
         (1010, "worlds with the Event RotationHalted"),
+        # The rolling update of a StatefulSet outlasts recoveryTimeout.
+        (1287, "healthy worlds"),
     ],
 )
 def test_a_world_keeps_the_promises(seed: int, shown: str) -> None:
