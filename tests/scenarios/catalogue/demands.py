@@ -196,7 +196,7 @@ def a_daemon_set_takes_the_last_slot(stage: Stage) -> None:
     driver.world.await_lodgers("small", 14)
 
     warning = driver.reported("SurgeClampBandExceeded", driver.originals[0])
-    assert warning.object["message"].endswith("pods 14 of 15")
+    assert "pods 14 of 15. Any of these Pods may have to wait" in warning.object["message"]
     assert driver.reports() == [("RotationCompleted", *driver.originals)]
 
 
