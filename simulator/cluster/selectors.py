@@ -47,11 +47,7 @@ class Selector:
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Tell whether labels (or annotations) meet every condition."""
-        # A generator would double the cost of this test, which long simulations run most often.
-        for requirement in self.requirements:  # noqa: SIM110
-            if not requirement.holds_for(labels):
-                return False
-        return True
+        return all(requirement.holds_for(labels) for requirement in self.requirements)
 
 
 EVERYTHING: Final = Selector()
