@@ -11,22 +11,18 @@ from simulator.verdict.recovery import Drain, Recoveries, Workload, workload_of
 READY_AFTER = "sandbox.noderotation.io/ready-after"
 """With the value ``never`` on a Node, the embedded cluster lets no workload Pod become Ready there."""
 
-_TEMPLATE_HASH = "karpenter.sh/nodepool-hash"
-
 
 def bad_image_is_contained(case: Case) -> list[str]:
     """Return a breach if a bad image costs more drained nodes than ``failureThreshold``.
 
     A drained node is a cost if a replacement for one of its Ready Pods lands on a node with a bad image.
     It is also a cost if no replacement is created, because a StatefulSet waits for a Pod on such a node.
-    A node stops counting when its workloads have recovered, because a halt is meant to end then. A halt is
-    also meant to end when the template changes, so the count begins again if a halt ends that way.
+    A node stops counting when its workloads have recovered, because a halt is meant to end then.
     """
     recoveries, costs = Recoveries(case), dict[str, Drain]()
     # The unscheduled Pods that were created during a drain, each with the name of the drained NodeClaim.
     replacements: dict[str, str] = {}
     replaced: set[tuple[str, Workload | None]] = set()
-    halted_on: str | None = None
     for moment in case.moments():
         recoveries.see(moment)
         change, world = moment.change, moment.world
@@ -49,12 +45,6 @@ def bad_image_is_contained(case: Case) -> list[str]:
             )
             if any(_has_pod_on_bad_image(world, each) for each in waiting):
                 costs[ended.claim] = ended
-        elif case.is_pool(moment):
-            failures = record_in(annotation(change.object, VERIFICATION_FAILED))
-            if halted_on not in {None, annotation(change.object, _TEMPLATE_HASH)} and not failures:
-                costs.clear()
-            is_halted = failures.get("count", 0) >= _failure_threshold(world, case.pool)
-            halted_on = failures.get("move", {}).get("template") if is_halted else None
         costs = {name: drain for name, drain in costs.items() if recoveries.lagging(world, drain)}
         if costs and len(costs) > (allowed := _failure_threshold(world, case.pool)):
             return [f"a bad image cost {', '.join(costs)}, although failureThreshold is {allowed}"]

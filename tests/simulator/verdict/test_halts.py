@@ -32,25 +32,6 @@ def test_a_bad_image_may_cost_as_many_nodes_as_the_threshold(
     assert bad_image_is_contained(story.case()) == expected
 
 
-@pytest.mark.parametrize(
-    ("threshold", "template", "is_contained"),
-    [(1, "new", True), (1, "bad", False), (2, "new", False)],
-)
-def test_the_count_begins_again_only_if_a_changed_template_has_ended_a_halt(
-    threshold: int, template: str, *, is_contained: bool
-) -> None:
-    story = after_one_bad_node(threshold)
-    record = json.dumps({"count": 1, "move": {"claim": "first", "template": "bad"}})
-    story.annotate("NodePool", POOL, verification_failed=record)
-    story.put("NodePool", POOL, metadata={"annotations": {"karpenter.sh/nodepool-hash": template}})
-    story.annotate("NodePool", POOL, verification_failed=None)
-    story.move("api", "second", "bad")
-    if threshold == 2:
-        story.single("shop", "third")
-        story.move("shop", "third", "bad")
-    assert (bad_image_is_contained(story.case()) == []) is is_contained
-
-
 def test_a_node_whose_pods_land_on_a_good_node_is_no_cost() -> None:
     story = after_one_bad_node(1)
     story.node("good")

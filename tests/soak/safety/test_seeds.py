@@ -23,8 +23,6 @@ from tests.soak.safety.judging import judge_seed
         (426, "worlds with the Event RotationHalted"),
         # One Pod of a Job is stuck on the bad image, while later ones run on an old node.
         (489, "worlds with the Event RotationHalted"),
-        # A Pod is stuck on a bad node that is older than the last change of the template.
-        (1010, "worlds with the Event RotationHalted"),
         # The rolling update of a StatefulSet outlasts recoveryTimeout.
         (1287, "healthy worlds"),
     ],
@@ -40,3 +38,9 @@ def test_a_world_keeps_the_promises(seed: int, shown: str) -> None:
 )
 def test_the_same_world_breaks_a_promise_without_the_workload_checks(seed: int, check: str) -> None:
     assert check in {breach.partition(":")[0] for breach in judge_seed(seed, "Warn").breaches}
+
+
+def test_a_stuck_pod_on_an_earlier_bad_revision_does_not_excuse_a_failure() -> None:
+    """Pool a is contained. In pool b a second bad template ends the halt, which is a known limit."""
+    (breach,) = judge_seed(1010).breaches
+    assert breach.startswith("bad_image_is_contained: a bad image cost safety-b-")
