@@ -1,0 +1,43 @@
+"""Every link, file and variable that a page names exists."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from hooks.settings import OPTIONS
+from tests.docs.pages import PAGES, ROOT, anchors
+
+
+def test_every_variable_that_the_docs_name_is_one_of_serve() -> None:
+    texts = [text for path, text in PAGES.items() if "development" not in path.parts]
+    named = {name for text in texts for name in re.findall(r"\bNODEROTATION_[A-Z_]*[A-Z]", text)}
+    assert named <= {option.variable for option in OPTIONS}
+
+
+@pytest.mark.parametrize("page", PAGES, ids=str)
+def test_the_links_of_a_page_lead_somewhere(page: Path) -> None:
+    for target, anchor in re.findall(r"\]\(((?!\w+:)[^)#\s]*)(?:#([\w-]+))?\)", PAGES[page]):
+        there = (ROOT / page.parent / target).resolve() if target else ROOT / page
+        assert there.exists(), target
+        assert not anchor or anchor in anchors(there.read_text()), (target, anchor)
+
+
+@pytest.mark.parametrize("page", PAGES, ids=str)
+def test_the_files_that_a_page_names_are_there(page: Path) -> None:
+    """A newcomer looks for them; names with a placeholder in them are left out."""
+    folders = "benchmarks|charts|crds|docs|examples|forecast|hooks|manifests|simulator|tests"
+    for name in re.findall(rf"`((?:{folders})/[\w./-]*)(?:`|::)", PAGES[page]):
+        assert (ROOT / name).exists(), name
+
+
+def test_the_readme_links_every_page_for_users() -> None:
+    linked = set(re.findall(r"\]\((docs/[\w-]+\.md)", PAGES[Path("README.md")]))
+    assert linked == {str(page) for page in PAGES if page.parent == Path("docs")}
+
+
+def test_no_page_tells_of_how_it_came_about() -> None:
+    for page, text in PAGES.items():
+        assert not re.findall(r"design[/]|[Ss]eeds? \d|[Ii]ssue #?\d", text), page

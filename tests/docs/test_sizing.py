@@ -1,0 +1,39 @@
+"""The examples on the sizing page are what `noderotation check` prints."""
+
+from __future__ import annotations
+
+import re
+
+from click.testing import CliRunner
+
+from hooks.cli.check import command as check
+from tests.docs.pages import ROOT
+
+SIZING = (ROOT / "docs" / "sizing.md").read_text()
+
+
+def checked(files: str) -> str:
+    """What ``noderotation check`` says of these objects."""
+    done = CliRunner().invoke(check, ["-f", "-", "--at", "2026-12-17T00:00:00Z"], input=files)
+    return done.stdout
+
+
+def test_the_example_of_what_fits_into_windows_is_what_check_says() -> None:
+    (files,) = re.findall(r"^```yaml\n(.*?)^```$", SIZING, re.MULTILINE | re.DOTALL)
+    (told,) = re.findall(
+        r"^```\n\$ noderotation check .*?\n(.*?)^```$", SIZING, re.MULTILINE | re.DOTALL
+    )
+    assert checked(files) == told
+
+
+def test_the_ages_that_its_changes_lead_to_are_what_check_says() -> None:
+    (files,) = re.findall(r"^```yaml\n(.*?)^```$", SIZING, re.MULTILINE | re.DOTALL)
+    changes = (
+        ("expireAfter: 336h", "expireAfter: 408h"),
+        ("[Tue, Thu]", "[Tue, Thu, Sat]"),
+        ("Period: 24h", "Period: 1h"),
+        ("spec:\n  nodePool", "spec:\n  minRotationChances: 1\n  nodePool"),
+    )
+    said = [re.findall(r" A (\w+),", checked(files.replace(*change))) for change in changes]
+    told = re.findall(r"^\| .+? \| (\d+d\w+) \|", SIZING, re.MULTILINE)
+    assert said == [[age] for age in told]
