@@ -1,4 +1,8 @@
-"""Starts the command, also where PYTHONPATH holds another package of the same name as one of ours."""
+"""This module is the entry point of the ``noderotation`` command.
+
+It makes sure that noderotation's own packages are imported, even if PYTHONPATH contains an unrelated package
+with the same name, such as ``hooks``.
+"""
 
 import importlib
 import importlib.util
@@ -10,11 +14,11 @@ LANDMARKS = (
     ("forecast", "model/start_checks.py"),
     ("simulator", "cluster/karpenter"),
 )
-"""Each package of ours, and something that no stranger of the same name has."""
+"""Each of noderotation's packages, with a path inside it that an unrelated package would not have."""
 
 
 def main() -> None:
-    """Run the command."""
+    """Run the command line, after moving noderotation to the front of ``sys.path`` if necessary."""
     if any(_is_shadowed(*landmark) for landmark in LANDMARKS):
         sys.path.insert(0, str(Path(__file__).parent))
     importlib.import_module("hooks.cli.main").main()

@@ -161,7 +161,9 @@ def _parse_eviction_bind(text: str) -> tuple[str, ...]:
     plain = plain or f"{host}:{METRICS_PORT}"
     _check_address(plain)
     if int(plain.rpartition(":")[2]) == int(port):
-        raise ValueError(f"must leave another port to metrics and health, which have {plain}")
+        raise ValueError(
+            f"must give the webhook a different port from the metrics and health address ({plain})"
+        )
     return webhook, plain
 
 
@@ -205,9 +207,7 @@ def _parse_hook_timeout(text: str) -> timedelta:
     except ValueError:
         raise ValueError("must be a duration, like 10s") from None
     if not WRITE_DEADLINE_MARGIN < timeout <= timedelta(hours=1):
-        raise ValueError(
-            "must be longer than 2s, after which no time to write is left, and at most 1h"
-        )
+        raise ValueError("must be longer than 2s and at most 1h")
     return timeout
 
 
@@ -237,59 +237,89 @@ OPTIONS: Final = (
     Option(
         "token_file",
         None,
-        "file with the token that Metacontroller shows; read anew for each request",
+        "The file with the bearer token that Metacontroller must send. The server rereads the file "
+        "for each request.",
         _parse_path,
     ),
-    Option("namespace", names.NAMESPACE, "namespace of the placeholder Pods", _parse_namespace),
+    Option(
+        "namespace",
+        names.NAMESPACE,
+        "The namespace in which placeholder Pods are created.",
+        _parse_namespace,
+    ),
     Option(
         "bind",
         ":8080",
-        "address and port to listen on; of the eviction server, that of the webhook and, after a "
-        "comma, that of metrics and health",
+        "The address and port to listen on. The eviction server takes two addresses, separated by "
+        "a comma: the first for the webhook, and the second for metrics and health checks.",
         _parse_bind,
     ),
-    Option("threads", "8", "requests that are worked on at the same time", _parse_threads),
-    Option("body_limit", "64Mi", "largest request body; larger ones get 413", _parse_body_limit),
-    Option("log_level", "info", f"{', '.join(LOG_LEVELS)}", _parse_log_level),
+    Option(
+        "threads",
+        "8",
+        "The number of requests that the server handles at the same time.",
+        _parse_threads,
+    ),
+    Option(
+        "body_limit",
+        "64Mi",
+        "The maximum size of a request body. A larger request is refused with HTTP status 413.",
+        _parse_body_limit,
+    ),
+    Option(
+        "log_level",
+        "info",
+        f"The lowest level that is logged. One of {', '.join(LOG_LEVELS)}.",
+        _parse_log_level,
+    ),
     Option(
         "placeholder_image",
         "registry.k8s.io/pause:3.10",
-        "image of the placeholder Pods; it has nothing to do",
+        "The container image of the placeholder Pods. The container only needs to stay running.",
         _parse_placeholder_image,
     ),
     Option(
         "hook_timeout",
         "10s",
-        "`timeout` of the webhooks in the controllers; no write is sent in the last 2s of it",
+        "How long Metacontroller waits for a hook. Set this to the webhook `timeout` in the "
+        "Metacontroller controller objects. A sync sends no writes to the API server in the last "
+        "2s of this time.",
         _parse_hook_timeout,
     ),
-    Option("suspend", "false", "true: no rotation starts anywhere", _parse_suspend),
+    Option("suspend", "false", "If true, no rotation starts in any NodePool.", _parse_suspend),
     Option(
         "rollout_timeout",
         "10m",
-        "how long the eviction of a Deployment's only Pod is put off while its successor starts",
+        "How long the graceful drain delays the eviction of a Deployment's only Pod while the "
+        "replacement Pod starts.",
         _parse_rollout_timeout,
     ),
     Option(
         "enabled_annotation",
         "",
-        "annotation without which a Deployment's evictions are not put off; none: all are",
+        "If set, the graceful drain applies only to Deployments that opt in with this annotation. "
+        "Otherwise no opt-in is needed.",
         _parse_enabled_annotation,
     ),
     Option(
         "tls_cert_file",
         "",
-        "file with the certificate chain of the eviction webhook; read anew when it changes",
+        "The file with the eviction webhook's certificate chain. The server reloads the file when "
+        "it changes.",
         _parse_path,
     ),
     Option(
-        "tls_key_file", "", "file with the key of that certificate, without a password", _parse_path
+        "tls_key_file",
+        "",
+        "The file with the private key of the eviction webhook's certificate. The key must not "
+        "be encrypted.",
+        _parse_path,
     ),
     Option(
         "client_ca_file",
         "",
-        "file with the authorities whose clients alone may call the eviction webhook; "
-        "none: it asks nobody for a certificate",
+        "A file with CA certificates. If set, the eviction webhook accepts only clients with a "
+        "certificate from one of these CAs. Otherwise it asks for no client certificate.",
         _parse_path,
     ),
 )
@@ -337,7 +367,7 @@ def read_settings(environ: Mapping[str, str], only: Only | None = None) -> Setti
     for option in options_of(only):
         text = environ.get(option.variable) or option.default
         if text is None:
-            problems.append(f"{option.variable} is missing: {option.meaning}")
+            problems.append(f"{option.variable} is required but not set. {option.meaning}")
             continue
         try:
             values[option.field] = option.read(text)

@@ -128,7 +128,7 @@ def test_a_setting_is_read(name: str, text: str, expected: Settings) -> None:
         (
             "HOOK_TIMEOUT",
             ["2s", "0s", "-10s", "61m"],
-            "must be longer than 2s, after which no time to write is left, and at most 1h",
+            "must be longer than 2s and at most 1h",
         ),
         ("SUSPEND", ["yes", "True", "1"], "must be true or false"),
         ("ROLLOUT_TIMEOUT", ["10", "soon"], "must be a duration, like 10m"),
@@ -150,7 +150,7 @@ def test_all_problems_are_reported_at_once() -> None:
     with pytest.raises(SettingsError) as caught:
         read_settings({"NODEROTATION_THREADS": "none", "NODEROTATION_SUSPEND": "maybe"})
     assert caught.value.problems == (
-        f"NODEROTATION_TOKEN_FILE is missing: {OPTIONS[0].meaning}",
+        f"NODEROTATION_TOKEN_FILE is required but not set. {OPTIONS[0].meaning}",
         "NODEROTATION_THREADS must be a whole number from 1 to 256, not 'none'",
         "NODEROTATION_SUSPEND must be true or false, not 'maybe'",
     )
@@ -162,7 +162,9 @@ def test_the_eviction_server_needs_a_certificate_and_no_token() -> None:
     with pytest.raises(SettingsError) as caught:
         read_settings(TOKEN, Only.EVICTION)
     meanings = {option.variable: option.meaning for option in OPTIONS}
-    assert caught.value.problems == tuple(f"{name} is missing: {meanings[name]}" for name in TLS)
+    assert caught.value.problems == tuple(
+        f"{name} is required but not set. {meanings[name]}" for name in TLS
+    )
 
 
 @pytest.mark.parametrize(
@@ -185,8 +187,14 @@ def test_a_setting_of_the_eviction_server_is_read(name: str, text: str, expected
         (":8443,8080", 'must be an address and a port, like ":8080" or "[::]:8080"'),
         ("8443,:8080", 'must be an address and a port, like ":8080" or "[::]:8080"'),
         (":1,:2,:3", 'must be an address and a port, like ":8080" or "[::]:8080"'),
-        (":8080", "must leave another port to metrics and health, which have :8080"),
-        ("a:1,b:01", "must leave another port to metrics and health, which have b:01"),
+        (
+            ":8080",
+            "must give the webhook a different port from the metrics and health address (:8080)",
+        ),
+        (
+            "a:1,b:01",
+            "must give the webhook a different port from the metrics and health address (b:01)",
+        ),
     ],
 )
 def test_the_eviction_server_listens_on_two_ports(text: str, wanted: str) -> None:

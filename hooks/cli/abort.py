@@ -20,22 +20,27 @@ from hooks.rotation.model.objects import Claim, Pool
 from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 
 _FAILURE_PAUSE_NOTE: Final = (
-    "That counts as a failed attempt: the pool pauses for surge.failurePause."
+    "An abort counts as a failed attempt, so the NodePool starts no new rotation until "
+    "surge.failurePause has passed."
 )
 
 
 @click.command(name="abort")
 @click.argument("pool")
-@click.option("--claim", help="Only the rotation of this NodeClaim, of several in flight.")
+@click.option("--claim", metavar="NAME", help="Abort only the rotation of this NodeClaim.")
 @cluster_flags
 def command(
     *, pool: str, claim: str | None, kubeconfig: str | None, context: str | None, output: str
 ) -> None:
-    """Roll back the surges of a NodePool, as long as nothing has been deleted."""
+    """Roll back the rotations in progress in the NodePool POOL.
+
+    A rotation can be rolled back until noderotation deletes the old NodeClaim, which starts the drain.
+    """
     with open_cluster(kubeconfig, context) as cluster:
         claims = _request_abort(cluster, pool, claim)
     lines = (
-        f"NodePool {pool}: the rotation of NodeClaim {name} will be rolled back" for name in claims
+        f"The rotation of NodeClaim {name} in NodePool {pool} will be rolled back."
+        for name in claims
     )
     extra_fields = {"nodeClaims": claims} if len(claims) > 1 else {}
     print_result(
@@ -70,7 +75,9 @@ def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> l
         }
         if not asked:
             reasons = (f"NodeClaim {claim} {reason}" for claim, reason in too_late.items())
-            raise click.ClickException(f"NodePool {name}: {'; '.join(reasons)}")
+            raise click.ClickException(
+                f"It is too late to abort in NodePool {name}. {' '.join(reasons)}"
+            )
         return asked
 
     cluster.annotate_nodepool(name, abort_annotations)
@@ -82,9 +89,10 @@ def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> l
         if (current := _get_nodeclaim(cluster, requested)) is None or current.deleting
     ]
     if deleted:
-        others = "; the others will be rolled back" if len(deleted) < len(asked) else ""
+        others = " The other rotations will be rolled back." if len(deleted) < len(asked) else ""
         raise click.ClickException(
-            f"the abort came too late: NodeClaim {', '.join(deleted)} is being deleted{others}"
+            f"The abort came too late, because NodeClaim {', '.join(deleted)} is already being "
+            f"deleted.{others}"
         )
     return list(asked.values())
 
@@ -99,12 +107,17 @@ def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
     # NodePool with the state of just one rotation.
     lanes = {lane.anchor: lane for lane in lanes_of(pool) if lane.anchor}
     if not lanes or pool.deleting:
-        reason = "it is being deleted" if pool.deleting else "no rotation is in flight"
+        reason = "the NodePool is being deleted" if pool.deleting else "no rotation is in progress"
     elif only_claim is not None and only_claim not in lanes:
-        reason = f"NodeClaim {only_claim!r} isn't rotated: name one of {', '.join(lanes)}"
+        reason = (
+            f"NodeClaim {only_claim!r} is not being rotated. Pass one of these to --claim: "
+            f"{', '.join(lanes)}"
+        )
     else:
         return lanes if only_claim is None else {only_claim: lanes[only_claim]}
-    raise click.ClickException(f"NodePool {pool.name}: nothing to abort, {reason}")
+    raise click.ClickException(
+        f"There is nothing to abort in NodePool {pool.name}, because {reason}."
+    )
 
 
 def _too_late_reason(claim: Claim | None, lane: Pool) -> str:
@@ -114,8 +127,8 @@ def _too_late_reason(claim: Claim | None, lane: Pool) -> str:
     ``lane`` contains what the NodePool records about this rotation.
     """
     if claim is None or not is_rotating_claim(lane, claim.name, claim.uid):
-        return "is gone already"
-    return "is being deleted already, and a drain can't be rolled back" if claim.deleting else ""
+        return "no longer exists."
+    return "is already being deleted, and a drain cannot be rolled back." if claim.deleting else ""
 
 
 def _get_nodeclaim(cluster: AdminClient, name: str) -> Claim | None:

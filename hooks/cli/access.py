@@ -27,14 +27,16 @@ _OUTPUT_FLAG: Final = click.option(
     type=click.Choice(["text", "json"]),
     default="text",
     show_default=True,
-    help="For people or for programs.",
+    help="Print text, or JSON for scripts.",
 )
 
 
 def connection_flags(command: Command) -> Command:
     """Add the ``--kubeconfig`` and ``--context`` flags to a click command."""
-    command = click.option("--context", metavar="NAME", help="As of kubectl.")(command)
-    return click.option("--kubeconfig", metavar="FILE", help="As of kubectl.")(command)
+    command = click.option("--context", metavar="NAME", help="The kubeconfig context to use.")(
+        command
+    )
+    return click.option("--kubeconfig", metavar="FILE", help="The kubeconfig file to use.")(command)
 
 
 def cluster_flags(command: Command) -> Command:

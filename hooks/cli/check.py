@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import sys
-from typing import Final
-
 import click
 
 from hooks.cli.access import print_result
@@ -13,15 +10,12 @@ from hooks.cli.check_report import build_check_report
 from hooks.cli.consolidation_advice import consolidation_advice
 from hooks.cli.inputs import input_flags, parse_at_flag, read_inputs
 
-SYMBOL_LEGEND: Final = (
-    "P: the longest time from one window's opening to the next; t_rot: the most that a rotation takes; "
-    "A: the age at which a node is due; C: starts in one window; G: windows that a node is sure of."
-)
 
-
-@click.command(name="check", epilog=SYMBOL_LEGEND)
+@click.command(name="check")
 @input_flags
-@click.option("--strict", is_flag=True, help="Exit status 1 also for warnings and notes.")
+@click.option(
+    "--strict", is_flag=True, help="Also exit with status 1 if there is a warning or a note."
+)
 def command(
     *,
     files: tuple[str, ...],
@@ -33,17 +27,17 @@ def command(
     context: str | None,
     output: str,
 ) -> None:
-    """Check RotationPolicies against the NodePools (and NodeClaims) that they govern.
+    """Check whether the maintenance windows are sufficient for each NodePool.
 
-    Also print the NodePool disruption budgets that pause consolidation during the maintenance windows.
+    The command reads RotationPolicies, NodePools and NodeClaims from the given files, or from the cluster
+    if you give no file. It prints the age at which nodes are rotated, how many rotations fit in a window,
+    and any problems with the settings. It also suggests NodePool disruption budgets that pause
+    consolidation during the windows.
     """
     now = parse_at_flag(at)
     inputs = read_inputs((*files, *more), kubeconfig, context, recursive=recursive)
     check_report = build_check_report(inputs, now)
     advice = consolidation_advice(inputs, now)
     print_result(output, as_json(check_report, advice), as_text(check_report, advice))
-    # Print the legend only on a terminal, so that scripts that parse the output get no extra lines.
-    if check_report.figures and output != "json" and sys.stdout.isatty():
-        click.echo(f"\n{click.wrap_text(SYMBOL_LEGEND)}")
     if check_report.is_fatal or (strict and not check_report.is_clean):
         raise click.exceptions.Exit(1)

@@ -2,17 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from itertools import groupby
 from typing import Final
 
 from hooks.cli.check_report import PoolSchedule, Report, Row
 from hooks.cli.consolidation_advice import Advice
+from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_human_duration
+from hooks.rotation.policy.schedule import Schedule
 
 _SECOND: Final = timedelta(seconds=1)
 _SEVERITY_LABELS: Final = {"fatal": "FATAL  ", "warning": "warning"}
+_TOO_FEW_WINDOWS: Final = frozenset({Code.A_NON_POSITIVE, Code.OVERRIDE_G_BELOW_ONE})
+"""The fatal findings that mean that a node is not guaranteed its maintenance windows."""
+_NODES_AT_RISK: Final = frozenset(
+    {
+        Code.THROUGHPUT_BELOW_ARRIVAL,
+        Code.THROUGHPUT_BURST_SHORTFALL,
+        Code.OVERRIDE_G_BELOW_K,
+        Code.EXCLUSION_SHORTENS_LEAD,
+        Code.SHORT_LEAD,
+    }
+)
+"""The warnings that mean that some nodes may not be rotated in time."""
 
 
 def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
@@ -68,49 +82,59 @@ def as_text(report: Report, advice: Sequence[Advice]) -> str:
 
 
 def _nodepool_lines(entry: PoolSchedule, rows: list[Row]) -> list[str]:
-    finding_lines = [_format_finding(row) for row in rows if row.pool == entry.pool]
+    own_rows = [row for row in rows if row.pool == entry.pool]
+    sentences = (
+        _describe_sufficiency(entry, {row.finding.code for row in own_rows}),
+        *_describe_age(entry),
+        _describe_capacity(entry.schedule),
+    )
     return [
         f"NodePool {entry.pool}, policy {entry.policy}",
-        *_schedule_lines(entry),
-        *finding_lines,
+        *(f"  {sentence}" for sentence in sentences),
+        *map(_format_finding, own_rows),
     ]
 
 
-def _schedule_lines(entry: PoolSchedule) -> list[str]:
-    schedule = entry.schedule
-    age = (
-        "none" if schedule.age_threshold is None else format_human_duration(schedule.age_threshold)
-    )
-    chances = "none" if schedule.chances is None else str(schedule.chances)
-    figures = (
-        f"P {format_human_duration(schedule.period)}, "
-        f"t_rot {format_human_duration(schedule.max_rotation_time)}, A {age}, "
-        f"C {schedule.capacity}, G {chances}"
-    )
-    return [f"  {figures}", f"  {_explain_schedule(entry)}"]
+def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
+    """Return a sentence that says whether the windows are sufficient, given the NodePool's finding codes."""
+    if not entry.expire_after_valid:
+        return "The maintenance windows cannot be checked, because the NodePool's expireAfter is invalid."
+    if codes & _TOO_FEW_WINDOWS:
+        return "The maintenance windows are not sufficient. See the fatal finding below."
+    if codes & _NODES_AT_RISK:
+        return (
+            "The maintenance windows may not be sufficient for every node. See the warnings below."
+        )
+    if entry.schedule.expire_after is None:
+        return "New nodes of this NodePool never expire, so they have no deadline to miss."
+    return "The maintenance windows are sufficient."
 
 
-def _explain_schedule(entry: PoolSchedule) -> str:
-    """Return a sentence that explains a NodePool's rotation schedule to the user.
-
-    The sentence gives the age at which a node becomes eligible for rotation, and how many rotations can
-    start in one maintenance window. If there is no such age, the sentence gives the reason instead.
-    """
+def _describe_age(entry: PoolSchedule) -> Iterator[str]:
+    """Yield a sentence about the age at which a node becomes due, unless a finding explains why it cannot."""
     schedule = entry.schedule
     age, lifetime = schedule.age_threshold, schedule.expire_after
-    if not entry.expire_after_valid:
-        return "nothing can be told until its expireAfter can be read"
+    if not entry.expire_after_valid or (age is not None and age <= ZERO):
+        return
     if age is None:
-        return "nodes without expireAfter come due only by an explicit ageThreshold or a request"
-    if age <= ZERO:
-        return "no age is early enough: see below"
-    span = "24h" if schedule.continuous else "window"
-    sentence = f"a node comes due at age {format_human_duration(age)}"
+        yield "To rotate these nodes, set ageThreshold in the policy or run `noderotation rotate`."
+        return
+    sentence = f"A node becomes due for rotation at the age of {format_human_duration(age)}"
     if lifetime is not None:
-        guarantee = f"is sure of {_pluralize(max(schedule.chances or 0, 0), 'window')}"
-        window_clause = "finds the window always open" if schedule.continuous else guarantee
-        sentence += f", {window_clause}, and expires at {format_human_duration(lifetime)}"
-    return f"{sentence}; {_pluralize(schedule.capacity, 'rotation')} can start in each {span}"
+        if not schedule.continuous and schedule.chances is not None and schedule.chances > 0:
+            sentence += f", then gets at least {_pluralize(schedule.chances, 'window')},"
+        sentence += f" and expires at the age of {format_human_duration(lifetime)}"
+    yield f"{sentence}."
+
+
+def _describe_capacity(schedule: Schedule) -> str:
+    """Return sentences about how many rotations fit in a window, and how often a window opens."""
+    rotations = _pluralize(schedule.capacity, "rotation")
+    longest = f"One rotation can take up to {format_human_duration(schedule.max_rotation_time)}."
+    if schedule.continuous:
+        return f"The windows never close, and {rotations} can start each day. {longest}"
+    period = format_human_duration(schedule.period)
+    return f"{rotations} can start in each window. Windows open at most {period} apart. {longest}"
 
 
 def _subject_of(row: Row) -> str:
@@ -129,11 +153,12 @@ def _summary_line(report: Report) -> str:
     fatal = sum(row.finding.severity == "fatal" for row in report.rows)
     warnings = len(report.rows) - fatal
     if report.is_clean:
-        return "nothing to object to"
+        return "No problems found."
     counts = f"{_pluralize(fatal, 'fatal finding')}, {_pluralize(warnings, 'warning')}"
     if report.notes:
         counts += f", {_pluralize(len(report.notes), 'note')}"
-    return f"{counts}; what a fatal one is about isn't rotated" if fatal else counts
+    consequence = " NodePools with a fatal finding are not rotated." if fatal else ""
+    return f"Found {counts}.{consequence}"
 
 
 def _pluralize(number: int, noun: str) -> str:

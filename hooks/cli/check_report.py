@@ -96,7 +96,7 @@ def build_check_report(inputs: Inputs, now: datetime) -> Report:
             claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
             blockers = policy_held_by(governance.policy, now, suspended=inputs.suspended)
             result.notes += [
-                f"NodePool {pool.name}: {blocker.why}, so nothing starts"
+                f"No rotation starts in NodePool {pool.name}, because {blocker.why}."
                 for blocker in (*blockers, *pool_held_by(pool, governance.policy, now))
             ]
             _report_governed_pool(result, governance.policy, pool, claims, now)
@@ -124,16 +124,19 @@ def _report_ungoverned_pool(
     # winning policy is invalid, or no policy matches, the report gets only an informational note.
     if governance.kind is GovernanceKind.CONFLICT:
         message = (
-            f"policies {policies} select it with equally many constraints, so it isn't rotated: "
-            "make one selector more specific, or keep them apart"
+            f"The policies {policies} select this NodePool with equally specific selectors, so no "
+            "policy applies and the NodePool is not rotated. Make one selector more specific, or "
+            "change the selectors so that only one matches."
         )
         result.rows.append(Row(fatal(ObjectCode.POLICY_CONFLICT, message), None, pool.name))
     elif governance.kind is GovernanceKind.INVALID:
-        result.notes.append(f"NodePool {pool.name}: its policy {policies} is invalid")
+        result.notes.append(
+            f"NodePool {pool.name} is not rotated, because its policy {policies} is invalid."
+        )
     else:
         # A policy whose selector cannot be parsed might have been meant for this NodePool.
-        subject = "no selector that can be read" if invalid_selector else "no policy"
-        result.notes.append(f"NodePool {pool.name}: {subject} selects it, so it isn't rotated")
+        subject = "no policy with a valid selector" if invalid_selector else "no policy"
+        result.notes.append(f"NodePool {pool.name} is not rotated, because {subject} selects it.")
 
 
 def _report_governed_pool(
@@ -160,7 +163,7 @@ def _timezone_notes(policy: Policy) -> Iterator[str]:
     """
     for name in dict.fromkeys(window.timezone for window in policy.windows):
         if fixed_offset_hint(name):
-            yield f"policy {policy.name}: timezone {fixed_offset_hint(name)}"
+            yield f"In policy {policy.name}, the time zone {fixed_offset_hint(name)}"
 
 
 def _short_lead_findings(
@@ -184,8 +187,9 @@ def _short_lead_findings(
         yield Finding(
             "warning",
             short[0][1].code,
-            f"{len(short)} NodeClaims have a short lead ({format_name_list([name for name, _ in short])}); "
-            f"the first: {short[0][1].message}",
+            f"{len(short)} NodeClaims have an expireAfter that is too short for the maintenance "
+            f"windows ({format_name_list([name for name, _ in short])}). For example: "
+            f"{short[0][1].message}",
         )
 
 
@@ -193,16 +197,19 @@ def _report_unused_policy(result: Report, policy: Policy, inputs: Inputs) -> Non
     """Add a note or warning to the report about a RotationPolicy that governs no NodePool."""
     if not inputs.pools:
         result.notes.append(
-            f"policy {policy.name}: without a NodePool its windows can't be judged; "
-            "give its file too"
+            f"The windows of policy {policy.name} cannot be checked without a NodePool. If you "
+            "check files, pass the NodePool manifest too."
         )
         return
     if any(matches(policy.selector, pool.labels) for pool in inputs.pools):
-        result.notes.append(f"policy {policy.name}: governs none of the NodePools")
+        result.notes.append(
+            f"Policy {policy.name} applies to no NodePool, because a more specific policy selects "
+            "each NodePool that it matches."
+        )
         return
     message = (
-        "its nodePoolSelector matches none of the NodePools: it is compared with the labels of the "
-        "NodePool itself (metadata.labels), not with those of its nodes"
+        "The policy's nodePoolSelector matches no NodePool. The selector is compared with the "
+        "NodePool's own labels (metadata.labels), not with the labels of its nodes."
     )
     result.rows.append(Row(warning(ObjectCode.POLICY_UNUSED, message), policy.name))
 
@@ -212,4 +219,7 @@ def _orphaned_claim_notes(inputs: Inputs) -> Iterator[str]:
     pools = {pool.name for pool in inputs.pools}
     orphans = [claim.name for claim in inputs.claims if claim.pool not in pools]
     if orphans:
-        yield f"{len(orphans)} NodeClaims belong to no NodePool here: {format_name_list(orphans)}"
+        yield (
+            "These NodeClaims were not checked, because their NodePool was not found: "
+            f"{format_name_list(orphans)}."
+        )

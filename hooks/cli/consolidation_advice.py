@@ -104,29 +104,40 @@ def _advise(
     name = None if pool is None else pool.name
     risk = "Karpenter's consolidation can evict Pods while a rotation drains another node."
     if room < 1:
-        full = f"A NodePool can have only {MAX_BUDGETS} disruption budgets. Remove one, and check again."
+        full = (
+            f"A NodePool can have only {MAX_BUDGETS} disruption budgets, so none can be added to "
+            "pause consolidation. Remove a budget, and run the check again."
+        )
         yield Advice(policy.name, name, (risk, full), ())
         return
     if pauses == (ALWAYS,):
-        effect = "A rotation can run at any time, so the last budget below has no schedule."
-        cost = "That costs money: underutilized nodes keep running until they are empty or rotated."
+        effect = (
+            "A rotation can run at any time, so the last budget below pauses consolidation "
+            "permanently."
+        )
+        cost = (
+            "The pause costs money, because underutilized nodes keep running until they are empty "
+            "or rotated."
+        )
     else:
         effect = (
-            f"The budgets below pause it in each window, and for {format_human_duration(after)}"
-            " more, until a last rotation is verified."
+            "The budgets below pause consolidation during each window and for "
+            f"{format_human_duration(after)} afterwards, so that the last rotation can finish."
         )
         weekly = format_human_duration(paused_time((*existing, *pauses)))
         cost = (
-            f"That is {weekly} a week, in UTC and for all seasons. Empty nodes are still removed."
+            f"Consolidation is then paused for {weekly} a week, but empty nodes are still removed. "
+            "The schedules are in UTC and allow for daylight saving time."
         )
     replaces = (
-        "The list replaces a NodePool's budgets, so keep your own in it. Pass the NodePool too, for"
-        " an exact list."
+        "This list replaces a NodePool's budgets, so add your existing budgets to it. For a "
+        "complete list, pass the NodePool manifest too."
         if pool is None
-        else "The list replaces the NodePool's budgets, so it begins with those that apply now."
+        else "This list replaces the NodePool's budgets, so it begins with the budgets that apply "
+        "now."
     )
     budgets = (*disruption.budgets, *map(budget_for, pauses))
-    outdated = ("If you have moved the windows, remove the budgets for the old ones.",)
+    outdated = ("If you have moved the windows, remove the budgets for the old windows.",)
     sentences = (risk, effect, cost, replaces, *(outdated if existing else ()))
     yield Advice(policy.name, name, sentences, budgets)
 

@@ -66,8 +66,10 @@ def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tup
             continue
         files = list(_manifest_files(Path(path), recursive=recursive))
         if not files:
-            hint = "; -R enters the folders in it" if not recursive and subfolders((path,)) else ""
-            raise InputError(f"{path}: no .yaml, .yml or .json file in this folder{hint}")
+            hint = (
+                ". Add -R to read its subfolders" if not recursive and subfolders((path,)) else ""
+            )
+            raise InputError(f"{path}: The folder contains no .yaml, .yml or .json file{hint}.")
         yield from ((str(file), True) for file in files)
 
 
@@ -89,7 +91,9 @@ def read_documents(path: str, *, listed: bool = False, limited: bool = False) ->
         if value is None:
             continue
         if not isinstance(value, dict):
-            raise InputError(f"{source}: holds something that isn't a Kubernetes object")
+            raise InputError(
+                f"{source}: The input contains a document that is not a Kubernetes object."
+            )
         yield from _unpack_lists(Document(source, value, listed))
 
 
@@ -121,8 +125,10 @@ def _read_bytes(source: str, path: str, *, limited: bool) -> bytes:
     with nullcontext(sys.stdin.buffer) if path == STDIN else Path(path).open("rb") as file:
         data = file.read(MAX_JSON_BYTES + 1 if limited else -1)
     if limited and len(data) > MAX_JSON_BYTES:
-        advice = "leave the Pods out, or read the cluster itself"
-        raise InputError(f"{source}: is larger than {MAX_JSON_BYTES // _MIB} MiB: {advice}")
+        advice = "Leave the Pods out of the file, or let the command read the cluster directly."
+        raise InputError(
+            f"{source}: The input is larger than {MAX_JSON_BYTES // _MIB} MiB. {advice}"
+        )
     return data
 
 
@@ -136,7 +142,7 @@ def _read_text(source: str, path: str, *, limited: bool) -> str:
     try:
         return data.decode("utf-16" if is_utf16 else "utf-8-sig")
     except UnicodeDecodeError:
-        raise InputError(f"{source}: isn't text in UTF-8") from None
+        raise InputError(f"{source}: The input is not UTF-8 text.") from None
 
 
 def _unpack_lists(document: Document) -> Iterator[Document]:
@@ -148,7 +154,9 @@ def _unpack_lists(document: Document) -> Iterator[Document]:
     implied = {"kind": kind.removesuffix("List"), "apiVersion": document.value.get("apiVersion")}
     for item in items:
         if not isinstance(item, dict):
-            raise InputError(f"{document.source}: its {kind} holds something else than objects")
+            raise InputError(
+                f"{document.source}: The {kind} contains an item that is not a Kubernetes object."
+            )
         complete_item = item if kind == "List" else {**implied, **item}
         yield from _unpack_lists(Document(document.source, complete_item, document.listed))
 
@@ -166,9 +174,10 @@ def _parse_text(source: str, text: str, *, limited: bool) -> list[object]:
                 if json_only:
                     raise
         if json_only:
-            advice = "dump it with kubectl get -o json"
+            advice = "Export the objects with `kubectl get -o json`."
             raise InputError(
-                f"{source}: over {MAX_YAML_BYTES // _MIB} MiB only JSON objects are read: {advice}"
+                f"{source}: Input that is larger than {MAX_YAML_BYTES // _MIB} MiB must be JSON. "
+                f"{advice}"
             )
         return list(yaml.load_all(text, Loader=KubectlLoader))
     except yaml.MarkedYAMLError as error:
@@ -178,9 +187,11 @@ def _parse_text(source: str, text: str, *, limited: bool) -> list[object]:
     except (yaml.YAMLError, ValueError) as error:
         problem = f"{source}: {' '.join(str(error).split())}"
     except RecursionError:
-        problem = f"{source}: is nested too deeply"
+        problem = f"{source}: The input is nested too deeply to be parsed"
     if _TEMPLATE_MARKER in text:
-        problem += "; it is a template: fill it in first, as with helm template"
+        problem += (
+            ". The input looks like a template. Render it first, for example with `helm template`."
+        )
     raise InputError(problem)
 
 
@@ -201,7 +212,7 @@ def _reject_duplicate_keys(pairs: list[tuple[str, object]]) -> Mapping[str, obje
     mapping = dict(pairs)
     if len(mapping) != len(pairs):
         duplicate = next(key for key in mapping if sum(key == other for other, _ in pairs) > 1)
-        raise ValueError(f"key {duplicate!r} stands there twice")
+        raise ValueError(f"key {duplicate!r} appears twice")
     return mapping
 
 
@@ -215,8 +226,11 @@ def _copy_paste_hint(text: str, error_line: int) -> str:
     first = max(error_line - 1, 0)
     for number, line in enumerate(text.splitlines()[first : error_line + 1], first + 1):
         if line.startswith("```"):
-            return f"; line {number} is a fence of Markdown: take it out"
+            return f". Line {number} is a Markdown code fence, which you must remove"
         for char in line:
             if char == "\t" or (char != " " and unicodedata.category(char) in {"Zs", "Cf"}):
-                return f"; line {number} has a {unicodedata.name(char, 'tab').lower()}: write plain spaces"
+                return (
+                    f". Line {number} contains a {unicodedata.name(char, 'tab').lower()}, which you "
+                    "must replace with plain spaces"
+                )
     return ""

@@ -86,9 +86,11 @@ def input_flags(command: Command) -> Command:
 
 def file_flags(command: Command) -> Command:
     """Add the ``--filename`` (``-f``), ``--recursive`` (``-R``) and ``--at`` flags to a click command."""
-    command = click.option("--at", metavar="TIME", help="An RFC 3339 time instead of now.")(command)
     command = click.option(
-        "-R", "--recursive", is_flag=True, help="Also read the folders inside of a folder."
+        "--at", metavar="TIME", help="Use this RFC 3339 time as the current time."
+    )(command)
+    command = click.option(
+        "-R", "--recursive", is_flag=True, help="Also read the subfolders of each folder."
     )(command)
     return click.option(
         "-f",
@@ -96,7 +98,8 @@ def file_flags(command: Command) -> Command:
         "files",
         multiple=True,
         metavar="FILE",
-        help="A file, a folder, or - for standard input. Without any the cluster is read.",
+        help="A file or folder to read, or - for standard input. If you give none, the command "
+        "reads the cluster.",
     )(command)
 
 
@@ -110,7 +113,7 @@ def parse_at_flag(at: str | None) -> datetime:
     time = parse_timestamp(at)
     if not isinstance(time, datetime) or time.year not in _VALID_YEARS:
         raise click.BadParameter(
-            f"{at[:64]!r} isn't an RFC 3339 time such as 2026-11-29T22:00:00Z", param_hint="--at"
+            f"{at[:64]!r} is not an RFC 3339 time such as 2026-11-29T22:00:00Z.", param_hint="--at"
         )
     return time
 
@@ -126,7 +129,7 @@ def read_inputs(
     if files:
         return _from_files(files, recursive=recursive)
     if recursive:
-        raise click.UsageError("-R is for folders: name one")
+        raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
     return _from_cluster(kubeconfig, context)
 
 
@@ -152,13 +155,16 @@ def _from_files(paths: tuple[str, ...], *, recursive: bool) -> Inputs:
         in_file = list(read_documents(path, listed=listed))
         objects += in_file
         if not in_file:
-            notes.append(f"{source_of(path)} holds no object")
+            notes.append(f"No Kubernetes object was found in {source_of(path)}.")
     by_kind, ignored = _group_by_kind(objects)
     if not by_kind[0]:
-        details = "".join(f"; {note}" for note in (*ignored, *notes))
-        raise InputError(f"{', '.join(paths)}: no {names.POLICY_KIND} there{details}")
+        details = "".join(f" {note}" for note in (*ignored, *notes))
+        raise InputError(f"{', '.join(paths)}: No {names.POLICY_KIND} was found.{details}")
     if not recursive:
-        notes += [f"folder {folder} not entered (-R does)" for folder in subfolders(paths)]
+        notes += [
+            f"The subfolder {folder} was not read. Add -R to read it."
+            for folder in subfolders(paths)
+        ]
     return _parse_inputs(by_kind, [*ignored, *notes])
 
 
@@ -216,7 +222,9 @@ def _add_unique(by_name: dict[str, Document], document: Document, kind: str) -> 
     name = _required_name(document, kind)
     existing = by_name.setdefault(name, document)
     if existing is not document:
-        raise InputError(f"{document.source}: {kind} {name} stands in {existing.source} already")
+        raise InputError(
+            f"{document.source}: {kind} {name} is already defined in {existing.source}."
+        )
 
 
 def _ignored_kind_note(kind: str, count: int) -> str:
@@ -233,7 +241,9 @@ def _ignored_kind_note(kind: str, count: int) -> str:
         ),
         "",
     )
-    return f"{count} {kind} ignored" + (f": write kind: {suggestion}" if suggestion else "")
+    objects = "1 object" if count == 1 else f"{count} objects"
+    advice = f" Did you mean kind: {suggestion}?" if suggestion else ""
+    return f"Ignored {objects} of kind {kind}.{advice}"
 
 
 def _null_label_notes(policy: Json) -> Iterator[str]:
@@ -248,15 +258,19 @@ def _null_label_notes(policy: Json) -> Iterator[str]:
     for key, value in labels.items() if isinstance(labels, dict) else ():
         if value is None:
             yield (
-                f"policy {_metadata_name(policy)}: {key[:64]!r} in nodePoolSelector.matchLabels has no"
-                " value, so it is dropped and keeps no NodePool out: give it one"
+                f"In policy {_metadata_name(policy)}, the label {key[:64]!r} in "
+                "nodePoolSelector.matchLabels has no value. The API server drops such a label, so "
+                "the policy may select more NodePools than you intend. Give the label a value."
             )
 
 
 def _defaults_note(file: PoolFile) -> str:
     provider = "EKS Auto Mode" if file.pool.auto_mode else "Karpenter"
-    defaults = " and ".join(f"{name} {text}" for name, text in file.defaults)
-    return f"NodePool {file.pool.name}: its file leaves out {defaults}, the default of {provider}"
+    defaults = " and ".join(f"{name} ({text})" for name, text in file.defaults)
+    return (
+        f"The manifest of NodePool {file.pool.name} relies on the defaults of {provider} for "
+        f"{defaults}."
+    )
 
 
 def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
@@ -290,8 +304,8 @@ def _checked_kind(document: Document) -> str:
         # The user named the folder rather than this file. Return a description, which matches no
         # supported kind, so that the caller ignores the object.
         if document.listed:
-            return f"object without a kind ({document.source})"
-        raise InputError(f"{document.source}: holds an object without a kind")
+            return f"(none) in {document.source}"
+        raise InputError(f"{document.source}: The input contains an object without a kind.")
     if kind not in _VERSIONS:
         return kind
     group, supported_version = _VERSIONS[kind]
@@ -301,14 +315,15 @@ def _checked_kind(document: Document) -> str:
     if isinstance(version, str) and "/" in version and not version.startswith(f"{group}/"):
         return f"{kind} of {version}"
     raise InputError(
-        f"{document.source}: apiVersion of this {kind} must be {group}/{supported_version}, not {version!r}"
+        f"{document.source}: The apiVersion of a {kind} must be {group}/{supported_version}, not "
+        f"{version!r}."
     )
 
 
 def _required_name(document: Document, kind: str) -> str:
     name = _metadata_name(document.value)
     if not name:
-        raise InputError(f"{document.source}: {kind} without metadata.name")
+        raise InputError(f"{document.source}: A {kind} has no metadata.name.")
     return name
 
 

@@ -38,10 +38,10 @@ class KubectlLoader(yaml.CSafeLoader):
             if key.tag == _TAG + "merge":
                 continue
             if not isinstance(key, yaml.ScalarNode) or key.tag == _TAG + "null":
-                raise _error("a key must be a text", key)
+                raise _error("a key must be a string", key)
             name = _key_to_string(self.construct_object(key))
             if name in key_names:
-                raise _error(f"key {name!r} stands there twice", key)
+                raise _error(f"key {name!r} appears twice", key)
             key_names.add(name)
         return {
             _key_to_string(key): value

@@ -23,17 +23,17 @@ from typing_extensions import override
 
 COMMANDS: Final = MappingProxyType(
     {
-        "serve": "Run the hook server.",
-        "demo": "Rotate a whole pool on a cluster in memory, in about a minute.",
+        "serve": "Run the hook server or the eviction webhook.",
+        "demo": "Show a rotation on a simulated cluster, in about a minute.",
         "windows": "Show when maintenance windows are open.",
-        "check": "Say what is wrong with policies, and what follows from them.",
-        "plan": "Forecast which node is rotated when, and what is in the way.",
-        "status": "Show what is in flight, or why nothing starts.",
-        "page": "Serve the plan as a live page on 127.0.0.1.",
-        "rotate": "Ask for nodes to be renewed in the coming windows.",
-        "abort": "Roll back a rotation that hasn't deleted anything yet.",
+        "check": "Check whether the windows are sufficient for each NodePool.",
+        "plan": "Forecast when each node is rotated, and what blocks it.",
+        "status": "Show the rotations in progress, or why none starts.",
+        "page": "Serve the forecast as a live web page on 127.0.0.1.",
+        "rotate": "Request that nodes be rotated in the next windows.",
+        "abort": "Roll back a rotation before the old node is drained.",
         "resume": "Let a halted NodePool rotate again.",
-        "sweep": "Remove everything that this software left behind.",
+        "sweep": "Remove noderotation's annotations and Pods when you uninstall.",
     }
 )
 """The name and summary of each subcommand, in the order in which the help lists them."""
@@ -62,7 +62,10 @@ class Commands(click.Group):
             return None
         module = ELSEWHERE.get(cmd_name, f"hooks.cli.{cmd_name}")
         if importlib.util.find_spec(module.partition(".")[0]) is None:
-            ctx.fail(f"{cmd_name} isn't part of the server's image: install the whole package")
+            ctx.fail(
+                f"The {cmd_name} command is not included in the server's image. Install the full "
+                "noderotation package to use it."
+            )
         command: click.Command = importlib.import_module(module).command
         return command
 
@@ -77,10 +80,11 @@ class Commands(click.Group):
 )
 @click.version_option(package_name="noderotation", message="%(prog)s %(version)s")
 def group() -> None:
-    """Replace the nodes of Karpenter's NodePools gracefully, in maintenance windows.
+    """Rotate the nodes of Karpenter NodePools during maintenance windows.
 
-    Exit status: 0 fine, also with warnings; 1 a fatal finding, a missed deadline, a failed verdict or
-    an unreachable cluster; 2 wrong use or an unreadable file.
+    The exit status is 0 on success, even with warnings. It is 1 if the command finds a problem, such as a
+    fatal finding or a missed deadline, or if a request to the cluster fails. It is 2 if the arguments or an
+    input file are invalid.
     """
 
 

@@ -24,8 +24,9 @@ from hooks.rotation.state.halt import describe_failure, halt_of
 from hooks.rotation.state.lanes import lanes_of
 
 _CANARY_NOTE: Final = (
-    "If the image and the template are still unproven, the next rotation is a canary: one node is"
-    " drained, and the NodePool halts if its workloads do not recover."
+    "If no workload has run successfully on the current image and template yet, the next rotation "
+    "is a canary. It drains one node, and the NodePool halts if that node's workloads do not "
+    "recover."
 )
 
 
@@ -62,7 +63,12 @@ def command(
     context: str | None,
     output: str,
 ) -> None:
-    """Let a NodePool rotate again after a halt, a drift loop or an invalid record."""
+    """Let the halted NodePool POOL rotate again.
+
+    noderotation halts a NodePool when the workloads of a rotated node do not recover. This command ends the
+    halt. It also restarts rotations that stopped because every new node drifted (a drift loop), or because
+    one of noderotation's annotations on the NodePool is invalid.
+    """
     resumption = Resumption()
     with open_cluster(kubeconfig, context) as cluster:
 

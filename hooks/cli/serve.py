@@ -43,7 +43,7 @@ def setting_flags(command: Command) -> Command:
     for option, eviction in reversed(list(option_pairs)):
         defaults = _describe_default(option)
         if eviction.default != option.default:
-            defaults += f"; eviction: {_describe_default(eviction)}"
+            defaults += f"; eviction server: {_describe_default(eviction)}"
         command = click.option(
             option.flag,
             option.field,
@@ -63,14 +63,14 @@ def _describe_default(option: Option) -> str:
 @click.option(
     "--only",
     type=click.Choice([only.value for only in Only]),
-    help="serve the eviction webhook instead, over TLS, which the API server calls",
+    help="Run the graceful drain's eviction webhook instead of the hook server.",
 )
 @setting_flags
 def command(only: str | None, **flag_values: str | None) -> None:
     """Run the hook server, which Metacontroller calls.
 
-    It finds the API server as kubectl does, or by its Pod's service account, checks that it can work
-    there, removes what dead rotations left behind, and then answers until it is told to stop.
+    The server connects to the cluster as kubectl does, or with its Pod's service account. At startup, it
+    checks the CRDs and its permissions, and removes what interrupted rotations left behind.
     """
     server = None if only is None else Only(only)
     settings = _load_settings(flag_values, server)
@@ -114,7 +114,7 @@ def _check_files(settings: Settings, only: Only | None) -> Certificates | None:
         try:
             HookToken(settings.token_file).read()
         except OSError as error:
-            raise InputError(f"the token's file can't be read: {error}") from error
+            raise InputError(f"Cannot open the token file: {error}") from error
     files = certificate_files(settings)
     return None if files is None else Certificates(files)
 

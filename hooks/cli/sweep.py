@@ -15,13 +15,13 @@ from hooks.cluster.sweep import is_controller_installed
 
 
 @click.command(name="sweep")
-@click.option("--dry-run", is_flag=True, help="Change nothing, say what would go.")
+@click.option("--dry-run", is_flag=True, help="Print what would be removed, and change nothing.")
 @click.option(
     "--namespace",
     envvar="NODEROTATION_NAMESPACE",
     default=names.NAMESPACE,
     show_default=True,
-    help="Where the placeholder Pods are.",
+    help="The namespace of the placeholder Pods.",
 )
 @cluster_flags
 def command(
@@ -32,26 +32,27 @@ def command(
     context: str | None,
     output: str,
 ) -> None:
-    """Remove every anchor, mark and placeholder of this software from the cluster.
+    """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
 
-    For uninstalling: it refuses while the DecoratorController exists. An operator's own cordons,
-    do-not-disrupt annotations and freezes stay.
+    Run this command when you uninstall noderotation. It refuses to run while noderotation's
+    DecoratorController exists. Cordons, do-not-disrupt annotations and freezes that you set are kept.
 
-    The graceful drain's annotations go from all Deployments and ReplicaSets, also while a rollout
-    is waited for: it goes on, and nobody puts the eviction off any more. Delete the webhook first, or it
-    writes them again. An operator's own rollout-timeout stays, and so do Pod templates.
+    The command also removes the graceful drain's annotations from all Deployments and ReplicaSets, even
+    during a rollout. The rollout continues, but the old Pod's eviction is no longer delayed. Delete the
+    webhook first, or the webhook writes the annotations again. Pod templates and your own rollout-timeout
+    annotations are not changed.
     """
     with open_cluster(kubeconfig, context) as cluster:
         if dry_run and is_controller_installed(cluster.connection):
             click.echo(
-                f"DecoratorController {names.DECORATOR_CONTROLLER} still exists: "
-                "the sweep itself will refuse until it is deleted",
+                f"DecoratorController {names.DECORATOR_CONTROLLER} still exists. Delete it before "
+                "you run sweep without --dry-run.",
                 err=True,
             )
         result = cluster.sweep(namespace, dry_run=dry_run)
     removed = [_as_json(change) for change in result.changes]
     lines = [_format_change(change, dry_run=dry_run) for change in result.changes]
-    print_result(output, {"removed": removed}, "\n".join(lines) or "nothing is left over")
+    print_result(output, {"removed": removed}, "\n".join(lines) or "There is nothing to remove.")
     for failure in result.failures:
         click.echo(f"{_object_name(failure)}: {failure.error}", err=True)
     if result.failures:

@@ -53,7 +53,7 @@ class _DurationParam(click.ParamType[timedelta]):
         except ValueError as error:
             self.fail(str(error), param, ctx)
         if not ZERO < duration <= _MAX_LOOKAHEAD:
-            self.fail("must be more than nothing and at most ten years", param, ctx)
+            self.fail("The duration must be greater than zero and at most ten years.", param, ctx)
         return duration
 
 
@@ -65,7 +65,7 @@ class _DurationParam(click.ParamType[timedelta]):
     type=_DurationParam(),
     default=timedelta(days=30),
     metavar="DURATION",
-    help="How far to look ahead, as in 30d, the default.",
+    help="How far ahead to list windows. The default is 30d.",
 )
 def command(
     *,
@@ -78,18 +78,18 @@ def command(
     context: str | None,
     output: str,
 ) -> None:
-    """Show when the windows of RotationPolicies are open."""
+    """Show when the maintenance windows of each RotationPolicy are open."""
     now = parse_at_flag(at)
     policies = read_inputs((*files, *more), kubeconfig, context, recursive=recursive).policies
     valid = [policy for policy in policies if isinstance(policy, Policy)]
     text = "\n\n".join(_format_policy(policy, now, ahead) for policy in valid)
     if not policies:
-        text = "the cluster has no RotationPolicy"
+        text = "The cluster has no RotationPolicy."
     print_result(output, {"policies": [_as_json(policy, now, ahead) for policy in valid]}, text)
     broken = [policy for policy in policies if isinstance(policy, InvalidPolicy)]
     for policy in broken:
         for problem in policy.problems:
-            click.echo(f"policy {policy.name} is invalid: {problem.message}", err=True)
+            click.echo(f"Policy {policy.name} is invalid: {problem.message}", err=True)
     if broken:
         raise click.exceptions.Exit(1)
 
@@ -128,14 +128,20 @@ def _upcoming_occurrences(
 def _format_policy(policy: Policy, now: datetime, ahead: timedelta) -> str:
     lines = [f"policy {policy.name}: {_format_state(policy, now)}"]
     if policy.suspend:
-        lines.append("  suspended (spec.suspend): nothing starts, open or not")
+        lines.append(
+            "  The policy is suspended (spec.suspend), so no rotation starts even in an open "
+            "window."
+        )
     if policy.dry_run:
-        lines.append("  dry run (spec.dryRun): nothing starts, open or not")
+        lines.append(
+            "  The policy is a dry run (spec.dryRun), so no rotation starts even in an open window."
+        )
     figures = window_figures(policy.windows, now)
-    explanation = (
-        "it never closes" if figures.continuous else "longest time from one opening to the next"
+    lines.append(
+        "  The windows cover the whole week."
+        if figures.continuous
+        else f"  Windows open at most {format_human_duration(figures.period)} apart."
     )
-    lines.append(f"  P {format_human_duration(figures.period)} ({explanation})")
     lines += [
         _format_occurrence(policy, occurrence)
         for occurrence in _upcoming_occurrences(policy, now, ahead)
@@ -149,12 +155,19 @@ def _format_state(policy: Policy, now: datetime) -> str:
         opens = next_opening(policy.windows, now)
         if opens is None:
             return "CLOSED"
-        excluded = "" if active_exclusion(policy, opens) is None else ", excluded"
+        excluded = (
+            ""
+            if active_exclusion(policy, opens) is None
+            else ", but an exclusion blocks rotations at that time"
+        )
         return f"CLOSED, opens {_format_time(policy, opens, now)}{excluded}"
     exclusion = active_exclusion(policy, now)
     if exclusion is not None:
         reason = f" ({exclusion.reason})" if exclusion.reason else ""
-        return f"OPEN, but excluded until {_format_time(policy, exclusion.end, now)}{reason}"
+        return (
+            "OPEN, but an exclusion blocks rotations until "
+            f"{_format_time(policy, exclusion.end, now)}{reason}"
+        )
     if window_figures(policy.windows, now).continuous:
         return "OPEN, never closes"
     return f"OPEN until {_format_time(policy, current.end, now)}"

@@ -27,8 +27,9 @@ def test_a_surge_is_aborted(server: StandIn, run: Run) -> None:
     done = run("abort", "api")
     assert (done.exit_code, done.stderr) == (0, "")
     assert done.stdout == (
-        "NodePool api: the rotation of NodeClaim api-1 will be rolled back\n"
-        "That counts as a failed attempt: the pool pauses for surge.failurePause.\n"
+        "The rotation of NodeClaim api-1 in NodePool api will be rolled back.\n"
+        "An abort counts as a failed attempt, so the NodePool starts no new rotation until "
+        "surge.failurePause has passed.\n"
     )
     assert annotations_of(server, POOL) == {**ANCHOR, **ours(abort="api-1")}
     again = run("abort", "api", "--output", "json")
@@ -62,7 +63,7 @@ def refused(server: StandIn, run: Run, pool_name: str = "api") -> str:
 
 def test_nothing_is_in_flight(server: StandIn, run: Run) -> None:
     assert refused(server, run, "idle") == (
-        "Error: NodePool idle: nothing to abort, no rotation is in flight\n"
+        "Error: There is nothing to abort in NodePool idle, because no rotation is in progress.\n"
     )
 
 
@@ -75,19 +76,21 @@ def test_the_pool_does_not_exist(server: StandIn, run: Run) -> None:
 
 def test_the_pool_is_going(server: StandIn, run: Run) -> None:
     server.objects[POOL]["metadata"]["deletionTimestamp"] = DELETED
-    assert refused(server, run) == ("Error: NodePool api: nothing to abort, it is being deleted\n")
+    assert refused(server, run) == (
+        "Error: There is nothing to abort in NodePool api, because the NodePool is being deleted.\n"
+    )
 
 
 def test_the_claim_is_being_deleted(server: StandIn, run: Run) -> None:
     server.objects[CLAIM]["metadata"]["deletionTimestamp"] = DELETED
     assert refused(server, run) == (
-        "Error: NodePool api: NodeClaim api-1 is being deleted already, "
-        "and a drain can't be rolled back\n"
+        "Error: It is too late to abort in NodePool api. NodeClaim api-1 is already being deleted, "
+        "and a drain cannot be rolled back.\n"
     )
 
 
 def test_the_claim_is_gone(server: StandIn, run: Run) -> None:
-    gone = "Error: NodePool api: NodeClaim api-1 is gone already\n"
+    gone = "Error: It is too late to abort in NodePool api. NodeClaim api-1 no longer exists.\n"
     server.objects[CLAIM]["metadata"]["uid"] = "of a namesake"
     assert refused(server, run) == gone
     del server.objects[CLAIM]
@@ -104,7 +107,7 @@ def test_the_delete_was_faster(server: StandIn, run: Run) -> None:
     assert (done.exit_code, done.stdout, done.stderr) == (
         1,
         "",
-        "Error: the abort came too late: NodeClaim api-1 is being deleted\n",
+        "Error: The abort came too late, because NodeClaim api-1 is already being deleted.\n",
     )
 
 
@@ -123,7 +126,7 @@ def test_the_rotation_that_is_aborted_is_the_one_that_was_seen(server: StandIn, 
     server.rules.append(next_one)
     done = run("abort", "api")
     assert (done.exit_code, done.stdout) == (1, "")
-    assert "NodeClaim api-2 is being deleted already" in done.stderr
+    assert "NodeClaim api-2 is already being deleted" in done.stderr
     assert "noderotation.io/abort" not in annotations_of(server, POOL)
 
 
@@ -133,10 +136,13 @@ def test_wrong_use(run: Run) -> None:
 
 
 @pytest.mark.parametrize(("flags", "asked", "said"), [
-    ((), {"noderotation.io/abort": "api-1", "lane-2.noderotation.io/abort": "api-2"}, "api-2 will be"),
-    (("--claim", "api-2"), {"lane-2.noderotation.io/abort": "api-2"}, "api-2 will be"),
-    (("--claim", "api-3"), {}, "a drain can't be rolled back"),
-    (("--claim", "api-9"), {}, "'api-9' isn't rotated: name one of api-1, api-2, api-3"),
+    ((), {"noderotation.io/abort": "api-1", "lane-2.noderotation.io/abort": "api-2"},
+     "api-2 in NodePool api will be"),
+    (("--claim", "api-2"), {"lane-2.noderotation.io/abort": "api-2"},
+     "api-2 in NodePool api will be"),
+    (("--claim", "api-3"), {}, "a drain cannot be rolled back"),
+    (("--claim", "api-9"), {},
+     "'api-9' is not being rotated. Pass one of these to --claim: api-1, api-2, api-3"),
 ])  # fmt: skip
 def test_of_several_lanes_one_is_aborted_or_all_that_can_be(
     server: StandIn, run: Run, flags: tuple[str, ...], asked: dict[str, str], said: str

@@ -11,27 +11,37 @@ import pytest
 from click.testing import CliRunner, Result
 
 from hooks.cli.check import command
-from hooks.cli.main import group
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 AT = "2026-11-29T22:00:00Z"
 FATAL = (
-    "ageThreshold A -1h17m isn't positive: A = E - (K*P + t_rot) = 14d - (2*7d + 1h17m), so 2 "
-    "windows before each deadline can't be guaranteed; raise expireAfter of NodePool api above "
-    "337h17m, or add windows until P is below 6d23h21m30s, or lower minRotationChances to 1"
+    "The expireAfter of NodePool api (14d) is too short for the maintenance windows. Windows open "
+    "up to 7d apart, each node must get 2 of them (minRotationChances), and a rotation can take "
+    "1h17m. Raise expireAfter above 337h17m, or add windows so that they open less than "
+    "6d23h21m30s apart, or lower minRotationChances to 1."
 )
 ADVICE = """\
 advice for NodePool api:
   Karpenter's consolidation can evict Pods while a rotation drains another node.
-  The budgets below pause it in each window, and for 1h37m more, until a last rotation is verified.
-  That is {weekly} a week, in UTC and for all seasons. Empty nodes are still removed.
-  The list replaces the NodePool's budgets, so it begins with those that apply now.
+  The budgets below pause consolidation during each window and for 1h37m afterwards, so that the last \
+rotation can finish.
+  Consolidation is then paused for {weekly} a week, but empty nodes are still removed. The schedules are in \
+UTC and allow for daylight saving time.
+  This list replaces the NodePool's budgets, so it begins with the budgets that apply now.
   spec:
     disruption:
       budgets:
         - {{nodes: "10%"}}
         - {{nodes: "0", reasons: [Underutilized], schedule: "0 17 * * {days}", duration: "5h37m"}}
 """
+LONGEST = "One rotation can take up to 1h17m."
+CAPACITY = f"  10 rotations can start in each window. Windows open at most 4d apart. {LONGEST}"
+SUFFICIENT = "  The maintenance windows are sufficient."
+AT_RISK = "  The maintenance windows may not be sufficient for every node. See the warnings below."
+AGES = (
+    "  A node becomes due for rotation at the age of 5d22h43m, then gets at least 2 windows, and expires "
+    "at the age of 14d."
+)
 
 POLICY = """
 apiVersion: noderotation.io/v1alpha1
@@ -102,11 +112,9 @@ def test_the_worked_example() -> None:
     assert result.exit_code == 0
     assert result.stdout == (
         "NodePool api, policy api\n"
-        "  P 4d, t_rot 1h17m, A 5d22h43m, C 10, G 2\n"
-        "  a node comes due at age 5d22h43m, is sure of 2 windows, and expires at 14d; "
-        "10 rotations can start in each window\n"
+        f"{SUFFICIENT}\n{AGES}\n{CAPACITY}\n"
         f"{ADVICE.format(weekly='11h14m', days='tue,fri')}"
-        "nothing to object to\n"
+        "No problems found.\n"
     )
     result = run("-f", *files, "--output", "json")
     assert json.loads(result.stdout) == {
@@ -120,8 +128,9 @@ def test_the_worked_example() -> None:
 def test_the_folder_of_examples_is_the_worked_example() -> None:
     result = run("-f", str(EXAMPLES))
     assert result.exit_code == 0
-    assert "  P 4d, t_rot 1h17m, A 5d22h43m, C 10, G 2\n" in result.stdout
-    assert f"note: folder {EXAMPLES / 'saturday-only'} not entered (-R does)\n" in result.stdout
+    assert f"{SUFFICIENT}\n{AGES}\n{CAPACITY}\n" in result.stdout
+    folder = EXAMPLES / "saturday-only"
+    assert f"note: The subfolder {folder} was not read. Add -R to read it.\n" in result.stdout
 
 
 def test_the_fatal_example() -> None:
@@ -129,11 +138,11 @@ def test_the_fatal_example() -> None:
     assert result.exit_code == 1
     assert result.stdout == (
         "NodePool api, policy api\n"
-        "  P 7d, t_rot 1h17m, A -1h17m, C 10, G 1\n"
-        "  no age is early enough: see below\n"
+        "  The maintenance windows are not sufficient. See the fatal finding below.\n"
+        f"  10 rotations can start in each window. Windows open at most 7d apart. {LONGEST}\n"
         f"  FATAL   ANonPositive: {FATAL}\n"
         f"{ADVICE.format(weekly='5h37m', days='fri')}"
-        "1 fatal finding, 0 warnings; what a fatal one is about isn't rotated\n"
+        "Found 1 fatal finding, 0 warnings. NodePools with a fatal finding are not rotated.\n"
     )
     result = run("-f", str(EXAMPLES / "saturday-only"), "--output", "json")
     assert result.exit_code == 1
@@ -174,8 +183,8 @@ def test_the_second_window_of_two_is_named() -> None:
     assert lines[0] == "policy api"
     assert lines[1].startswith("  FATAL   PolicyInvalid: spec.maintenanceWindows[1].start ")
     assert lines[2:] == [
-        "note: NodePool api: its policy api is invalid",
-        "1 fatal finding, 0 warnings, 1 note; what a fatal one is about isn't rotated",
+        "note: NodePool api is not rotated, because its policy api is invalid.",
+        "Found 1 fatal finding, 0 warnings, 1 note. NodePools with a fatal finding are not rotated.",
     ]
 
 
@@ -234,20 +243,23 @@ def test_pools_that_nobody_or_two_policies_govern() -> None:
                     "policy": None,
                     "nodePool": "web",
                     "field": None,
-                    "message": "policies a and b select it with equally many constraints, so it "
-                    "isn't rotated: make one selector more specific, or keep them apart",
+                    "message": (
+                        "The policies a and b select this NodePool with equally specific "
+                        "selectors, so no policy applies and the NodePool is not rotated. Make one "
+                        "selector more specific, or change the selectors so that only one matches."
+                    ),
                 }
             ],
             "pools": [],
-            "notes": ["NodePool api: no policy selects it, so it isn't rotated"],
+            "notes": ["NodePool api is not rotated, because no policy selects it."],
             "consolidationBudgets": [],
         },
     )
     lines = told(policy("a", narrow), policy("b", narrow), pool("web"), pool("api"))
     assert lines[0] == "NodePool web"
     assert lines[2:] == [
-        "note: NodePool api: no policy selects it, so it isn't rotated",
-        "1 fatal finding, 0 warnings, 1 note; what a fatal one is about isn't rotated",
+        "note: NodePool api is not rotated, because no policy selects it.",
+        "Found 1 fatal finding, 0 warnings, 1 note. NodePools with a fatal finding are not rotated.",
     ]
 
 
@@ -255,13 +267,19 @@ def test_the_more_specific_policy_governs_and_the_other_is_mentioned() -> None:
     status, found = judged(policy("all"), policy("api", "{matchLabels: {workload: api}}"), pool())
     assert (status, found["pools"][0]["policy"]) == (0, "api")
     lines = told(policy("all"), policy("api", "{matchLabels: {workload: api}}"), pool())
-    assert lines[3:] == [
-        "note: policy all: governs none of the NodePools",
-        "0 fatal findings, 0 warnings, 1 note",
+    assert lines[4:] == [
+        (
+            "note: Policy all applies to no NodePool, because a more specific policy selects each "
+            "NodePool that it matches."
+        ),
+        "Found 0 fatal findings, 0 warnings, 1 note.",
     ]
 
 
-K_BELOW_TWO = "minRotationChances K = 1 leaves no second window when one is missed: set it to 2"
+K_BELOW_TWO = (
+    "minRotationChances is 1, so a node that misses one maintenance window may expire before the "
+    "next window. Set minRotationChances to 2."
+)
 
 
 def test_a_selector_that_matches_no_nodepool_is_told_to_programs_too() -> None:
@@ -275,13 +293,25 @@ def test_a_selector_that_matches_no_nodepool_is_told_to_programs_too() -> None:
 @pytest.mark.parametrize(
     ("field", "note"),
     [
-        ("suspend", "note: NodePool api: api is suspended, so nothing starts"),
-        ("dryRun", "note: NodePool api: api is a dry run, so nothing starts"),
+        (
+            "suspend",
+            (
+                "note: No rotation starts in NodePool api, because RotationPolicy api is suspended "
+                "(spec.suspend)."
+            ),
+        ),
+        (
+            "dryRun",
+            (
+                "note: No rotation starts in NodePool api, because RotationPolicy api is in dry-run "
+                "mode (spec.dryRun)."
+            ),
+        ),
     ],
 )
 def test_a_policy_that_starts_nothing_says_so(field: str, note: str) -> None:
     held = policy().replace("spec:", f"spec:\n  {field}: true")
-    assert told(held, pool())[3:] == [note, "0 fatal findings, 0 warnings, 1 note"]
+    assert told(held, pool())[4:] == [note, "Found 0 fatal findings, 0 warnings, 1 note."]
 
 
 @pytest.mark.parametrize(
@@ -297,7 +327,7 @@ def test_an_age_below_the_period_is_told_with_or_without_a_nodepool(
     _, found = judged(weekly, *pools)
     messages = [row["message"] for row in found["findings"] if row["code"] == "AVeryAggressive"]
     assert len(messages) == times
-    assert all(one.endswith("ageThreshold to 168h or more, or add windows") for one in messages)
+    assert all(one.endswith("ageThreshold to 168h or more, or add windows.") for one in messages)
 
 
 def test_a_policy_without_any_nodepool() -> None:
@@ -306,9 +336,12 @@ def test_a_policy_without_any_nodepool() -> None:
     assert [*lines[:4], lines[-1]] == [
         "policy api",
         "  warning KBelowTwo: " + K_BELOW_TWO,
-        "note: policy api: without a NodePool its windows can't be judged; give its file too",
+        (
+            "note: The windows of policy api cannot be checked without a NodePool. If you check files, "
+            "pass the NodePool manifest too."
+        ),
         "advice for the NodePools of policy api:",
-        "0 fatal findings, 1 warning, 1 note",
+        "Found 0 fatal findings, 1 warning, 1 note.",
     ]
     status, found = judged(poor)
     assert (status, found["pools"]) == (0, [])
@@ -330,14 +363,15 @@ def test_a_nodepool_in_days() -> None:
 def test_a_nodepool_whose_nodes_never_expire() -> None:
     assert told(policy(), pool().replace("336h", "Never")) == [
         "NodePool api, policy api",
-        "  P 4d, t_rot 1h17m, A none, C 10, G none",
-        "  nodes without expireAfter come due only by an explicit ageThreshold or a request",
-        "nothing to object to",
+        "  New nodes of this NodePool never expire, so they have no deadline to miss.",
+        "  To rotate these nodes, set ageThreshold in the policy or run `noderotation rotate`.",
+        CAPACITY,
+        "No problems found.",
     ]
     explicit = policy().replace("spec:", "spec:\n  ageThreshold: 240h")
-    assert told(explicit, pool().replace("336h", "Never"))[1:3] == [
-        "  P 4d, t_rot 1h17m, A 10d, C 10, G none",
-        "  a node comes due at age 10d; 10 rotations can start in each window",
+    assert told(explicit, pool().replace("336h", "Never"))[2:4] == [
+        "  A node becomes due for rotation at the age of 10d.",
+        CAPACITY,
     ]
 
 
@@ -346,12 +380,10 @@ def test_windows_that_never_close() -> None:
     always = policy().replace(
         "[Wed, Sat], start: 02:00, end: 06:00", f"{days}, start: 00:00, end: 24:00"
     )
-    assert told(always, pool())[1:3] == [
-        "  P 1m, t_rot 1h17m, A 13d22h41m, C 58, G 2",
-        (
-            "  a node comes due at age 13d22h41m, finds the window always open, and expires at 14d; "
-            "58 rotations can start in each 24h"
-        ),
+    assert told(always, pool())[1:4] == [
+        SUFFICIENT,
+        "  A node becomes due for rotation at the age of 13d22h41m and expires at the age of 14d.",
+        f"  The windows never close, and 58 rotations can start each day. {LONGEST}",
     ]
 
 
@@ -366,12 +398,12 @@ def test_static_pools() -> None:
 def test_claims_with_a_short_lead() -> None:
     one = judged(policy(), pool(), claim("long", "336h"), claim("short", "48h"))[1]["findings"]
     assert [(row["severity"], row["code"]) for row in one] == [("warning", "ShortLead")]
-    assert one[0]["message"].startswith("NodeClaim short lives 2d (its own expireAfter), ")
+    assert one[0]["message"].startswith("NodeClaim short has an expireAfter of 2d, ")
     many = judged(policy(), pool(), *(claim(f"c-{number}", "48h") for number in range(7)))
     assert (many[0], len(many[1]["findings"])) == (0, 1)
     assert many[1]["findings"][0]["message"].startswith(
-        "7 NodeClaims have a short lead (c-0, c-1, c-2, c-3, c-4 and 2 more); the first: "
-        "NodeClaim c-0 lives 2d "
+        "7 NodeClaims have an expireAfter that is too short for the maintenance windows (c-0, c-1, "
+        "c-2, c-3, c-4 and 2 more). For example: NodeClaim c-0 has an expireAfter of 2d, "
     )
 
 
@@ -383,18 +415,24 @@ def test_a_fatal_finding_is_not_buried_under_short_leads() -> None:
 
 def test_claims_of_other_pools_and_unknown_kinds_are_mentioned() -> None:
     stray = claim("c", "48h").replace("nodepool: api", "nodepool: web")
-    assert told(policy(), pool(), stray, "kind: Deployment")[3:] == [
-        "note: 1 Deployment ignored",
-        "note: 1 NodeClaims belong to no NodePool here: c",
-        "0 fatal findings, 0 warnings, 2 notes",
+    assert told(policy(), pool(), stray, "kind: Deployment")[4:] == [
+        "note: Ignored 1 object of kind Deployment.",
+        "note: These NodeClaims were not checked, because their NodePool was not found: c.",
+        "Found 0 fatal findings, 0 warnings, 2 notes.",
     ]
 
 
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ("", "Error: -: no RotationPolicy there; standard input holds no object\n"),
-        (pool(), "Error: -: no RotationPolicy there\n"),
+        (
+            "",
+            (
+                "Error: -: No RotationPolicy was found. No Kubernetes object was found in standard "
+                "input.\n"
+            ),
+        ),
+        (pool(), "Error: -: No RotationPolicy was found.\n"),
         ("a: [\n", "Error: standard input: line 2, column 1: did not find expected node content\n"),
     ],
 )
@@ -422,15 +460,47 @@ def test_an_unreachable_cluster(tmp_path: Path) -> None:
     assert result.stderr.count("\n") == 1
 
 
-def test_on_a_terminal_the_letters_are_explained(
-    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+@pytest.mark.parametrize(
+    ("code", "texts"),
+    [
+        ("OverrideGBelowK", [policy() + "  ageThreshold: 192h", pool()]),
+        ("ShortLead", [policy(), pool(), claim("short", "48h")]),
+        (
+            "ThroughputBelowArrival",
+            [policy(), pool(), *(claim(f"c-{n}", "336h") for n in range(15))],
+        ),
+        (
+            "ThroughputBurstShortfall",
+            [policy(), pool(), *(claim(f"c-{n}", "336h") for n in range(21))],
+        ),
+        (
+            "ExclusionShortensLead",
+            [
+                policy()
+                + "  exclusions: [{start: 2026-12-18T00:00:00Z, end: 2026-12-31T00:00:00Z}]",
+                pool(),
+            ],
+        ),
+    ],
+)
+def test_windows_are_not_called_sufficient_while_nodes_are_at_risk(
+    code: str, texts: list[str]
 ) -> None:
-    (tmp_path / "both.yaml").write_text(f"{policy()}\n---\n{pool()}")
-    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
-    group(["check", str(tmp_path / "both.yaml")], standalone_mode=False)
-    assert "nothing to object to\n\nP: the longest time" in capsys.readouterr().out
+    lines = told(*texts)
+    assert lines[1] == AT_RISK
+    assert any(line.startswith(f"  warning {code}: ") for line in lines)
+
+
+def test_an_age_threshold_that_leaves_no_window_promises_none() -> None:
+    assert told(policy() + "  ageThreshold: 312h", pool())[1:3] == [
+        "  The maintenance windows are not sufficient. See the fatal finding below.",
+        "  A node becomes due for rotation at the age of 13d and expires at the age of 14d.",
+    ]
 
 
 def test_a_lifetime_that_cannot_be_read_is_not_told_as_none() -> None:
     lines = told(policy(), pool().replace("336h", "14d"))
-    assert lines[2] == "  nothing can be told until its expireAfter can be read"
+    assert lines[1:3] == [
+        "  The maintenance windows cannot be checked, because the NodePool's expireAfter is invalid.",
+        CAPACITY,
+    ]

@@ -50,7 +50,7 @@ def test_what_the_api_server_fills_in_counts() -> None:
     found = checked(weekly, POOL.replace("expireAfter: 336h, ", ""))
     assert [row["code"] for row in found["findings"]] == ["ANonPositive"]
     assert found["notes"] == [
-        "NodePool shop: its file leaves out expireAfter 720h, the default of Karpenter"
+        "The manifest of NodePool shop relies on the defaults of Karpenter for expireAfter (720h)."
     ]
 
 
@@ -60,8 +60,8 @@ def test_what_auto_mode_fills_in_counts() -> None:
     )
     (note,) = found["notes"]
     assert note == (
-        "NodePool shop: its file leaves out expireAfter 336h and terminationGracePeriod 24h, the "
-        "default of EKS Auto Mode"
+        "The manifest of NodePool shop relies on the defaults of EKS Auto Mode for expireAfter "
+        "(336h) and terminationGracePeriod (24h)."
     )
     (pool,) = found["pools"]
     assert (pool["tRotSeconds"], pool["chances"]) == (87_420, 2)
@@ -94,8 +94,11 @@ def test_pools_that_cannot_be_governed() -> None:
 @pytest.mark.parametrize(
     ("pool", "note"),
     [
-        ("", "standard input holds no object"),
-        (POOL.replace("NodePool", "NODEPOOL"), "1 NODEPOOL ignored: write kind: NodePool"),
+        ("", "No Kubernetes object was found in standard input."),
+        (
+            POOL.replace("NodePool", "NODEPOOL"),
+            "Ignored 1 object of kind NODEPOOL. Did you mean kind: NodePool?",
+        ),
     ],
 )
 def test_strict_fails_for_notes_too(tmp_path: Path, pool: str, note: str) -> None:
@@ -138,14 +141,20 @@ def test_a_message_shows_what_was_found_and_says_what_to_write(
 @pytest.mark.parametrize(
     ("zone", "note"),
     [
-        ("EST", "EST never switches to summer time: write the zone of a place, such as "),
-        ("MST", "MST never switches to summer time: write the zone of a place, such as "),
-        ("Etc/GMT-9", "Etc/GMT-9 means UTC+9 all year: write the zone of a place, such as "),
+        (
+            "EST",
+            "EST never switches to daylight saving time. To follow local time, use a zone such as ",
+        ),
+        (
+            "MST",
+            "MST never switches to daylight saving time. To follow local time, use a zone such as ",
+        ),
+        ("Etc/GMT-9", "Etc/GMT-9 means UTC+9 all year. To follow local time, use a zone such as "),
     ],
 )
 def test_a_zone_without_summer_time_is_a_note(zone: str, note: str) -> None:
     notes = checked(POLICY.replace("Europe/Berlin", zone), POOL)["notes"]
-    assert notes[0].startswith(f"policy all: timezone {note}")
+    assert notes[0].startswith(f"In policy all, the time zone {note}")
 
 
 @pytest.mark.parametrize("zone", ["UTC", "EST5EDT", "CET", "Asia/Tokyo"])
@@ -171,12 +180,12 @@ def test_a_freeze_is_told() -> None:
         for when in ("2026-12-01T00:00:00Z", "2026-11-01T00:00:00Z", "soon")
     ]
     assert notes == [
-        ["NodePool shop: it is frozen until 2026-12-01T00:00:00Z, so nothing starts"],
+        ["No rotation starts in NodePool shop, because it is frozen until 2026-12-01T00:00:00Z."],
         [],
         [
             (
-                "NodePool shop: its freeze 'soon' can't be read (write a time such as "
-                "2030-01-31T09:00:00Z, or remove the annotation), so nothing starts"
+                "No rotation starts in NodePool shop, because its freeze 'soon' can't be read (write a time such as "
+                "2030-01-31T09:00:00Z, or remove the annotation)."
             )
         ],
     ]
@@ -201,9 +210,9 @@ def test_an_exclusion_may_last_for_ever(start: str, end: str) -> None:
 @pytest.mark.parametrize(
     ("text", "says"),
     [
-        (f"```yaml{POLICY}```", "line 1 is a fence of Markdown"),
-        (POLICY.replace("  node", "\tnode"), "line 6 has a tab"),
-        (POLICY.replace(": ", ":\u00a0", 1), "line 2 has a no-break space"),
+        (f"```yaml{POLICY}```", "Line 1 is a Markdown code fence"),
+        (POLICY.replace("  node", "\tnode"), "Line 6 contains a tab"),
+        (POLICY.replace(": ", ":\u00a0", 1), "Line 2 contains a no-break space"),
     ],
 )
 def test_what_came_with_pasting_is_named(text: str, says: str) -> None:
@@ -214,7 +223,7 @@ def test_what_came_with_pasting_is_named(text: str, says: str) -> None:
 
 def test_a_folder_of_folders_says_how_to_enter_them(tmp_path: Path) -> None:
     (tmp_path / "inner").mkdir()
-    assert "-R enters the folders in it" in run(str(tmp_path)).stderr
+    assert "Add -R to read its subfolders" in run(str(tmp_path)).stderr
 
 
 @pytest.mark.parametrize(
@@ -239,7 +248,7 @@ def test_a_slip_deep_in_the_template_is_named(more: str, code: str, words: str) 
 def test_a_pool_is_not_called_unselected_beside_a_selector_that_cannot_be_read() -> None:
     slip = POLICY.replace("nodePoolSelector: {}", "nodePoolSelector: {matchLabels: {rotate: true}}")
     assert checked(slip, POOL)["notes"] == [
-        "NodePool shop: no selector that can be read selects it, so it isn't rotated"
+        "NodePool shop is not rotated, because no policy with a valid selector selects it."
     ]
 
 

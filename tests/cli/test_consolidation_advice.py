@@ -93,7 +93,7 @@ def test_advice_keeps_the_default_budget_and_is_no_finding() -> None:
     (one,) = advice(policy(), nodepool())
     assert (one["nodePool"], one["policy"], one["budgets"]) == ("api", "weekly", [DEFAULT, PAUSE])
     status, text = check(policy(), nodepool(), flags=("--strict",))
-    assert (status, text.splitlines()[-1]) == (0, "nothing to object to")
+    assert (status, text.splitlines()[-1]) == (0, "No problems found.")
 
 
 @pytest.mark.parametrize(
@@ -136,7 +136,7 @@ def test_a_nodepool_that_cannot_consolidate_in_the_windows_gets_no_advice(disrup
 def test_advice_mentions_a_pause_for_windows_that_have_moved() -> None:
     (moved,) = advice(policy(), nodepool(budgets=[PAUSE | {"schedule": "0 2 * * tue"}]))
     (fresh,) = advice(policy(), nodepool())
-    assert "remove the budgets for the old ones" in moved["message"]
+    assert "remove the budgets for the old windows" in moved["message"]
     assert "remove" not in fresh["message"].split()
 
 
@@ -158,7 +158,7 @@ def test_an_always_open_policy_gets_a_budget_without_a_schedule_and_its_cost() -
     always = SATURDAY | {"days": list(WEEKDAY_NAMES), "start": "00:00", "end": "24:00"}
     (one,) = advice(policy(always), nodepool())
     assert one["budgets"] == [DEFAULT, NEVER]
-    assert "That costs money" in one["message"]
+    assert "The pause costs money" in one["message"]
 
 
 def test_the_list_never_exceeds_fifty_budgets() -> None:
@@ -166,7 +166,7 @@ def test_the_list_never_exceeds_fifty_budgets() -> None:
     budgets = printed_budgets(two_windows, nodepool(budgets=[DEFAULT] * 49))
     assert budgets[49:] == [PAUSE | {"duration": "26h37m"}]
     (one,) = advice(two_windows, nodepool(budgets=[DEFAULT] * 50))
-    assert (one["budgets"], "Remove one" in one["message"]) == ([], True)
+    assert (one["budgets"], "Remove a budget" in one["message"]) == ([], True)
 
 
 def test_the_budgets_are_read_from_the_cluster_too(server: StandIn, run: Run) -> None:

@@ -84,15 +84,15 @@ def test_dialect(tmp_path: Path, text: str, expected: list[dict[str, Any]]) -> N
         pytest.param(
             "a: [1,\n", "line 2, column 1: did not find expected node content", id="broken"
         ),
-        pytest.param("a: 1\na: 2\n", "line 2, column 1: key 'a' stands there twice", id="twice"),
-        pytest.param('{"a": 1, "b": 2, "a": 3}', "key 'a' stands there twice", id="twice in JSON"),
+        pytest.param("a: 1\na: 2\n", "line 2, column 1: key 'a' appears twice", id="twice"),
+        pytest.param('{"a": 1, "b": 2, "a": 3}', "key 'a' appears twice", id="twice in JSON"),
         pytest.param(
-            "just a sentence", "holds something that isn't a Kubernetes object", id="text"
+            "just a sentence", "contains a document that is not a Kubernetes object", id="text"
         ),
-        pytest.param("[1, 2]", "holds something that isn't a Kubernetes object", id="list"),
+        pytest.param("[1, 2]", "contains a document that is not a Kubernetes object", id="list"),
         pytest.param(
             "kind: List\nitems: [1]",
-            "its List holds something else than objects",
+            "The List contains an item that is not a Kubernetes object.",
             id="list of numbers",
         ),
         pytest.param(
@@ -102,14 +102,16 @@ def test_dialect(tmp_path: Path, text: str, expected: list[dict[str, Any]]) -> N
             id="code",
         ),
         pytest.param("a: *x", "line 1, column 4: found undefined alias", id="undefined alias"),
-        pytest.param("[1]: 2", "line 1, column 1: a key must be a text", id="a list as a key"),
+        pytest.param("[1]: 2", "line 1, column 1: a key must be a string", id="a list as a key"),
         pytest.param(
             "a: {{ .Values.a }}",
-            "line 1, column 5: a key must be a text; it is a template: fill it in first, as with helm "
-            "template",
+            "line 1, column 5: a key must be a string. The input looks like a template. Render it "
+            "first, for example with `helm template`.",
             id="a template",
         ),
-        pytest.param("{{- if .Values.a }}\na: 1\n{{- end }}", "it is a template", id="another one"),
+        pytest.param(
+            "{{- if .Values.a }}\na: 1\n{{- end }}", "looks like a template", id="another one"
+        ),
         pytest.param("a: \x07", "control characters are not allowed", id="control characters"),
         pytest.param("[" * 50_000, "exceeded maximum nesting depth", id="deep YAML"),
         pytest.param('{"a":' * 50_000, "nested too deeply", id="deep JSON"),
@@ -128,7 +130,7 @@ def test_unreadable_text(tmp_path: Path, text: str, problem: str) -> None:
 def test_files_that_are_no_text(tmp_path: Path) -> None:
     path = tmp_path / "image.yaml"
     path.write_bytes(b"\xff\xfe\x00")
-    with pytest.raises(InputError, match=r"image\.yaml: isn't text in UTF-8"):
+    with pytest.raises(InputError, match=r"image\.yaml: The input is not UTF-8 text"):
         values(path)
     with pytest.raises(InputError, match=r"absent\.yaml: No such file or directory"):
         values(tmp_path / "absent.yaml")

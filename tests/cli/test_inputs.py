@@ -75,15 +75,15 @@ def test_what_is_left_aside_is_said(tmp_path: Path) -> None:
     values = file(tmp_path, "replicas: 2", name="values.yaml")
     found = read_inputs((str(tmp_path),), None, None)
     assert found.notes == (
-        "2 Deployment ignored",
-        "1 NodePool of hypershift.openshift.io/v1beta1 ignored",
-        "1 Secret ignored",
-        f"1 object without a kind ({values}) ignored",
-        f"folder {tmp_path / 'base'} not entered (-R does)",
+        "Ignored 2 objects of kind Deployment.",
+        "Ignored 1 object of kind NodePool of hypershift.openshift.io/v1beta1.",
+        "Ignored 1 object of kind Secret.",
+        f"Ignored 1 object of kind (none) in {values}.",
+        f"The subfolder {tmp_path / 'base'} was not read. Add -R to read it.",
     )
 
 
-ADDED = "NodePool web: its file leaves out expireAfter 720h, the default of Karpenter"
+ADDED = "The manifest of NodePool web relies on the defaults of Karpenter for expireAfter (720h)."
 
 
 @pytest.mark.parametrize(
@@ -105,18 +105,18 @@ def test_what_the_api_server_will_add_is_said(
 @pytest.mark.parametrize(
     ("texts", "problem"),
     [
-        (("kind: Deployment",), "no RotationPolicy there"),
-        (("metadata: {name: api}",), "holds an object without a kind"),
-        (("kind: 1",), "holds an object without a kind"),
-        (("kind: NodePool",), "apiVersion of this NodePool must be karpenter.sh/v1, not None"),
+        (("kind: Deployment",), "No RotationPolicy was found."),
+        (("metadata: {name: api}",), "The input contains an object without a kind"),
+        (("kind: 1",), "The input contains an object without a kind"),
+        (("kind: NodePool",), "The apiVersion of a NodePool must be karpenter.sh/v1, not None"),
         (
             ("kind: NodePool\napiVersion: karpenter.sh/v1beta1",),
-            "apiVersion of this NodePool must be karpenter.sh/v1, not 'karpenter.sh/v1beta1'",
+            "The apiVersion of a NodePool must be karpenter.sh/v1, not 'karpenter.sh/v1beta1'",
         ),
-        (("kind: NodeClaim\napiVersion: karpenter.sh/v1",), "NodeClaim without metadata.name"),
+        (("kind: NodeClaim\napiVersion: karpenter.sh/v1",), "A NodeClaim has no metadata.name."),
         (
             (named(POLICY, "api"), named(POLICY, "api")),
-            "RotationPolicy api stands in {path} already",
+            "RotationPolicy api is already defined in {path}.",
         ),
         (
             (named(POLICY, "api"), named(CLAIM, "c").replace("creationTimestamp", "created")),
@@ -143,21 +143,26 @@ def test_the_folders_in_a_folder(tmp_path: Path) -> None:
     file(tmp_path / "base", named(POOL, "api"))
     found = read_inputs((str(tmp_path),), None, None, recursive=True)
     assert (len(found.pools), found.notes) == (1, ())
-    with pytest.raises(click.UsageError, match="-R is for folders"):
+    with pytest.raises(click.UsageError, match="-R reads subfolders"):
         read_inputs((), None, None, recursive=True)
 
 
 def test_a_file_without_anything_is_mentioned(tmp_path: Path) -> None:
     policy = file(tmp_path, named(POLICY, "api"))
     empty = file(tmp_path, "", name="pools.yaml")
-    assert read_inputs((policy, empty), None, None).notes == (f"{empty} holds no object",)
+    assert read_inputs((policy, empty), None, None).notes == (
+        f"No Kubernetes object was found in {empty}.",
+    )
 
 
 @pytest.mark.parametrize("kind", ["NODEPOOL", "Nodepool", "NodePools", "nodepools"])
 def test_a_kind_is_written_in_one_way(tmp_path: Path, kind: str) -> None:
     pool = named(POOL, "web").replace("NodePool", kind)
     found = read_inputs((file(tmp_path, named(POLICY, "api"), pool),), None, None)
-    assert (found.pools, found.notes) == ((), (f"1 {kind} ignored: write kind: NodePool",))
+    assert (found.pools, found.notes) == (
+        (),
+        (f"Ignored 1 object of kind {kind}. Did you mean kind: NodePool?",),
+    )
 
 
 def test_without_a_policy_what_was_found_is_said(tmp_path: Path) -> None:
@@ -165,7 +170,8 @@ def test_without_a_policy_what_was_found_is_said(tmp_path: Path) -> None:
     with pytest.raises(InputError) as refused:
         read_inputs((path,), None, None)
     assert refused.value.message == (
-        f"{path}: no RotationPolicy there; 1 rotationpolicy ignored: write kind: RotationPolicy"
+        f"{path}: No RotationPolicy was found. Ignored 1 object of kind rotationpolicy. Did you "
+        "mean kind: RotationPolicy?"
     )
 
 
@@ -222,5 +228,5 @@ def test_the_moment() -> None:
     "at", ["", "now", "2026-11-29", "1969-12-31T23:59:59Z", "3000-01-01T00:00:00Z", "x" * 10_000]
 )
 def test_moments_that_are_refused(at: str) -> None:
-    with pytest.raises(click.BadParameter, match="isn't an RFC 3339 time"):
+    with pytest.raises(click.BadParameter, match="is not an RFC 3339 time"):
         parse_at_flag(at)

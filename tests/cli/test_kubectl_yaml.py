@@ -85,12 +85,12 @@ def test_merged_keys_may_be_overridden() -> None:
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ("{a: 1, a: 2}", "key 'a' stands there twice"),
-        ("{yes: 1, on: 2}", "key 'true' stands there twice"),
-        ("{1: 1, '1': 2}", "key '1' stands there twice"),
-        ("{~: 1}", "a key must be a text"),
-        ("{[a]: 1}", "a key must be a text"),
-        ("a: {{ .Values.a }}", "a key must be a text"),
+        ("{a: 1, a: 2}", "key 'a' appears twice"),
+        ("{yes: 1, on: 2}", "key 'true' appears twice"),
+        ("{1: 1, '1': 2}", "key '1' appears twice"),
+        ("{~: 1}", "a key must be a string"),
+        ("{[a]: 1}", "a key must be a string"),
+        ("a: {{ .Values.a }}", "a key must be a string"),
     ],
 )
 def test_keys_that_are_refused(text: str, problem: str) -> None:

@@ -28,7 +28,8 @@ def test_each_subcommand_is_a_command_of_that_name(name: str) -> None:
 def test_the_image_of_the_server_says_that_it_has_no_demo(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "simulator", None)
     result = CliRunner().invoke(group, ["demo"])
-    assert (result.exit_code, "demo isn't part of the server's image" in result.output) == (2, True)
+    assert result.exit_code == 2
+    assert "The demo command is not included in the server's image" in result.output
 
 
 @pytest.mark.parametrize("name", list(COMMANDS))

@@ -70,8 +70,9 @@ def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
         "Removed the annotation noderotation.io/last-verified.",
         "Removed the annotation noderotation.io/verification-failed.",
         (
-            "If the image and the template are still unproven, the next rotation is a canary: one"
-            " node is drained, and the NodePool halts if its workloads do not recover."
+            "If no workload has run successfully on the current image and template yet, the next "
+            "rotation is a canary. It drains one node, and the NodePool halts if that node's "
+            "workloads do not recover."
         ),
     ]
     assert annotations_of(server, POOL) == UNRELATED | COOLING_DOWN | PROBING

@@ -60,7 +60,7 @@ def test_without_a_token_nothing_is_served(environ: dict[str, str], tmp_path: Pa
     missing = str(tmp_path / "missing")
     result = serve(environ, "--token-file", missing)
     expected = (
-        f"Error: the token's file can't be read: [Errno 2] No such file or directory: '{missing}'\n"
+        f"Error: Cannot open the token file: [Errno 2] No such file or directory: '{missing}'\n"
     )
     assert (result.exit_code, result.stderr) == (2, expected)
 

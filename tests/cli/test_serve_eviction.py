@@ -63,7 +63,10 @@ def test_it_wants_a_certificate_and_a_key() -> None:
         2,
         ["Error", f"{KEY} is missing"],
     )
-    assert told[0].startswith(f"Error: {CERT} is missing: file with the certificate chain")
+    assert told[0].startswith(
+        f"Error: {CERT} is required but not set. The file with the eviction webhook's certificate "
+        "chain"
+    )
 
 
 def test_nothing_else_is_served_alone() -> None:

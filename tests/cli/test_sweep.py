@@ -106,7 +106,7 @@ def test_json(installed: StandIn, run: Run) -> None:
     assert json.loads(done.stdout) == {"removed": REMOVED}
     again = run("sweep", "--output", "json")
     assert (again.exit_code, json.loads(again.stdout)) == (0, {"removed": []})
-    assert run("sweep").stdout == "nothing is left over\n"
+    assert run("sweep").stdout == "There is nothing to remove.\n"
     assert len(installed.writes()) == 4
 
 
@@ -162,7 +162,7 @@ def test_deployments_that_could_not_be_swept_are_said(
 
 def test_the_help_says_what_becomes_of_a_rollout_under_way(run: Run) -> None:
     text = " ".join(run("sweep", "--help").stdout.split())
-    assert "also while a rollout is waited for" in text
+    assert "even during a rollout" in text
     assert "Delete the webhook first" in text
 
 

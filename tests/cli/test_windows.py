@@ -100,12 +100,12 @@ def test_thirty_days_are_the_default() -> None:
 def test_closed_for_people() -> None:
     assert shown(policy(f"{NIGHT}, {LUNCH}"), "2026-12-05T20:18:30Z") == (
         "policy nights: CLOSED, opens Sat 2026-12-05 22:00 Europe/Berlin (in 41m)\n"
-        "  P 6d9h (longest time from one opening to the next)\n"
-        "  Sat 2026-12-05 22:00-Sun 2026-12-06 04:00 Europe/Berlin  =  "
-        "Sat 2026-12-05 21:00-Sun 2026-12-06 03:00 UTC\n"
+        "  Windows open at most 6d9h apart.\n"
+        "  Sat 2026-12-05 22:00-Sun 2026-12-06 04:00 Europe/Berlin  =  Sat 2026-12-05 21:00-Sun "
+        "2026-12-06 03:00 UTC\n"
         "  Sun 2026-12-06 13:00-14:00 Europe/Berlin  =  Sun 2026-12-06 12:00-13:00 UTC\n"
-        "  Sat 2026-12-12 22:00-Sun 2026-12-13 04:00 Europe/Berlin  =  "
-        "Sat 2026-12-12 21:00-Sun 2026-12-13 03:00 UTC\n"
+        "  Sat 2026-12-12 22:00-Sun 2026-12-13 04:00 Europe/Berlin  =  Sat 2026-12-12 21:00-Sun "
+        "2026-12-13 03:00 UTC\n"
         "  Sun 2026-12-13 13:00-14:00 Europe/Berlin  =  Sun 2026-12-13 12:00-13:00 UTC\n"
     )
 
@@ -128,7 +128,7 @@ def test_state_for_people(text: str, at: str, state: str) -> None:
 
 def test_what_never_closes_has_no_time_between_openings() -> None:
     assert shown(policy(ALWAYS), "2026-12-06T12:59:15Z").splitlines()[1] == (
-        "  P 1m (it never closes)"
+        "  The windows cover the whole week."
     )
 
 
@@ -144,16 +144,18 @@ EXCLUSIONS = """
 def test_what_keeps_an_open_window_from_being_used() -> None:
     text = policy(LUNCH, EXCLUSIONS)
     assert shown(text, "2026-12-06T12:10:00Z", "15d") == (
-        "policy nights: OPEN, but excluded until Sun 2026-12-06 12:30 UTC (in 20m) (release)\n"
-        "  suspended (spec.suspend): nothing starts, open or not\n"
-        "  dry run (spec.dryRun): nothing starts, open or not\n"
-        "  P 7d (longest time from one opening to the next)\n"
+        "policy nights: OPEN, but an exclusion blocks rotations until Sun 2026-12-06 12:30 UTC (in "
+        "20m) (release)\n"
+        "  The policy is suspended (spec.suspend), so no rotation starts even in an open window.\n"
+        "  The policy is a dry run (spec.dryRun), so no rotation starts even in an open window.\n"
+        "  Windows open at most 7d apart.\n"
         "  Sun 2026-12-06 12:00-13:00 UTC  partly excluded\n"
         "  Sun 2026-12-13 12:00-13:00 UTC  EXCLUDED\n"
         "  Sun 2026-12-20 12:00-13:00 UTC\n"
     )
     assert shown(text, "2026-12-13T12:10:00Z").splitlines()[0] == (
-        "policy nights: OPEN, but excluded until Mon 2026-12-14 00:00 UTC (in 11h50m)"
+        "policy nights: OPEN, but an exclusion blocks rotations until Mon 2026-12-14 00:00 UTC (in "
+        "11h50m)"
     )
 
 
@@ -165,18 +167,18 @@ def test_a_broken_policy_is_told_and_the_others_go_on() -> None:
     assert result.exit_code == 1
     assert [entry["name"] for entry in json.loads(result.stdout)["policies"]] == ["fine"]
     assert result.stderr.startswith(
-        "policy broken is invalid: spec.maintenanceWindows[0].timezone "
+        "Policy broken is invalid: spec.maintenanceWindows[0].timezone "
     )
 
 
 @pytest.mark.parametrize(
     ("arguments", "problem"),
     [
-        (["--at", "tomorrow"], "isn't an RFC 3339 time"),
+        (["--at", "tomorrow"], "is not an RFC 3339 time"),
         (["--for", "a while"], "'a while' is not a duration"),
-        (["--for", "0s"], "must be more than nothing and at most ten years"),
-        (["--for", "-1h"], "must be more than nothing and at most ten years"),
-        (["--for", "4000d"], "must be more than nothing and at most ten years"),
+        (["--for", "0s"], "must be greater than zero and at most ten years"),
+        (["--for", "-1h"], "must be greater than zero and at most ten years"),
+        (["--for", "4000d"], "must be greater than zero and at most ten years"),
         (["--output", "yaml"], "'yaml' is not one of"),
     ],
 )
@@ -197,11 +199,14 @@ def test_an_unreadable_file() -> None:
 def test_an_opening_that_is_excluded_is_no_promise() -> None:
     holiday = '\n  exclusions: [{start: "2026-12-01T00:00:00Z", end: "2027-01-07T00:00:00Z"}]'
     lines = shown(policy(LUNCH, holiday), "2026-12-02T12:00:00Z").splitlines()
-    assert lines[0] == "policy nights: CLOSED, opens Sun 2026-12-06 12:00 UTC (in 4d), excluded"
+    assert lines[0] == (
+        "policy nights: CLOSED, opens Sun 2026-12-06 12:00 UTC (in 4d), but an exclusion blocks "
+        "rotations at that time"
+    )
     assert shown(policy(LUNCH), "2026-12-02T12:00:00Z").splitlines()[0].endswith("(in 4d)")
 
 
 def test_a_cluster_without_any_policy(server: StandIn, tmp_path: Path) -> None:
     config = kubeconfig(tmp_path, server.url, {"token": "mine"})
     result = CliRunner().invoke(command, ["--kubeconfig", config])
-    assert (result.exit_code, result.stdout) == (0, "the cluster has no RotationPolicy\n")
+    assert (result.exit_code, result.stdout) == (0, "The cluster has no RotationPolicy.\n")

@@ -128,8 +128,9 @@ def _message(policy: Policy, affected: list[tuple[int, _Lifespan]]) -> str:
     claim_names = sorted(entry.name for _, entry in affected if entry.name)
     subject = f"NodeClaims {format_name_list(claim_names)}" if claim_names else "new nodes"
     return (
-        f"exclusions leave {subject} fewer than K = {policy.chances} chances; worst, a node of "
-        f"{format_timestamp(worst.begin)} with deadline {format_timestamp(worst.end)} gets {fewest}: shorten "
-        f"the exclusions, open a window between them, or raise expireAfter "
-        f"({format_human_duration(worst.end - worst.begin)})"
+        f"The policy's exclusions leave {subject} with fewer maintenance windows than "
+        f"minRotationChances ({policy.chances}) asks for. In the worst case, a node that is created "
+        f"at {format_timestamp(worst.begin)} and expires at {format_timestamp(worst.end)} gets "
+        f"{fewest} of them. Shorten the exclusions, open a window between them, or raise "
+        f"expireAfter (now {format_human_duration(worst.end - worst.begin)})."
     )

@@ -31,14 +31,15 @@ def fatal_findings_of_policy(policy: Policy) -> Iterator[Finding]:
     if policy.chances < 1:
         yield fatal(
             Code.K_BELOW_ONE,
-            f"minRotationChances K = {policy.chances}: set it to 1 or more, better 2",
+            f"minRotationChances is {policy.chances}, but each node needs at least one maintenance "
+            "window. Set minRotationChances to 1 or more (2 is recommended).",
             "spec.minRotationChances",
         )
     if policy.age_threshold is not None and policy.age_threshold <= ZERO:
         yield fatal(
             Code.OVERRIDE_NON_POSITIVE,
-            f"ageThreshold A = {format_human_duration(policy.age_threshold)}: "
-            "set it to a positive duration, or to auto",
+            f"ageThreshold is {format_human_duration(policy.age_threshold)}, but must be greater "
+            "than zero. Set ageThreshold to a positive duration, or to auto.",
             "spec.ageThreshold",
         )
 
@@ -51,11 +52,14 @@ def _check_windows_open(policy: Policy) -> Iterator[Finding]:
     field = "spec.maintenanceWindows" + (f"[{without_days[0]}].days" if without_days else "")
     if len(without_days) == len(policy.windows):
         text = (
-            "the maintenance windows never open (P = 0): "
-            "give maintenanceWindows an entry with at least one day"
+            "The maintenance windows never open. Add an entry with at least one day to "
+            "maintenanceWindows."
         )
     else:
-        text = f"{field} is empty, so that window never opens: give it a day, as in [Tue, Thu]"
+        text = (
+            f"{field} is empty, so that window never opens. List at least one day, for example "
+            "[Tue, Thu]."
+        )
     yield fatal(Code.NO_WINDOWS, text, field)
 
 
@@ -71,15 +75,16 @@ def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> It
     # With ageThreshold: auto, the computed rotation age must be positive.
     if policy.age_threshold is None and age <= ZERO:
         yield fatal(
-            Code.A_NON_POSITIVE, _non_positive_age_message(policy, pool, schedule, lifetime, age)
+            Code.A_NON_POSITIVE, _non_positive_age_message(policy, pool, schedule, lifetime)
         )
     # With a fixed ageThreshold, one maintenance window must be guaranteed between that age and expiry.
     if policy.age_threshold is not None and schedule.chances is not None and schedule.chances < 1:
         yield fatal(
             Code.OVERRIDE_G_BELOW_ONE,
-            f"ageThreshold A = {format_human_duration(age)} leaves no complete window (G = "
-            f"{schedule.chances}) before expireAfter E = {format_human_duration(lifetime)} of NodePool "
-            f"{pool.name}: " + _lower_age_advice(schedule, lifetime, 1),
+            f"Nodes of NodePool {pool.name} become due for rotation at the age of "
+            f"{format_human_duration(age)} (ageThreshold) and expire at "
+            f"{format_human_duration(lifetime)} (expireAfter). The time in between is too short to "
+            "guarantee a maintenance window. " + _lower_age_advice(schedule, lifetime, 1),
         )
 
 
@@ -88,28 +93,31 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
     if policy.chances == 1:
         yield warning(
             Code.K_BELOW_TWO,
-            "minRotationChances K = 1 leaves no second window when one is missed: set it to 2",
+            "minRotationChances is 1, so a node that misses one maintenance window may expire "
+            "before the next window. Set minRotationChances to 2.",
         )
     if policy.retry_backoff < policy.ready_timeout:
         yield warning(
             Code.RETRY_BACKOFF_SHORT,
-            f"retryBackoff {format_human_duration(policy.retry_backoff)} is shorter than readyTimeout "
-            f"{format_human_duration(policy.ready_timeout)}, so a failing node is retried more often than "
-            "one attempt takes: raise retryBackoff, or lower readyTimeout",
+            f"retryBackoff ({format_human_duration(policy.retry_backoff)}) is shorter than "
+            f"readyTimeout ({format_human_duration(policy.ready_timeout)}), so a node whose "
+            "rotation keeps failing can spend more time in attempts than between them. Raise "
+            "retryBackoff, or lower readyTimeout.",
         )
     estimate = policy.provisioning_estimate
     if estimate is not None and estimate > policy.ready_timeout:
         yield warning(
             Code.PROVISIONING_ESTIMATE_ABOVE_READY_TIMEOUT,
-            f"provisioningEstimate {format_human_duration(estimate)} is longer than readyTimeout "
-            f"{format_human_duration(policy.ready_timeout)}, so attempts are expected to time out: "
-            "raise readyTimeout, or lower provisioningEstimate",
+            f"provisioningEstimate ({format_human_duration(estimate)}) is longer than readyTimeout "
+            f"({format_human_duration(policy.ready_timeout)}), so rotations are expected to time "
+            "out before the new node is Ready. Raise readyTimeout, or lower provisioningEstimate.",
         )
     if names.ZONE_LABEL not in policy.required:
         yield warning(
             Code.ZONE_NOT_REPLICATED,
-            f"matchNodeRequirements.required lacks {names.ZONE_LABEL}: a successor may come up in "
-            "another zone, where Pods with zonal volumes can't start; add it",
+            f"surge.matchNodeRequirements.required does not list {names.ZONE_LABEL}. A replacement "
+            "node may be provisioned in another zone, where Pods with zonal volumes cannot start. "
+            "Add the label to the list.",
         )
 
 
@@ -122,28 +130,30 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
     if grace is None:
         yield warning(
             Code.TGP_UNSET,
-            "terminationGracePeriod is unset, so nothing bounds a drain and t_rot counts 1h for "
-            "it: set it in the NodePool's template",
+            "The NodePool has no terminationGracePeriod, so a drain has no time limit. "
+            "noderotation assumes 1h for the drain when it schedules rotations. Set "
+            "terminationGracePeriod in the NodePool's template.",
         )
     elif isinstance(grace, timedelta) and estimate is not None and estimate > grace:
         yield warning(
             Code.DRAIN_ESTIMATE_ABOVE_TGP,
-            f"drainEstimate {format_human_duration(estimate)} is longer than "
-            f"terminationGracePeriod {format_human_duration(grace)}, which ends every drain: "
-            "lower drainEstimate, or raise terminationGracePeriod",
+            f"drainEstimate ({format_human_duration(estimate)}) is longer than the NodePool's "
+            f"terminationGracePeriod ({format_human_duration(grace)}), which is the time limit of "
+            "every drain. Lower drainEstimate, or raise terminationGracePeriod.",
         )
     excess = _describe_excess_lifetime(pool, claims)
     if excess:
         yield warning(
             Code.HARD_CAP_EXCEEDED,
-            f"expireAfter + terminationGracePeriod is over the 21d that EKS Auto Mode allows: "
-            f"{excess}; lower either of them",
+            f"EKS Auto Mode limits the lifetime of a node to 21d, but {excess}. Lower expireAfter "
+            "or terminationGracePeriod.",
         )
     exhausted = sorted(_exhausted_limits(pool))
     if exhausted and not policy.recreate:
         yield warning(
             Code.NO_HEADROOM,
-            f"limits leave no room for a successor: {', '.join(exhausted)}; raise spec.limits",
+            f"The NodePool has reached its limit for {', '.join(exhausted)}, so Karpenter cannot "
+            "provision a replacement node. Raise spec.limits in the NodePool.",
         )
 
 
@@ -161,9 +171,10 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     if chances < policy.chances:
         yield warning(
             Code.OVERRIDE_G_BELOW_K,
-            f"ageThreshold A = {format_human_duration(policy.age_threshold)} leaves G = {chances} windows "
-            f"before expireAfter E = {format_human_duration(lifetime)}, fewer than minRotationChances K = "
-            f"{policy.chances}: " + _lower_age_advice(schedule, lifetime, policy.chances),
+            f"With ageThreshold {format_human_duration(policy.age_threshold)} and expireAfter "
+            f"{format_human_duration(lifetime)}, a node is guaranteed only {chances} of the "
+            f"{policy.chances} maintenance windows that minRotationChances asks for. "
+            + _lower_age_advice(schedule, lifetime, policy.chances),
         )
 
 
@@ -195,16 +206,17 @@ def low_age_threshold_warning(
         settings.append(f"expireAfter to {format_manifest_duration(expire_after)} or more")
     if policy.age_threshold is not None:
         settings.append(f"ageThreshold to {format_manifest_duration(period)} or more")
-    advice = f"raise {' and '.join(settings)}, or add windows"
+    advice = f"Raise {' and '.join(settings)}, or add windows"
     if policy.age_threshold is None and policy.chances > _RECOMMENDED_CHANCES:
         advice += ", or lower minRotationChances"
     # The warning applies when `age` is less than `period`, which is measured from one window's opening to
     # the next opening.
     return warning(
         Code.A_VERY_AGGRESSIVE,
-        f"ageThreshold A = {format_human_duration(age)} is shorter than the window period P = "
-        f"{format_human_duration(period)}, so each node is renewed within its first "
-        f"{format_human_duration(age + period)}: {advice}",
+        "Nodes are replaced very often. A node becomes due for rotation at the age of "
+        f"{format_human_duration(age)} and windows open up to {format_human_duration(period)} "
+        f"apart, so each node is rotated by the age of {format_human_duration(age + period)}. "
+        f"{advice}.",
     )
 
 
@@ -218,22 +230,24 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
     if lifetime is None or not has_short_lead(policy, schedule, claim):
         return None
     # The NodeClaim's own expireAfter must be long enough for minRotationChances windows.
-    formula, needed = "K*P + t_rot", _required_lead_time(policy, schedule, claim)
-    consequence = "it is rotated at the first opportunity and may be expired by force"
+    needed = _required_lead_time(policy, schedule, claim)
+    goal = f"the windows that minRotationChances ({policy.chances}) asks for"
+    consequence = "The node is rotated at the first opportunity, but may expire before then."
     advice = "add windows"
     # With a fixed ageThreshold, there must also be one window between that age and expiry.
     for_one_window = _lifetime_for_one_window(policy, schedule, claim)
     if for_one_window is not None and lifetime < for_one_window:
-        formula, needed = "A + P + t_rot", for_one_window
+        goal, needed = "one window after the node reaches ageThreshold", for_one_window
     elif for_one_window is not None:
-        consequence = f"it can't be sure of K = {policy.chances} windows, whatever its ageThreshold"
+        consequence = "A different ageThreshold would not help."
     if policy.age_threshold is not None and lifetime <= policy.age_threshold:
-        consequence, advice = "it is expired by force before it comes due", "lower ageThreshold"
+        consequence = "Karpenter will expire the node before it becomes due for rotation."
+        advice = "lower ageThreshold"
     return warning(
         Code.SHORT_LEAD,
-        f"NodeClaim {claim.name} lives {format_human_duration(lifetime)} (its own expireAfter), but "
-        f"{formula} = {format_human_duration(needed)}: {consequence}; raise expireAfter in the "
-        f"NodePool for its successors, or {advice}",
+        f"NodeClaim {claim.name} has an expireAfter of {format_human_duration(lifetime)}, but needs "
+        f"more than {format_human_duration(needed)} to be sure of {goal}. {consequence} Raise "
+        f"expireAfter in the NodePool (this affects only new nodes), or {advice}.",
     )
 
 
@@ -273,28 +287,28 @@ def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -
 
 
 def _non_positive_age_message(
-    policy: Policy, pool: Pool, schedule: Schedule, lifetime: timedelta, age: timedelta
+    policy: Policy, pool: Pool, schedule: Schedule, lifetime: timedelta
 ) -> str:
     """Return the error message for a NodePool whose nodes would be due for rotation as soon as they exist.
 
     The message explains that ``expireAfter`` is too short for ``minRotationChances`` maintenance windows.
     """
-    # `age`, at which nodes are rotated, was computed back from `lifetime` (the expireAfter), and is zero
-    # or negative.
     period, count = schedule.period, policy.chances
     needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
-    advice = [f"raise expireAfter of NodePool {pool.name} above {needed}"]
+    advice = [f"Raise expireAfter above {needed}"]
     spare = lifetime - schedule.max_rotation_time
     if spare > ZERO and not schedule.continuous:
-        advice.append(f"add windows until P is below {format_human_duration(spare / count)}")
+        advice.append(
+            f"add windows so that they open less than {format_human_duration(spare / count)} apart"
+        )
     feasible = -(-spare // period) - 1
     if 1 <= feasible < count:
         advice.append(f"lower minRotationChances to {feasible}")
     return (
-        f"ageThreshold A {format_human_duration(age)} isn't positive: A = E - (K*P + t_rot) = "
-        f"{format_human_duration(lifetime)} - ({count}*{format_human_duration(period)} + "
-        f"{format_human_duration(schedule.max_rotation_time)}), so {count} windows before each "
-        "deadline can't be guaranteed; " + ", or ".join(advice)
+        f"The expireAfter of NodePool {pool.name} ({format_human_duration(lifetime)}) is too short for "
+        f"the maintenance windows. Windows open up to {format_human_duration(period)} apart, each node "
+        f"must get {count} of them (minRotationChances), and a rotation can take "
+        f"{format_human_duration(schedule.max_rotation_time)}. {', or '.join(advice)}."
     )
 
 
@@ -303,11 +317,11 @@ def _lower_age_advice(schedule: Schedule, lifetime: timedelta, count: int) -> st
     highest = lifetime - schedule.max_rotation_time - count * schedule.period
     if highest > ZERO:
         return (
-            f"lower ageThreshold to {format_manifest_duration(highest)} or less, or set it to auto"
+            f"Lower ageThreshold to {format_manifest_duration(highest)} or less, or set it to auto."
         )
     # No positive ageThreshold is low enough, so expireAfter (`lifetime`) or the windows must change.
     needed = lifetime - highest
-    return f"raise expireAfter above {format_manifest_duration(needed)}, or add windows"
+    return f"Raise expireAfter above {format_manifest_duration(needed)}, or add windows."
 
 
 def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
@@ -319,10 +333,13 @@ def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
     if not pool.auto_mode:
         return ""
     if pool.expire_after is None:
-        return "Never in the NodePool's template"
+        return "expireAfter is Never in the NodePool's template"
     total = _lifetime_with_drain(pool.expire_after, pool.termination_grace_period)
     if total > AUTO_MODE_MAX_LIFETIME:
-        return f"{format_human_duration(total)} in the NodePool's template"
+        return (
+            f"expireAfter and terminationGracePeriod add up to {format_human_duration(total)} in "
+            "the NodePool's template"
+        )
     # Existing NodeClaims keep the values that they were created with, so check the NodeClaims even though
     # the template is within the limit.
     too_long = sorted(
@@ -331,7 +348,14 @@ def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
         if _lifetime_with_drain(claim.expire_after, claim.termination_grace_period)
         > AUTO_MODE_MAX_LIFETIME
     )
-    return f"existing NodeClaims {format_name_list(too_long)}" if too_long else ""
+    return (
+        (
+            "expireAfter and terminationGracePeriod add up to more in the existing NodeClaims "
+            f"{format_name_list(too_long)}"
+        )
+        if too_long
+        else ""
+    )
 
 
 def _lifetime_with_drain(expire_after: ParsedDuration, grace: ParsedDuration) -> timedelta:

@@ -79,9 +79,9 @@ def _check_average_rate(
     if needed > schedule.capacity:
         yield warning(
             Code.THROUGHPUT_BELOW_ARRIVAL,
-            f"{count} nodes, each due at age A = {format_human_duration(age)}, take up to {needed} starts in "
-            f"each {format_human_duration(period)}, but only C = {schedule.capacity} fit: "
-            + _capacity_advice(schedule, needed),
+            f"Up to {needed} of the {count} nodes become due for rotation every "
+            f"{format_human_duration(period)}, but only {schedule.capacity} can be rotated in that "
+            f"time. {_capacity_advice(schedule, needed)}.",
         )
 
 
@@ -109,21 +109,20 @@ def _check_burst(
     if not late:
         return
     last = max(late, key=lambda last: (late[last], -last))
-    subject, count = f"{groups[last]} NodeClaims have", sum(late.values())
+    count = sum(late.values())
     if not starts_left[last]:
         text = (
-            f"{subject} no window left in which they could make it before their deadlines, so {count} "
-            "can't: add a window before then"
+            f"{groups[last]} NodeClaims have no usable maintenance window left before they expire. In "
+            f"total, {count} will expire without a rotation. Add a window before they expire."
         )
     else:
+        opens = format_timestamp(timeline.usable_from[last - 1] - MIN_OPEN_TIME)
         text = (
-            f"{subject} the window of "
-            f"{format_timestamp(timeline.usable_from[last - 1] - MIN_OPEN_TIME)} as their last "
-            f"chance, but only {starts_left[last]} starts fit till then "
-            f"({starts_left[last] // schedule.capacity}*C, C = {schedule.capacity}): {count} can't make "
-            "it before their deadlines; "
-            + _capacity_advice(schedule, -(-groups[last] // window_count))
-            + ", or renew some of them earlier (noderotation rotate)"
+            f"{groups[last]} NodeClaims must be rotated by the end of the window that opens at {opens}, "
+            f"but only {starts_left[last]} rotations can start by then ({schedule.capacity} in each "
+            f"window). In total, {count} will expire without a rotation. "
+            f"{_capacity_advice(schedule, -(-groups[last] // window_count))}. You can also rotate some "
+            "nodes earlier with `noderotation rotate`."
         )
     yield warning(Code.THROUGHPUT_BURST_SHORTFALL, text)
 
@@ -148,10 +147,11 @@ def _check_burst_always_open(
     if late:
         yield warning(
             Code.THROUGHPUT_BURST_SHORTFALL,
-            f"{len(claim_times)} NodeClaims come due so close together, one every "
-            f"{format_human_duration(schedule.start_interval / schedule.lanes)}, that {late} can't make it "
-            "before their deadlines: set an explicit ageThreshold that is lower, "
-            "shorten cooldownAfter, or renew some of them earlier (noderotation rotate)",
+            f"{late} of {len(claim_times)} NodeClaims will expire without a rotation, because they "
+            "become due close together and only one rotation can start every "
+            f"{format_human_duration(schedule.start_interval / schedule.lanes)}. Set a lower "
+            "ageThreshold, shorten cooldownAfter, or rotate some nodes earlier with `noderotation "
+            "rotate`.",
         )
 
 
@@ -162,10 +162,11 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
         return
     yield warning(
         Code.ROTATION_SPANS_NEXT_WINDOW,
-        f"a rotation that starts late in a window (t_rot_est + cooldownAfter = "
-        f"{format_human_duration(schedule.start_interval)}) reaches into the next one, "
-        f"{format_human_duration(schedule.gap)} later, so not each of them gives C = {schedule.capacity} "
-        "starts: leave more time between the windows, or join them",
+        f"Two maintenance windows are only {format_human_duration(schedule.gap)} apart, but a "
+        f"rotation and its cooldown take about {format_human_duration(schedule.start_interval)}. A "
+        "rotation that starts late in the first window runs into the second, which may then fit "
+        f"fewer than the expected {schedule.capacity} rotations. Leave more time between the "
+        "windows, or merge them.",
     )
 
 
@@ -193,12 +194,12 @@ def _upcoming_claim_times(
 def _capacity_advice(schedule: Schedule, starts: int) -> str:
     """Return advice on which settings to change so that ``starts`` rotations fit in one window."""
     if schedule.continuous:
-        return "raise expireAfter, or shorten cooldownAfter"
+        return "Raise expireAfter, or shorten cooldownAfter"
     min_length = multiply_duration((starts - 1) // schedule.lanes, schedule.start_interval)
     if min_length >= DAY:
         # A single maintenanceWindows entry cannot be longer than a day, so do not suggest that.
-        return "add windows, or shorten cooldownAfter"
+        return "Add windows, or shorten cooldownAfter"
     return (
-        f"make each window longer than {format_human_duration(min_length)}, add windows, "
-        "or shorten cooldownAfter"
+        f"Make each window longer than {format_human_duration(min_length)}, add windows, or shorten "
+        "cooldownAfter"
     )

@@ -20,29 +20,32 @@ def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
     if pool.built_in:
         yield warning(
             ObjectCode.BUILT_IN_NODEPOOL,
-            "EKS Auto Mode brings this NodePool and lets nobody change it, so it can't be governed: "
-            "make a NodePool of your own for its Pods, with the same nodeClassRef",
+            "This NodePool is built into EKS Auto Mode and cannot be modified, so noderotation "
+            "cannot rotate its nodes. Create your own NodePool for these Pods, with the same "
+            "nodeClassRef.",
         )
     if pool.nodes_opt_out:
         yield warning(
             ObjectCode.NODES_OPT_OUT,
-            f"its template gives each node {names.DO_NOT_DISRUPT}, so every node opts out and none is "
-            "rotated: take the annotation out of the template, or leave the nodes to expireAfter",
+            f"The NodePool's template sets {names.DO_NOT_DISRUPT} on every node, so no node is "
+            "rotated. Remove the annotation from the template, or let Karpenter expire the nodes.",
             "spec.template.metadata.annotations",
         )
     if pool.static and not policy.may_forgo_successor:
         yield warning(
             ObjectCode.STATIC_NODEPOOL,
-            "a static NodePool (spec.replicas) can't surge, so nothing rotates it: set strategy: "
-            "Recreate, enable surge.forcefulFallback, or leave it to expireAfter",
+            "The NodePool has a fixed number of nodes (spec.replicas), so a replacement node "
+            "cannot be provisioned first and no node is rotated. In the policy, set strategy: "
+            "Recreate or enable surge.forcefulFallback. Otherwise Karpenter expires the nodes.",
             "spec.replicas",
         )
     if policy.rotate_drifted and not pool.drift_is_held:
         yield warning(
             ObjectCode.DRIFT_OUTSIDE_WINDOWS,
-            "its disruption budgets let Karpenter replace drifted nodes before a window opens: add the "
-            'budget {nodes: "0", reasons: [Drifted]}, without a schedule, and keep the others '
-            '(if there are none, add the default too: {nodes: "10%"})',
+            "The NodePool's disruption budgets let Karpenter replace drifted nodes outside the "
+            'maintenance windows. Add the budget {nodes: "0", reasons: [Drifted]} without a '
+            "schedule, and keep the existing budgets. If the NodePool lists no budgets, also add "
+            'Karpenter\'s default, {nodes: "10%"}.',
             "spec.disruption.budgets",
         )
     conflicting = [
@@ -54,8 +57,10 @@ def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
     if conflicting and not pool.static and not policy.recreate:
         yield warning(
             ObjectCode.MIN_VALUES_CONFLICT,
-            f"the NodePool wants a choice of {', '.join(conflicting)}, but "
-            "surge.matchNodeRequirements.required allows only the old node's value, so Karpenter can "
-            "bring no such successor: take minValues out of the NodePool, or what fixes it out of required",
+            f"The NodePool requires several possible values for {', '.join(conflicting)}, but "
+            "surge.matchNodeRequirements.required allows only the old node's value. Karpenter "
+            "cannot provision a replacement node that meets both requirements. Remove minValues "
+            "from the NodePool, or remove the conflicting label from "
+            "surge.matchNodeRequirements.required.",
             "spec.template.spec.requirements",
         )

@@ -53,11 +53,15 @@ def fixed_offset_hint(name: str) -> str:
     if name in _ZONE_SUGGESTIONS:
         suggestion = _ZONE_SUGGESTIONS[name]
         return (
-            f"{name} never switches to summer time: write the zone of a place, such as {suggestion}"
+            f"{name} never switches to daylight saving time. To follow local time, use a zone such "
+            f"as {suggestion}."
         )
     if _FIXED_OFFSET_ZONE.fullmatch(name):
         offset = f"UTC{'-' if '+' in name else '+'}{name[8:]}"
-        return f"{name} means {offset} all year: write the zone of a place, such as Europe/Berlin"
+        return (
+            f"{name} means {offset} all year. To follow local time, use a zone such as "
+            "Europe/Berlin."
+        )
     return ""
 
 

@@ -108,10 +108,10 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
         Finding(
             "fatal",
             "ANonPositive",
-            "ageThreshold A -1h17m isn't positive: A = E - (K*P + t_rot) = 14d - (2*7d + 1h17m), so "
-            "2 windows before each deadline can't be guaranteed; raise expireAfter of NodePool api "
-            "above 337h17m, or add windows until P is below 6d23h21m30s, or lower "
-            "minRotationChances to 1",
+            "The expireAfter of NodePool api (14d) is too short for the maintenance windows. "
+            "Windows open up to 7d apart, each node must get 2 of them (minRotationChances), and a "
+            "rotation can take 1h17m. Raise expireAfter above 337h17m, or add windows so that they "
+            "open less than 6d23h21m30s apart, or lower minRotationChances to 1.",
         ),
     )
     assert found(policy, nodes=claims(40)) == expected
@@ -125,20 +125,20 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
             replace(WORKED, windows=(Window("UTC", frozenset(range(5)), 120, 360),)),
             replace(POOL, expire_after=span(2)),
             # E 48h, weekdays only, P 3d; even one window a lifetime isn't sure.
-            "raise expireAfter of NodePool api above 145h17m, or add windows until P is below "
-            "23h21m30s",
+            "Raise expireAfter above 145h17m, or add windows so that they open less than 23h21m30s "
+            "apart.",
             id="weekdays only",
         ),
         pytest.param(
             WORKED,
             replace(POOL, expire_after=span(hours=1)),
-            "raise expireAfter of NodePool api above 193h17m",
+            "Raise expireAfter above 193h17m.",
             id="shorter than one rotation",
         ),
         pytest.param(
             replace(WORKED, windows=ALWAYS),
             replace(POOL, expire_after=span(hours=1, minutes=19)),
-            "raise expireAfter of NodePool api above 1h19m, or lower minRotationChances to 1",
+            "Raise expireAfter above 1h19m, or lower minRotationChances to 1.",
             id="never closed: no more windows to add",
         ),
     ],
@@ -146,7 +146,7 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
 def test_the_advice_names_only_what_helps(policy: Policy, pool: Pool, advice: str) -> None:
     (finding,) = found(policy, pool)
     assert (finding.severity, finding.code) == ("fatal", "ANonPositive")
-    assert finding.message.split("guaranteed; ")[1] == advice
+    assert finding.message.split(" can take 1h17m. ")[1] == advice
 
 
 EXPLICIT = replace(WORKED, age_threshold=span(3))
@@ -162,8 +162,8 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
                 (
                     "NoWindows",
                     (
-                        "the maintenance windows never open (P = 0): give maintenanceWindows an entry "
-                        "with at least one day"
+                        "The maintenance windows never open. Add an entry with at least one day to "
+                        "maintenanceWindows."
                     ),
                 )
             ],
@@ -176,11 +176,17 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
                 (
                     "NoWindows",
                     (
-                        "the maintenance windows never open (P = 0): give maintenanceWindows an entry "
-                        "with at least one day"
+                        "The maintenance windows never open. Add an entry with at least one day to "
+                        "maintenanceWindows."
                     ),
                 ),
-                ("KBelowOne", "minRotationChances K = 0: set it to 1 or more, better 2"),
+                (
+                    "KBelowOne",
+                    (
+                        "minRotationChances is 0, but each node needs at least one maintenance window. "
+                        "Set minRotationChances to 1 or more (2 is recommended)."
+                    ),
+                ),
             ],
             id="all of them are told",
         ),
@@ -190,7 +196,10 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
             [
                 (
                     "OverrideNonPositive",
-                    "ageThreshold A = -1h: set it to a positive duration, or to auto",
+                    (
+                        "ageThreshold is -1h, but must be greater than zero. Set ageThreshold to a "
+                        "positive duration, or to auto."
+                    ),
                 )
             ],
             id="negative explicit age",
@@ -201,7 +210,10 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
             [
                 (
                     "OverrideNonPositive",
-                    "ageThreshold A = 0s: set it to a positive duration, or to auto",
+                    (
+                        "ageThreshold is 0s, but must be greater than zero. Set ageThreshold to a "
+                        "positive duration, or to auto."
+                    ),
                 )
             ],
             id="zero explicit age",
@@ -213,8 +225,10 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
                 (
                     "OverrideGBelowOne",
                     (
-                        "ageThreshold A = 13d leaves no complete window (G = 0) before expireAfter E = "
-                        "14d of NodePool api: lower ageThreshold to 238h43m or less, or set it to auto"
+                        "Nodes of NodePool api become due for rotation at the age of 13d "
+                        "(ageThreshold) and expire at 14d (expireAfter). The time in between is "
+                        "too short to guarantee a maintenance window. Lower ageThreshold to "
+                        "238h43m or less, or set it to auto."
                     ),
                 )
             ],
@@ -227,8 +241,10 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
                 (
                     "OverrideGBelowOne",
                     (
-                        "ageThreshold A = 3d leaves no complete window (G = 0) before expireAfter E = "
-                        "4d of NodePool api: raise expireAfter above 97h17m, or add windows"
+                        "Nodes of NodePool api become due for rotation at the age of 3d "
+                        "(ageThreshold) and expire at 4d (expireAfter). The time in between is too "
+                        "short to guarantee a maintenance window. Raise expireAfter above 97h17m, "
+                        "or add windows."
                     ),
                 )
             ],
@@ -261,104 +277,115 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             replace(WORKED, chances=1),
             POOL,
             "KBelowTwo",
-            "minRotationChances K = 1 leaves no second window when one is missed: set it to 2",
+            "minRotationChances is 1, so a node that misses one maintenance window may expire "
+            "before the next window. Set minRotationChances to 2.",
             id="K = 1",
         ),
         pytest.param(
             WORKED,
             replace(POOL, expire_after=span(12)),
             "AVeryAggressive",
-            "ageThreshold A = 3d22h43m is shorter than the window period P = 4d, so each node is "
-            "renewed within its first 7d22h43m: raise expireAfter to 289h17m or more, or add windows",
+            "Nodes are replaced very often. A node becomes due for rotation at the age of 3d22h43m "
+            "and windows open up to 4d apart, so each node is rotated by the age of 7d22h43m. "
+            "Raise expireAfter to 289h17m or more, or add windows.",
             id="A below P",
         ),
         pytest.param(
             EXPLICIT,
             replace(POOL, expire_after=None),
             "AVeryAggressive",
-            "ageThreshold A = 3d is shorter than the window period P = 4d, so each node is renewed "
-            "within its first 7d: raise ageThreshold to 96h or more, or add windows",
+            "Nodes are replaced very often. A node becomes due for rotation at the age of 3d and "
+            "windows open up to 4d apart, so each node is rotated by the age of 7d. Raise "
+            "ageThreshold to 96h or more, or add windows.",
             id="explicit A below P, without E",
         ),
         pytest.param(
             EXPLICIT,
             replace(POOL, expire_after=span(30)),
             "AVeryAggressive",
-            "ageThreshold A = 3d is shorter than the window period P = 4d, so each node is renewed "
-            "within its first 7d: raise ageThreshold to 96h or more, or add windows",
+            "Nodes are replaced very often. A node becomes due for rotation at the age of 3d and "
+            "windows open up to 4d apart, so each node is rotated by the age of 7d. Raise "
+            "ageThreshold to 96h or more, or add windows.",
             id="explicit A below P",
         ),
         pytest.param(
             EXPLICIT,
             replace(POOL, expire_after=span(12)),
             "AVeryAggressive",
-            "ageThreshold A = 3d is shorter than the window period P = 4d, so each node is renewed "
-            "within its first 7d: raise expireAfter to 289h17m or more and ageThreshold to 96h or "
-            "more, or add windows",
+            "Nodes are replaced very often. A node becomes due for rotation at the age of 3d and "
+            "windows open up to 4d apart, so each node is rotated by the age of 7d. Raise "
+            "expireAfter to 289h17m or more and ageThreshold to 96h or more, or add windows.",
             id="explicit A below P, and E leaves no room above",
         ),
         pytest.param(
             WORKED,
             replace(POOL, termination_grace_period=None),
             "TGPUnset",
-            "terminationGracePeriod is unset, so nothing bounds a drain and t_rot counts 1h for "
-            "it: set it in the NodePool's template",
+            "The NodePool has no terminationGracePeriod, so a drain has no time limit. "
+            "noderotation assumes 1h for the drain when it schedules rotations. Set "
+            "terminationGracePeriod in the NodePool's template.",
             id="no tGP",
         ),
         pytest.param(
             WORKED,
             replace(AUTO_MODE, expire_after=span(hours=481), termination_grace_period=span(1)),
             "HardCapExceeded",
-            "expireAfter + terminationGracePeriod is over the 21d that EKS Auto Mode allows: "
-            "21d1h in the NodePool's template; lower either of them",
+            "EKS Auto Mode limits the lifetime of a node to 21d, but expireAfter and "
+            "terminationGracePeriod add up to 21d1h in the NodePool's template. Lower expireAfter "
+            "or terminationGracePeriod.",
             id="EKS Auto Mode: 481h + 24h",
         ),
         pytest.param(
             WORKED,
             replace(AUTO_MODE, expire_after=None),
             "HardCapExceeded",
-            "expireAfter + terminationGracePeriod is over the 21d that EKS Auto Mode allows: "
-            "Never in the NodePool's template; lower either of them",
+            "EKS Auto Mode limits the lifetime of a node to 21d, but expireAfter is Never in the "
+            "NodePool's template. Lower expireAfter or terminationGracePeriod.",
             id="EKS Auto Mode: Never",
         ),
         pytest.param(
             replace(WORKED, retry_backoff=span(minutes=14)),
             POOL,
             "RetryBackoffShort",
-            "retryBackoff 14m is shorter than readyTimeout 15m, so a failing node is retried more "
-            "often than one attempt takes: raise retryBackoff, or lower readyTimeout",
+            "retryBackoff (14m) is shorter than readyTimeout (15m), so a node whose rotation keeps "
+            "failing can spend more time in attempts than between them. Raise retryBackoff, or "
+            "lower readyTimeout.",
             id="backoff below readyTimeout",
         ),
         pytest.param(
             replace(WORKED, drain_estimate=span(hours=2)),
             POOL,
             "DrainEstimateAboveTGP",
-            "drainEstimate 2h is longer than terminationGracePeriod 1h, which ends every drain: "
-            "lower drainEstimate, or raise terminationGracePeriod",
+            "drainEstimate (2h) is longer than the NodePool's terminationGracePeriod (1h), which "
+            "is the time limit of every drain. Lower drainEstimate, or raise "
+            "terminationGracePeriod.",
             id="drain estimate above tGP",
         ),
         pytest.param(
             replace(WORKED, provisioning_estimate=span(minutes=20)),
             POOL,
             "ProvisioningEstimateAboveReadyTimeout",
-            "provisioningEstimate 20m is longer than readyTimeout 15m, so attempts are expected to "
-            "time out: raise readyTimeout, or lower provisioningEstimate",
+            "provisioningEstimate (20m) is longer than readyTimeout (15m), so rotations are "
+            "expected to time out before the new node is Ready. Raise readyTimeout, or lower "
+            "provisioningEstimate.",
             id="provisioning estimate above readyTimeout",
         ),
         pytest.param(
             replace(WORKED, age_threshold=span(8)),
             POOL,
             "OverrideGBelowK",
-            "ageThreshold A = 8d leaves G = 1 windows before expireAfter E = 14d, fewer than "
-            "minRotationChances K = 2: lower ageThreshold to 142h43m or less, or set it to auto",
+            "With ageThreshold 8d and expireAfter 14d, a node is guaranteed only 1 of the 2 "
+            "maintenance windows that minRotationChances asks for. Lower ageThreshold to 142h43m "
+            "or less, or set it to auto.",
             id="G below K",
         ),
         pytest.param(
             replace(WORKED, required=("kubernetes.io/arch",)),
             POOL,
             "ZoneNotReplicated",
-            "matchNodeRequirements.required lacks topology.kubernetes.io/zone: a successor may "
-            "come up in another zone, where Pods with zonal volumes can't start; add it",
+            "surge.matchNodeRequirements.required does not list topology.kubernetes.io/zone. A "
+            "replacement node may be provisioned in another zone, where Pods with zonal volumes "
+            "cannot start. Add the label to the list.",
             id="zone not required",
         ),
         pytest.param(
@@ -369,7 +396,8 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
                 used={"cpu": Fraction(8), "memory": Fraction(98), "nodes": Fraction(2)},
             ),
             "NoHeadroom",
-            "limits leave no room for a successor: cpu, nodes; raise spec.limits",
+            "The NodePool has reached its limit for cpu, nodes, so Karpenter cannot provision a "
+            "replacement node. Raise spec.limits in the NodePool.",
             id="limits used up",
         ),
         pytest.param(
@@ -382,9 +410,10 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             ),
             POOL,
             "RotationSpansNextWindow",
-            "a rotation that starts late in a window (t_rot_est + cooldownAfter = 25m) reaches "
-            "into the next one, 20m later, so not each of them gives C = 8 starts: leave more time "
-            "between the windows, or join them",
+            "Two maintenance windows are only 20m apart, but a rotation and its cooldown take "
+            "about 25m. A rotation that starts late in the first window runs into the second, "
+            "which may then fit fewer than the expected 8 rotations. Leave more time between the "
+            "windows, or merge them.",
             id="windows 20 minutes apart",
         ),
     ],
@@ -456,8 +485,9 @@ def test_the_hard_cap_holds_for_existing_claims_with_their_own_values() -> None:
         Finding(
             "warning",
             "HardCapExceeded",
-            "expireAfter + terminationGracePeriod is over the 21d that EKS Auto Mode allows: "
-            "existing NodeClaims c-00, c-01, c-02, c-03, c-04 and 2 more; lower either of them",
+            "EKS Auto Mode limits the lifetime of a node to 21d, but expireAfter and "
+            "terminationGracePeriod add up to more in the existing NodeClaims c-00, c-01, c-02, "
+            "c-03, c-04 and 2 more. Lower expireAfter or terminationGracePeriod.",
         ),
     )
     assert found(pool=AUTO_MODE, nodes=claims(2, expire_after=None, grace=None)) == ()
@@ -476,8 +506,9 @@ def test_arrival(count: int, *, is_told: bool) -> None:
         Finding(
             "warning",
             "ThroughputBelowArrival",
-            "15 nodes, each due at age A = 5d22h43m, take up to 11 starts in each 4d, but only C = 10 "
-            "fit: make each window longer than 4h10m, add windows, or shorten cooldownAfter",
+            "Up to 11 of the 15 nodes become due for rotation every 4d, but only 10 can be rotated "
+            "in that time. Make each window longer than 4h10m, add windows, or shorten "
+            "cooldownAfter.",
         ),
     )
     assert found(nodes=spread) == (expected if is_told else ())
@@ -510,12 +541,12 @@ def test_limits_without_room(limit: dict[str, int], used: dict[str, int], *, is_
 @pytest.mark.parametrize(
     ("chances", "days", "advice"),
     [
-        (1, 7, "raise expireAfter to 193h17m or more, or add windows"),
-        (2, 12, "raise expireAfter to 289h17m or more, or add windows"),
+        (1, 7, "Raise expireAfter to 193h17m or more, or add windows."),
+        (2, 12, "Raise expireAfter to 289h17m or more, or add windows."),
         (
             3,
             14,
-            "raise expireAfter to 385h17m or more, or add windows, or lower minRotationChances",
+            "Raise expireAfter to 385h17m or more, or add windows, or lower minRotationChances.",
         ),
     ],
 )
@@ -523,7 +554,7 @@ def test_nobody_is_told_to_have_fewer_than_two_chances(
     chances: int, days: int, advice: str
 ) -> None:
     finding = found(replace(WORKED, chances=chances), replace(POOL, expire_after=span(days)))[-1]
-    assert (finding.code, finding.message.rpartition(": ")[2]) == ("AVeryAggressive", advice)
+    assert (finding.code, finding.message.rpartition(". ")[2]) == ("AVeryAggressive", advice)
 
 
 def test_arrival_of_a_union_that_never_closes_counts_by_the_day() -> None:
@@ -534,8 +565,8 @@ def test_arrival_of_a_union_that_never_closes_counts_by_the_day() -> None:
     assert finding == Finding(
         "warning",
         "ThroughputBelowArrival",
-        "1000 nodes, each due at age A = 13d22h41m, take up to 72 starts in each 1d, but only C = 58 "
-        "fit: raise expireAfter, or shorten cooldownAfter",
+        "Up to 72 of the 1000 nodes become due for rotation every 1d, but only 58 can be rotated "
+        "in that time. Raise expireAfter, or shorten cooldownAfter.",
     )
 
 
@@ -557,10 +588,11 @@ def test_forty_claims_of_one_creation_time() -> None:
         "ThroughputBurstShortfall",
         # Born on 28 November 22:00Z, last start on 18 December 20:43Z; that Friday 17:00Z the
         # window of Saturday in Tokyo opens.
-        "40 NodeClaims have the window of 2026-12-18T17:00:00Z as their last chance, but only 20 "
-        "starts fit till then (2*C, C = 10): 20 can't make it before their deadlines; make each "
-        "window longer than 7h55m, add windows, or shorten cooldownAfter, or renew some of them "
-        "earlier (noderotation rotate)",
+        "40 NodeClaims must be rotated by the end of the window that opens at "
+        "2026-12-18T17:00:00Z, but only 20 rotations can start by then (10 in each window). In "
+        "total, 20 will expire without a rotation. Make each window longer than 7h55m, add "
+        "windows, or shorten cooldownAfter. You can also rotate some nodes earlier with "
+        "`noderotation rotate`.",
     )
     assert codes(WEEKLY, LONG_LIVED, batch) == [
         "AVeryAggressive",
@@ -593,10 +625,11 @@ def test_a_burst_with_fewer_windows_left_than_k() -> None:
     assert finding == Finding(
         "warning",
         "ThroughputBurstShortfall",
-        "21 NodeClaims have the window of 2026-12-01T17:00:00Z as their last chance, but only 10 "
-        "starts fit till then (1*C, C = 10): 11 can't make it before their deadlines; make each "
-        "window longer than 4h10m, add windows, or shorten cooldownAfter, or renew some of them "
-        "earlier (noderotation rotate)",
+        "21 NodeClaims must be rotated by the end of the window that opens at "
+        "2026-12-01T17:00:00Z, but only 10 rotations can start by then (10 in each window). In "
+        "total, 11 will expire without a rotation. Make each window longer than 4h10m, add "
+        "windows, or shorten cooldownAfter. You can also rotate some nodes earlier with "
+        "`noderotation rotate`.",
     )
 
 
@@ -610,8 +643,8 @@ def test_a_burst_without_any_window_left(now: str) -> None:
     assert finding == Finding(
         "warning",
         "ThroughputBurstShortfall",
-        "30 NodeClaims have no window left in which they could make it before their deadlines, so "
-        "30 can't: add a window before then",
+        "30 NodeClaims have no usable maintenance window left before they expire. In total, 30 "
+        "will expire without a rotation. Add a window before they expire.",
     )
 
 
@@ -636,9 +669,9 @@ def test_burst_in_a_union_that_never_closes() -> None:
         Finding(
             "warning",
             "ThroughputBurstShortfall",
-            "10 NodeClaims come due so close together, one every 25m, that 7 can't make it before "
-            "their deadlines: set an explicit ageThreshold that is lower, shorten cooldownAfter, or "
-            "renew some of them earlier (noderotation rotate)",
+            "7 of 10 NodeClaims will expire without a rotation, because they become due close "
+            "together and only one rotation can start every 25m. Set a lower ageThreshold, shorten "
+            "cooldownAfter, or rotate some nodes earlier with `noderotation rotate`.",
         ),
     )
     early = replace(policy, age_threshold=span(13))
@@ -659,9 +692,10 @@ def test_exclusions_that_leave_too_few_chances() -> None:
         Finding(
             "warning",
             "ExclusionShortensLead",
-            "exclusions leave NodeClaims c-00, c-01 fewer than K = 2 chances; worst, a node of "
-            "2026-12-17T00:00:00Z with deadline 2026-12-31T00:00:00Z gets 0: shorten the "
-            "exclusions, open a window between them, or raise expireAfter (14d)",
+            "The policy's exclusions leave NodeClaims c-00, c-01 with fewer maintenance windows "
+            "than minRotationChances (2) asks for. In the worst case, a node that is created at "
+            "2026-12-17T00:00:00Z and expires at 2026-12-31T00:00:00Z gets 0 of them. Shorten the "
+            "exclusions, open a window between them, or raise expireAfter (now 14d).",
         ),
     )
 
@@ -672,9 +706,10 @@ def test_an_exclusion_to_come_is_told_long_before() -> None:
         Finding(
             "warning",
             "ExclusionShortensLead",
-            "exclusions leave new nodes fewer than K = 2 chances; worst, a node of "
-            "2026-12-18T00:00:00Z with deadline 2027-01-01T00:00:00Z gets 0: shorten the "
-            "exclusions, open a window between them, or raise expireAfter (14d)",
+            "The policy's exclusions leave new nodes with fewer maintenance windows than "
+            "minRotationChances (2) asks for. In the worst case, a node that is created at "
+            "2026-12-18T00:00:00Z and expires at 2027-01-01T00:00:00Z gets 0 of them. Shorten the "
+            "exclusions, open a window between them, or raise expireAfter (now 14d).",
         ),
     )
 
@@ -745,8 +780,8 @@ def test_one_window_without_days_is_found_beside_others() -> None:
     assert finding == Finding(
         "fatal",
         "NoWindows",
-        "spec.maintenanceWindows[1].days is empty, so that window never opens: give it a day, as in "
-        "[Tue, Thu]",
+        "spec.maintenanceWindows[1].days is empty, so that window never opens. List at least one "
+        "day, for example [Tue, Thu].",
         "spec.maintenanceWindows[1].days",
     )
 
@@ -766,9 +801,10 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
         pytest.param(
             WORKED,
             claims(expire_after=span(8, hours=1, minutes=17))[0],
-            "NodeClaim c-00 lives 8d1h17m (its own expireAfter), but K*P + t_rot = 8d1h17m: it is "
-            "rotated at the first opportunity and may be expired by force; raise expireAfter in "
-            "the NodePool for its successors, or add windows",
+            "NodeClaim c-00 has an expireAfter of 8d1h17m, but needs more than 8d1h17m to be sure "
+            "of the windows that minRotationChances (2) asks for. The node is rotated at the first "
+            "opportunity, but may expire before then. Raise expireAfter in the NodePool (this "
+            "affects only new nodes), or add windows.",
             id="exactly K*P + t_rot is too short",
         ),
         pytest.param(
@@ -777,9 +813,10 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
         pytest.param(
             EXPLICIT,
             claims(expire_after=span(7, hours=1, minutes=17))[0],
-            "NodeClaim c-00 lives 7d1h17m (its own expireAfter), but K*P + t_rot = 8d1h17m: it can't "
-            "be sure of K = 2 windows, whatever its ageThreshold; raise expireAfter in the NodePool "
-            "for its successors, or add windows",
+            "NodeClaim c-00 has an expireAfter of 7d1h17m, but needs more than 8d1h17m to be sure "
+            "of the windows that minRotationChances (2) asks for. A different ageThreshold would "
+            "not help. Raise expireAfter in the NodePool (this affects only new nodes), or add "
+            "windows.",
             id="explicit age: one window where K = 2",
         ),
         pytest.param(
@@ -791,17 +828,19 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
         pytest.param(
             EXPLICIT,
             claims(expire_after=span(7))[0],
-            "NodeClaim c-00 lives 7d (its own expireAfter), but A + P + t_rot = 7d1h17m: it is "
-            "rotated at the first opportunity and may be expired by force; raise expireAfter in "
-            "the NodePool for its successors, or add windows",
+            "NodeClaim c-00 has an expireAfter of 7d, but needs more than 7d1h17m to be sure of "
+            "one window after the node reaches ageThreshold. The node is rotated at the first "
+            "opportunity, but may expire before then. Raise expireAfter in the NodePool (this "
+            "affects only new nodes), or add windows.",
             id="explicit age: not even one window",
         ),
         pytest.param(
             EXPLICIT,
             claims(expire_after=span(3))[0],
-            "NodeClaim c-00 lives 3d (its own expireAfter), but A + P + t_rot = 7d1h17m: it is "
-            "expired by force before it comes due; raise expireAfter in the NodePool for its "
-            "successors, or lower ageThreshold",
+            "NodeClaim c-00 has an expireAfter of 3d, but needs more than 7d1h17m to be sure of "
+            "one window after the node reaches ageThreshold. Karpenter will expire the node before "
+            "it becomes due for rotation. Raise expireAfter in the NodePool (this affects only new "
+            "nodes), or lower ageThreshold.",
             id="explicit age: never due",
         ),
     ],

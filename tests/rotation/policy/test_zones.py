@@ -51,9 +51,15 @@ def test_unknown(name: str) -> None:
 @pytest.mark.parametrize(
     ("name", "told"),
     [
-        ("EST", "EST never switches to summer time: write the zone of a place, such as "),
-        ("Etc/GMT+12", "Etc/GMT+12 means UTC-12 all year: write the zone of a place, such as "),
-        ("Etc/GMT-9", "Etc/GMT-9 means UTC+9 all year: write the zone of a place, such as "),
+        (
+            "EST",
+            "EST never switches to daylight saving time. To follow local time, use a zone such as ",
+        ),
+        (
+            "Etc/GMT+12",
+            "Etc/GMT+12 means UTC-12 all year. To follow local time, use a zone such as ",
+        ),
+        ("Etc/GMT-9", "Etc/GMT-9 means UTC+9 all year. To follow local time, use a zone such as "),
         ("Etc/GMT", ""),
         ("UTC", ""),
         ("Europe/Berlin", ""),
