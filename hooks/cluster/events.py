@@ -20,10 +20,10 @@ from hooks.cluster.responses import Json
 from hooks.cluster.verbs import EVENT_TIMEOUT
 from hooks.lru import LRUCache
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
 
-MAX_NOTE_BYTES: Final = 1000
-"""The maximum length of an Event's ``note`` in bytes. The API server rejects more than 1024."""
+_KEPT_ENDING_BYTES: Final = 400
+"""How much of the end of an overlong message is kept. A message ends with what the user should do."""
 EVENT_CACHE_SIZE: Final = 100_000
 """The maximum number of Event names to cache. The least recently used name is dropped first."""
 EVENT_RETRY_SYNCS: Final = 10
@@ -196,5 +196,14 @@ def common_event_fields(at: datetime, note: str) -> Json:
     return {
         "eventTime": format_timestamp(at).removesuffix("Z") + ".000000Z",
         "reportingController": names.REPORTING_CONTROLLER,
-        "note": note.encode()[:MAX_NOTE_BYTES].decode(errors="ignore"),
+        "note": _shorten(note),
     }
+
+
+def _shorten(note: str) -> str:
+    """Return the message, without its middle part if the message is too long for an Event."""
+    encoded, gap = note.encode(), b" ... "
+    if len(encoded) <= MAX_NOTE_BYTES:
+        return note
+    beginning = encoded[: MAX_NOTE_BYTES - _KEPT_ENDING_BYTES - len(gap)]
+    return (beginning + gap + encoded[-_KEPT_ENDING_BYTES:]).decode(errors="ignore")

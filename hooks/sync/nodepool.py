@@ -198,5 +198,5 @@ def render(*decisions: Decision) -> bytes:
 def _json_default(value: object) -> object:
     if isinstance(value, Mapping):
         return dict(value)
-    message = f"{type(value).__name__} has no place in an answer"
+    message = f"A value of type {type(value).__name__} cannot be written to the JSON response."
     raise TypeError(message)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hooks.rotation.checks.drain_blockers import join_first_ten
-from hooks.rotation.checks.hazards import Hazard, health_unknown
+from hooks.rotation.checks.drain_blockers import join_for_event
+from hooks.rotation.checks.hazards import ADVICE, Hazard, health_unknown
 from hooks.rotation.model.objects import Node, Pod
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
@@ -25,11 +25,15 @@ def daemon_hazard(reader: Reader, old_node: str, host: Node) -> Hazard | None:
     except ReadTimeoutError:
         raise
     except ReadError as error:
-        return health_unknown(f"the DaemonSets on Node {host.name}", error)
+        unknown = health_unknown(f"the DaemonSets on Node {host.name}", error)
+        return Hazard(unknown.reason, f"{unknown.detail}. {ADVICE[unknown.reason]}")
     if not failing:
         return None
-    where = f"is Ready on Node {old_node}, but not on the new Node {host.name}"
-    return Hazard(Reason.DAEMON_SET_NOT_READY, f"The Pod of {join_first_ten(failing)} {where}")
+    detail = (
+        f"The Pod of {join_for_event(failing)} is Ready on Node {old_node}, but not on the new"
+        f" Node {host.name}. Check that Pod's Events and logs on the new Node"
+    )
+    return Hazard(Reason.DAEMON_SET_NOT_READY, detail)
 
 
 def _owner(pod: Pod) -> tuple[str, str, str]:

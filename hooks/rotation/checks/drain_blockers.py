@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime, timedelta
+from itertools import accumulate
 from typing import Final
 
 from hooks import names
@@ -19,10 +20,13 @@ from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, 
 from hooks.rotation.model.objects import Budget, Claim, Pod, Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.selectors import pdb_selects_pod
+from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.policy.schedule import deadline
 
 MAX_PODS_NAMED: Final = 10
 """The maximum number of Pods to name in one message, so that the log line stays short and readable."""
+_MAX_LIST_LENGTH: Final = MAX_NOTE_BYTES // 2
+"""The maximum length of a list of Pods in an Event. The other half is for the explanation and the advice."""
 TERMINATION_CONDITIONS: Final = ("Drained", "VolumesDetached", "InstanceTerminating")
 """The NodeClaim conditions that show how far Karpenter is in terminating a node, earliest first."""
 
@@ -49,8 +53,18 @@ def describe_blocking_pods(
 
 def join_first_ten(parts: Sequence[str]) -> str:
     """Return the first ten ``parts`` joined by semicolons, followed by "and N more" if there are more."""
-    more = (f"and {len(parts) - MAX_PODS_NAMED} more",) if len(parts) > MAX_PODS_NAMED else ()
-    return "; ".join((*parts[:MAX_PODS_NAMED], *more))
+    return _join_first(MAX_PODS_NAMED, parts)
+
+
+def join_for_event(parts: Sequence[str]) -> str:
+    """Join ``parts`` like :func:`join_first_ten`, but name fewer if an Event would become too long."""
+    lengths = accumulate(len(part) + len("; ") for part in parts[:MAX_PODS_NAMED])
+    return _join_first(max(sum(length <= _MAX_LIST_LENGTH for length in lengths), 1), parts)
+
+
+def _join_first(count: int, parts: Sequence[str]) -> str:
+    more = (f"and {len(parts) - count} more",) if len(parts) > count else ()
+    return "; ".join((*parts[:count], *more))
 
 
 def termination_progress(conditions: Iterable[tuple[str, str, str]]) -> str:
@@ -76,13 +90,18 @@ def blocker_after_drain(conditions: Iterable[tuple[str, str, str]]) -> str:
         by_type.get(stage, ("", ""))[0] for stage in TERMINATION_CONDITIONS
     )
     if instance == _TRUE:
-        return "the instance doesn't end, or a finalizer keeps the Node or the NodeClaim"
+        return (
+            "The cloud instance has not terminated yet, or a finalizer remains on the Node or"
+            " the NodeClaim"
+        )
     if drained != _TRUE:
         return ""
     # VolumesDetached=False means that Karpenter has stopped waiting for the volumes.
     if volumes in {_TRUE, "False"}:
-        return "Karpenter hasn't got the cloud provider to end the instance"
-    return "volumes are still attached to the Node"
+        return (
+            "The cloud provider has not yet accepted Karpenter's request to terminate the instance"
+        )
+    return "Volumes are still attached to the Node"
 
 
 def _format_stage(status: str, reason: str) -> str:
@@ -123,7 +142,7 @@ def _termination_blocker(pod: Pod, now: datetime) -> str:
     # stops waiting for the Pod.
     if not isinstance(pod.ends_by, datetime) or not ZERO < now - pod.ends_by <= _WAIT_AFTER_GRACE:
         return ""
-    return f"terminating, its grace ended at {format_timestamp(pod.ends_by)}"
+    return f"still terminating, although its grace period ended at {format_timestamp(pod.ends_by)}"
 
 
 def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
@@ -140,7 +159,7 @@ def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
     if duration <= ZERO:
         return ""
     if not isinstance(pod.started, datetime):
-        return f"{names.DO_NOT_DISRUPT} for {text} from its start"
+        return f"{names.DO_NOT_DISRUPT} for {text} from the Pod's start"
     until = add_clamped(pod.started, duration)
     return f"{names.DO_NOT_DISRUPT} until {format_timestamp(until)}" if now < until else ""
 
@@ -155,8 +174,12 @@ def _pdb_blocker(pod: Pod, budgets: Iterable[Budget]) -> str:
     )
     if len(matching) > 1:
         pdb_names = " and ".join(budget.name for budget in matching[:_MAX_PDBS_NAMED])
-        return f"{len(matching)} budgets at once, {pdb_names}: no Pod of several can be evicted"
-    return f"budget {matching[0].name}" if matching and _refuses_eviction(matching[0], pod) else ""
+        return (
+            f"matches {len(matching)} PodDisruptionBudgets, including {pdb_names}; Kubernetes"
+            " cannot evict a Pod that matches more than one"
+        )
+    refused = matching and _refuses_eviction(matching[0], pod)
+    return f"PodDisruptionBudget {matching[0].name} allows no disruption" if refused else ""
 
 
 def _refuses_eviction(budget: Budget, pod: Pod) -> bool:
@@ -182,8 +205,9 @@ def why_drain_cannot_finish(
     if not blocked_pods:
         return None
     return (
-        f"nothing would ever evict {join_first_ten(blocked_pods)}. Change that, or give the"
-        " NodePool's template a terminationGracePeriod, which holds for nodes that come after it"
+        "A drain of the node could never finish, because Karpenter cannot evict"
+        f" {join_for_event(blocked_pods)}. Remove what blocks the eviction, or set"
+        " terminationGracePeriod in the NodePool's template, which applies only to new nodes"
     )
 
 
@@ -229,7 +253,7 @@ def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:
     blocker = (
         do_not_disrupt_blocker(pod, expiry) if expiry and isinstance(pod.started, datetime) else ""
     )
-    return blocker and f"{blocker}, for the rest of the node's life"
+    return blocker and f"{blocker}, which is after the node expires"
 
 
 def _permanent_blocker(
@@ -241,7 +265,7 @@ def _permanent_blocker(
     matching = [pdb for pdb in budgets if pdb_selects_pod(pdb, pod) and pod.phase != "Pending"]
     if len(matching) > 1:
         one, other, *_ = sorted(pdb.name for pdb in matching)
-        return f"under two budgets, {one} and {other}"
+        return f"matches more than one PodDisruptionBudget: {one} and {other}"
     if (
         not matching
         or not matching[0].never_allows
@@ -250,4 +274,4 @@ def _permanent_blocker(
         return ""
     if is_replaced_by_rollout(matching[0], pod, is_rolled):
         return ""
-    return f"budget {matching[0].name} never allows an eviction"
+    return f"PodDisruptionBudget {matching[0].name} never allows an eviction"

@@ -16,7 +16,7 @@ from typing import Final
 from hooks.rotation.checks.budgets import opens_during_drain, read_budgets
 from hooks.rotation.checks.drain_blockers import (
     do_not_disrupt_blocker,
-    join_first_ten,
+    join_for_event,
     pods_to_drain,
 )
 from hooks.rotation.health.controllers import (
@@ -45,6 +45,17 @@ FORCIBLE_REASONS: Final = frozenset(HAZARD_REASONS) - {Reason.JOB_PROTECTED}
 """The reasons that stop blocking a node on its last chance."""
 EVICTABLE_REASONS: Final = frozenset({Reason.WORKLOAD_DEGRADED, Reason.HEALTH_UNKNOWN})
 """The reasons for which a node is skipped although no eviction is known to be refused."""
+ADVICE: Final = {
+    Reason.JOB_PROTECTED: "To rotate the node sooner, remove the Pod's protection",
+    Reason.DISRUPTION_NOT_ALLOWED: (
+        "Repair or scale up the workload, or change the PodDisruptionBudget so that it allows an"
+        " eviction"
+    ),
+    Reason.POD_PROTECTED: "Remove the annotation when the Pod may be evicted",
+    Reason.WORKLOAD_DEGRADED: "Find out why the workload's other Pods are not Ready",
+    Reason.HEALTH_UNKNOWN: "If this persists, check the control plane and the hook server's permissions",
+}
+"""What the user can do about each of the reasons."""
 _TOLERATED_SHARE: Final = Fraction(1, 4)
 """The share of a workload's Pods that may be unavailable, as in a rolling update with default settings."""
 
@@ -75,7 +86,7 @@ def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) ->
 
 def health_unknown(subject: str, error: ReadError) -> Hazard:
     """Return the hazard that reports a failed attempt to read the health of ``subject``."""
-    return Hazard(Reason.HEALTH_UNKNOWN, f"the health of {subject} cannot be determined: {error}")
+    return Hazard(Reason.HEALTH_UNKNOWN, f"The health of {subject} cannot be determined: {error}")
 
 
 def blocking_hazard(
@@ -92,12 +103,17 @@ def blocking_hazard(
             "The node is not drained until the Pod has finished, even if the node expires first"
         )
     elif safety.rotate_on_last_chance:
-        outlook = "The node is skipped until that changes, or until its last chance"
+        outlook = (
+            "The node is skipped until this is resolved, or until its last chance to be"
+            " rotated before it expires"
+        )
     else:
         outlook = (
-            "The node is skipped until that changes, even if it expires (onLastChance: Expire)"
+            "The node is skipped until this is resolved, even if the node expires first"
+            " (onLastChance: Expire)"
         )
-    return Hazard(reason, f"{join_first_ten([each.detail for each in blocking])}. {outlook}")
+    details = join_for_event([each.detail for each in blocking])
+    return Hazard(reason, f"{details}. {outlook}. {ADVICE[reason]}")
 
 
 def is_last_chance(policy: Policy, pool: Pool, claim: Claim, now: datetime) -> bool:
@@ -136,7 +152,9 @@ def _eviction_hazards(
         yield Hazard(refusal, f"Pod {pod.key} {why}")
     elif binding and binding[0].stale:
         why = f"the status of PodDisruptionBudget {binding[0].name} is out of date"
-        yield Hazard(Reason.HEALTH_UNKNOWN, f"Pod {pod.key} cannot be judged, because {why}")
+        yield Hazard(
+            Reason.HEALTH_UNKNOWN, f"Pod {pod.key} may not be safe to evict, because {why}"
+        )
     elif binding and binding[0].allowed <= 0:
         why = f"PodDisruptionBudget {binding[0].name}, which allows no disruption"
         yield Hazard(refusal, f"Pod {pod.key} is covered by {why}")

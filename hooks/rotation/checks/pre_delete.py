@@ -5,7 +5,7 @@ before the deletion.
 
 To add a check:
 
-1. Add a :class:`Reason` in :mod:`hooks.rotation.model.reasons`, and describe it in ``docs/runbook.md``.
+1. Add a :class:`Reason` in :mod:`hooks.rotation.model.reasons`, and describe it in ``docs/reasons.md``.
 2. Return an :class:`Objection` with that reason from :func:`find_delete_objection`. A check of the new node
    belongs in ``_check_successor_node``. Put cheap checks before those that list objects.
 3. Add the reason to :data:`hooks.rotation.checks.guards.STEP_BACK_REASONS`, so that the rotation goes back to
@@ -64,7 +64,7 @@ def find_delete_objection(
     node = reader.node(claim.node_name)
     if node is not None and node.opted_out:
         return Objection(
-            Reason.OPTED_OUT, f"an operator has set do-not-disrupt on Node {node.name}"
+            Reason.OPTED_OUT, f"A user has set karpenter.sh/do-not-disrupt on Node {node.name}"
         )
     drain_problem = why_drain_cannot_finish(reader, write.policy.safety, claim)
     if drain_problem is not None and why_drain_cannot_finish(
@@ -138,18 +138,19 @@ def _check_successor_node(
     reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim, host: Node
 ) -> Objection | None:
     if belongs_to_other_lane(pool, host):
-        return Objection(Reason.HOST_TAKEN, f"Node {host.name} is another rotation's")
+        return Objection(Reason.HOST_TAKEN, f"Node {host.name} is in use by another rotation")
     owner = read_claim_of_node(reader, host, write.successor)
     if owner is None or not owner.initialized:
-        detail = f"the NodeClaim of Node {host.name} isn't Initialized"
+        detail = f"The NodeClaim of the successor Node {host.name} is not Initialized yet"
         return Objection(Reason.HOST_NOT_INITIALIZED, detail)
     if is_successor_due(write.policy, pool, owner, claim, write.now):
-        return Objection(Reason.HOST_DUE, f"Node {host.name} is due itself", AvoidReason.DUE)
+        detail = f"Node {host.name} cannot be the successor, because it is due for rotation itself"
+        return Objection(Reason.HOST_DUE, detail, AvoidReason.DUE)
     if not write.policy.safety.enforce:
         return None
     # The decision to delete says whether the rotation is a canary. That depends on the successor's revision.
     if pool.delete_decided and pool.moving is not None and pool.moving.successor != host.name:
-        return Objection(Reason.HOST_LEAVING, f"the placeholder Pod has moved to Node {host.name}")
+        return Objection(Reason.HOST_LEAVING, f"The placeholder Pod has moved to Node {host.name}")
     hazard = daemon_hazard(reader, claim.node_name, host)
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
 
@@ -158,7 +159,11 @@ def _check_pods_fit(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Obj
     failure = _first_pod_not_fitting(reader, pool, claim, host)
     if failure is None:
         return None
-    detail = f"Pod {failure.pod.key} {failure.why}; so Node {host.name} is no successor"
+    detail = (
+        f"Node {host.name} cannot be the successor, because Pod {failure.pod.key}"
+        f" {failure.why}. If the rotation keeps waiting, compare the Pod's requirements with"
+        " that Node and with the NodePool's template"
+    )
     return Objection(Reason.POD_DOES_NOT_FIT, detail, failure.cause)
 
 

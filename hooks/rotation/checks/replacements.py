@@ -54,7 +54,7 @@ def unscheduled_pod_blocker(
     # another Pod, whatever made the first Pod unschedulable.
     pods = _pending_pods(reader, workloads) if policy.recreate else ()
     missing = (
-        PendingReplacement(f"Pod {p.key} has no node", _created_at(p, now))
+        PendingReplacement(f"Pod {p.key} is not scheduled yet", _created_at(p, now))
         for p in pods
         if not p.node_name
     )
@@ -75,7 +75,7 @@ def _missing_in_lane(obs: Observation, pool: Pool, policy: Policy) -> Iterator[P
     # Also wait for a concurrent rotation that deletes its old node before a new node exists.
     if pool.anchor is not None and pool.mode is not Mode.SURGE:
         yield PendingReplacement(
-            f"NodeClaim {pool.anchor} goes without a successor already", obs.now
+            f"NodeClaim {pool.anchor} is already being rotated without a successor node", obs.now
         )
         return
     ended = pool.last_rotation_at
@@ -90,11 +90,11 @@ def _missing_in_lane(obs: Observation, pool: Pool, policy: Policy) -> Iterator[P
     for claim in new_claims:
         if not claim.ready and not (later_nodes_are_growth and claim.created > settled):
             yield PendingReplacement(
-                f"NodeClaim {claim.name} isn't Ready yet", max(ended, claim.created)
+                f"The new NodeClaim {claim.name} is not Ready yet", max(ended, claim.created)
             )
     if len(remaining_claims) < pool.replicas:
         yield PendingReplacement(
-            f"{len(remaining_claims)} of {pool.replicas} nodes are there", ended
+            f"The NodePool has only {len(remaining_claims)} of its {pool.replicas} nodes", ended
         )
 
 

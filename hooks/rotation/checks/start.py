@@ -76,6 +76,14 @@ MAX_ANNOTATION_BYTES: Final = 192 * 1024
 Kubernetes allows 256 KiB. The rest is left for Pods that arrive on a node after its rotation has started.
 """
 
+STATIC_POOL_MESSAGE: Final = (
+    "The NodePool has a fixed number of nodes (spec.replicas), so Karpenter cannot add a"
+    " successor node before the drain. To rotate its nodes, set strategy: Recreate in the"
+    " RotationPolicy, or enable surge.forcefulFallback"
+)
+"""The explanation of the reason ``StaticNodePool``."""
+
+
 # --- The kinds of checks. ---
 
 _Function = TypeVar("_Function")
@@ -146,9 +154,12 @@ def no_fatal_finding(situation: Situation) -> StartBlocker | None:
 def not_suspended(situation: Situation) -> StartBlocker | None:
     """Return a blocker if ``NODEROTATION_SUSPEND`` or the policy suspends rotations, else None."""
     if situation.suspended:
-        return StartBlocker(Reason.SUSPENDED, detail="NODEROTATION_SUSPEND is set")
+        return StartBlocker(
+            Reason.SUSPENDED, detail="NODEROTATION_SUSPEND is set on the hook server"
+        )
     if situation.policy.suspend:
-        return StartBlocker(Reason.SUSPENDED, detail=f"policy {situation.policy.name} is suspended")
+        detail = f"RotationPolicy {situation.policy.name} is suspended"
+        return StartBlocker(Reason.SUSPENDED, detail=detail)
     return None
 
 
@@ -177,7 +188,7 @@ def not_frozen(situation: Situation) -> StartBlocker | None:
     # The user sets the annotation to the time at which the pause ends. An invalid value also blocks.
     freeze = situation.pool.freeze
     if isinstance(freeze, Malformed):
-        return StartBlocker(Reason.MALFORMED_STATE, detail=f"freeze is unreadable: {freeze.text!r}")
+        return _invalid_time("freeze", freeze)
     if freeze is not None and situation.now < freeze:
         return StartBlocker(Reason.FROZEN, freeze)
     return None
@@ -204,7 +215,8 @@ def no_untracked_drain(situation: Situation) -> StartBlocker | None:
     # `still_drains` leaves out a node whose rotation is still recorded on the NodePool as in progress.
     if situation.still_drains is None:
         return None
-    return StartBlocker(Reason.DRAINING, detail=f"{situation.still_drains} still drains")
+    detail = f"Karpenter is still draining NodeClaim {situation.still_drains}"
+    return StartBlocker(Reason.DRAINING, detail=detail)
 
 
 def cooldown_is_over(situation: Situation) -> StartBlocker | None:
@@ -249,8 +261,16 @@ def _paused(
     if since is None:
         return None
     if isinstance(since, Malformed):
-        return StartBlocker(Reason.MALFORMED_STATE, detail=f"{key} is unreadable: {since.text!r}")
+        return _invalid_time(key, since)
     return StartBlocker(reason, add_clamped(since, pause)) if now - since < pause else None
+
+
+def _invalid_time(key: str, value: Malformed) -> StartBlocker:
+    detail = (
+        f"The NodePool's {key} annotation has the invalid value {value.text!r}. Set an RFC 3339"
+        " time, or remove the annotation"
+    )
+    return StartBlocker(Reason.MALFORMED_STATE, detail=detail)
 
 
 def pool_is_ready(situation: Situation) -> StartBlocker | None:
@@ -274,7 +294,8 @@ def not_a_dry_run(situation: Situation) -> StartBlocker | None:
     """Return a blocker if the policy is a dry run, else None."""
     if not situation.policy.dry_run:
         return None
-    return StartBlocker(Reason.DRY_RUN, detail=f"policy {situation.policy.name} is a dry run")
+    detail = f"RotationPolicy {situation.policy.name} has spec.dryRun set"
+    return StartBlocker(Reason.DRY_RUN, detail=detail)
 
 
 # --- Checks of a NodeClaim. ---
@@ -393,7 +414,7 @@ def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
     suspect = candidate.only_drifted and drifted_early(candidate.reader, candidate.claim)
     if not suspect or not situation.policy.safety.enforce:
         return None
-    detail = f"the rotation of NodeClaim {probe.claim} first tests whether new nodes drift too"
+    detail = f"The rotation of NodeClaim {probe.claim} must first show whether new nodes drift too"
     return StartBlocker(Reason.OTHER_SURGES_FIRST, situation.now + POLL_DELAY, detail)
 
 
@@ -427,7 +448,10 @@ def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
     ahead = find_pool_with_priority(others, candidate.claim, wanted, obs.now)
     if ahead is None:
         return None
-    detail = f"it shares a workload with a node of NodePool {ahead.name} whose deadline is earlier"
+    detail = (
+        f"The node shares a workload with a node of NodePool {ahead.name}, which expires"
+        " earlier and is rotated first"
+    )
     return StartBlocker(Reason.WORKLOAD_BUSY, obs.now + POLL_DELAY, detail)
 
 
@@ -466,7 +490,10 @@ def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
     near = expiry is not None and expiry - obs.now < HORIZON
     if expiry and near and chances_between(policy, obs.now, expiry - longest, longest) <= 1:
         return None
-    detail = f"NodeClaim {rivals[0].name} first needs a successor of another size"
+    detail = (
+        f"The rotation of NodeClaim {rivals[0].name} is still waiting for a successor node of"
+        " another size"
+    )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, obs.now + POLL_DELAY, detail)
 
 
@@ -497,8 +524,7 @@ def pool_can_surge(candidate: Candidate) -> StartBlocker | None:
     # A static NodePool has `spec.replicas`, so a pending placeholder Pod cannot make Karpenter add a node.
     if candidate.mode is not Mode.SURGE or not candidate.obs.pool.static:
         return None
-    detail = "spec.replicas is set: only a fallback, or strategy Recreate, may rotate it"
-    return StartBlocker(Reason.STATIC_NODE_POOL, detail=detail)
+    return StartBlocker(Reason.STATIC_NODE_POOL, detail=STATIC_POOL_MESSAGE)
 
 
 def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
@@ -510,7 +536,9 @@ def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
     policy, now = candidate.situation.policy, candidate.obs.now
     if not any(is_overdue(policy, other.started_at, now) for other in others):
         return None
-    return StartBlocker(Reason.OTHER_SURGES_FIRST, detail="a surge is being rolled back")
+    return StartBlocker(
+        Reason.OTHER_SURGES_FIRST, detail="Another rotation of this NodePool is being rolled back"
+    )
 
 
 def last_replacement_is_ready(candidate: Candidate) -> StartBlocker | None:
@@ -532,7 +560,10 @@ def annotations_have_room(candidate: Candidate) -> StartBlocker | None:
     needed = len(record) + len(",".join(candidate.workloads))
     if pool.annotation_bytes + needed <= MAX_ANNOTATION_BYTES:
         return None
-    detail = "the records of their workloads fill the NodePool's annotations"
+    detail = (
+        "The NodePool's annotations have no space to record another rotation until one of the"
+        " current rotations ends"
+    )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, detail=detail)
 
 
@@ -549,8 +580,12 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
     if not exceeded:
         return None
     if surge and candidate.situation.claims_of_other_lanes:
-        return StartBlocker(Reason.OTHER_SURGES_FIRST, detail="they need what spec.limits has left")
-    detail = "spec.limits has no room for: " + ", ".join(exceeded)
+        detail = "The rotations in progress need the capacity that is left within spec.limits"
+        return StartBlocker(Reason.OTHER_SURGES_FIRST, detail=detail)
+    detail = (
+        f"A new node would exceed the NodePool's spec.limits for {', '.join(exceeded)}. Raise"
+        " the limits"
+    )
     return StartBlocker(Reason.NO_HEADROOM, detail=detail)
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from hooks.rotation.model.objects import (
     Claim,
@@ -22,6 +22,9 @@ from hooks.rotation.model.objects import (
     Policy,
     Pool,
 )
+
+MAX_NOTE_BYTES: Final = 1000
+"""The maximum length of an Event's message in bytes. The API server rejects more than 1,024."""
 
 
 @dataclass(frozen=True, slots=True)

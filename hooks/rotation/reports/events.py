@@ -11,7 +11,7 @@ To add an Event:
    :func:`pool_event` or :func:`claim_event`, with a name made from values that are stored in the cluster.
    A name made from the current time would produce a new Event in every sync.
 3. Add the Event to the ``events`` of the ``Decision`` that the step returns.
-4. Add a row to the table of Events in ``docs/observability.md``.
+4. Add a row to the table of Events in ``docs/reasons.md``.
 
 Warnings about a NodePool's configuration belong in :mod:`hooks.rotation.reports.pool_warnings`.
 """
@@ -30,7 +30,7 @@ from hooks.rotation.model.durations import elapsed, format_timestamp, parse_dura
 from hooks.rotation.model.objects import Claim, Mode, ParsedTime, Pod, Pool
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
 from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
 from hooks.rotation.successor.scheduling_warnings import Risk
 
@@ -44,6 +44,32 @@ NOT_COUNTED: Final = ""
 """The ``outcome`` value for an Event that should not update any rotation metric."""
 SURGE_WAIT: Final = "surge_wait"
 DRAIN: Final = "drain"
+
+
+_HOW_ROTATED: Final = {
+    Mode.SURGE: "Its successor node was ready before the drain began.",
+    Mode.FALLBACK: "The node was drained without waiting for a successor node (forceful fallback).",
+    Mode.RECREATE: "The node was drained without waiting for a successor node (strategy Recreate).",
+}
+_WHY_NOT_GOVERNED: Final = {
+    Reason.NO_POLICY: (
+        "no RotationPolicy selects the NodePool any more (NoPolicy). If that is not intended,"
+        " check the NodePool's labels and the policy's nodePoolSelector."
+    ),
+    Reason.POLICY_CONFLICT: (
+        "several RotationPolicies now select the NodePool with equally specific selectors"
+        " (PolicyConflict). Make one of the selectors more specific."
+    ),
+    Reason.POLICY_INVALID: (
+        "the NodePool's RotationPolicy is now invalid (PolicyInvalid). Fix the error that the"
+        " policy's Ready condition reports."
+    ),
+}
+
+
+def with_period(text: str) -> str:
+    """Return ``text`` with a period at its end. The details in log lines and in the status have none."""
+    return f"{text.removesuffix('.')}."
 
 
 def event_name(*parts: str) -> str:
@@ -73,7 +99,7 @@ def completed_event(view: View) -> EmitEvent:
         kind=names.NODEPOOL_KIND,
         regarding=view.pool.name,
         regarding_uid=view.pool.uid,
-        note=f"NodeClaim {view.pool.anchor} was rotated ({view.pool.mode.value})",
+        note=f"NodeClaim {view.pool.anchor} was rotated. {_HOW_ROTATED[view.pool.mode]}",
         at=view.now,
         durations=phase_durations(view.pool, view.now),
     )
@@ -116,8 +142,12 @@ def expired_event(view: View) -> EmitEvent:
         kind=names.NODECLAIM_KIND,
         regarding=view.pool.anchor or "",
         regarding_uid=uid or "",
-        note=f"NodeClaim {view.pool.anchor} was deleted by somebody else before its rotation"
-        f" reached the drain (expiry, interruption, or by hand)",
+        note=(
+            f"NodeClaim {view.pool.anchor} was deleted before noderotation could drain its"
+            " node, for example by expiry, by an interruption or by a user. The rotation has"
+            " ended. If the node expired, run `noderotation plan` to see whether other nodes"
+            " will expire too."
+        ),
         at=view.now,
     )
 
@@ -125,7 +155,7 @@ def expired_event(view: View) -> EmitEvent:
 def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
     """Return the RotationFailed Event for a failed attempt to rotate the NodeClaim.
 
-    ``retry`` is the number of the attempt, and ``why`` describes the failure in the Event's message.
+    ``retry`` is the number of the attempt, and ``why`` describes the failure and says what to do.
     """
     return EmitEvent(
         # The name includes the attempt number. Several syncs can therefore report the same failure, and
@@ -137,7 +167,7 @@ def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
         kind=names.NODECLAIM_KIND,
         regarding=claim.name,
         regarding_uid=claim.uid,
-        note=f"attempt {retry} to rotate NodeClaim {claim.name} failed: {why}",
+        note=f"Attempt {retry} to rotate NodeClaim {claim.name} failed. {with_period(why)}",
         at=view.now,
     )
 
@@ -146,8 +176,8 @@ def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
 EVENT_REPEAT_PERIOD: Final = timedelta(minutes=30)
 """How long the creation of an Event is retried, and also how often the DrainStuck Event is repeated."""
 
-MAX_MESSAGE: Final = 980
-"""The length up to which a message is filled. The API server refuses more than 1,024 bytes."""
+MAX_MESSAGE: Final = MAX_NOTE_BYTES - 20
+"""The length up to which a message is filled with the names of Pods. The rest is left for punctuation."""
 
 _CLAMP_REASONS: Final = {
     ClampOutcome.CLAMPED: names.SURGE_CLAMPED,
@@ -155,10 +185,22 @@ _CLAMP_REASONS: Final = {
     ClampOutcome.BAND_EXCEEDED: names.SURGE_CLAMP_BAND_EXCEEDED,
 }
 _CLAMP_MESSAGES: Final = {
-    ClampOutcome.CLAMPED: "the placeholder asks for less than the Pods on the node do",
-    ClampOutcome.REFUSED: "no new node of this shape has room for these; it takes a larger one",
-    ClampOutcome.BAND_EXCEEDED: "the placeholder asks for less than the Pods on the node do, by "
-    "more than the node is larger than Karpenter plans",
+    ClampOutcome.CLAMPED: (
+        "The placeholder Pod reserves less capacity than the old node's Pods request, so that"
+        " Karpenter can provision a node of the same instance type ({cuts}). The Pods should still"
+        " fit, because Karpenter underestimated the old node by at least as much. No action is"
+        " needed."
+    ),
+    ClampOutcome.REFUSED: (
+        "The old node's Pods do not fit on a new node of the same instance type ({cuts}). The"
+        " placeholder Pod requests the full amount, so Karpenter has to provision a larger node."
+        " Make sure that the NodePool allows a larger instance type."
+    ),
+    ClampOutcome.BAND_EXCEEDED: (
+        "The old node's Pods request more than a new node of the same instance type offers ({cuts}),"
+        " so the successor node may be too small. Check whether the DaemonSets' requests have"
+        " grown, and watch for Pending Pods during the drain."
+    ),
 }
 
 
@@ -202,7 +244,7 @@ def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
     """Return the RotationStarted Event for a rotation attempt that started at the time ``at``."""
     # The name includes the start time, so each attempt gets its own Event.
     name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_timestamp(at))
-    note = f"the rotation of NodeClaim {claim.name} on Node {claim.node_name or '(none)'} begins"
+    note = f"Started to rotate NodeClaim {claim.name} (Node {claim.node_name or 'unknown'})."
     return pool_event(view.pool, name, names.ROTATION_STARTED, note, view.now)
 
 
@@ -215,7 +257,10 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
     # a NodeClaim is deleted only once.
     if pool.mode is Mode.RECREATE:
         name = event_name(pool.uid, uid or "", pool.mode)
-        note = f"NodeClaim {pool.anchor} was deleted, to be made anew (strategy Recreate)"
+        note = (
+            f"Deleted NodeClaim {pool.anchor} without waiting for a successor node, because the"
+            " policy's strategy is Recreate."
+        )
         return pool_event(pool, name, names.ROTATION_STARTED, note, view.now)
     # With any other strategy, the node was about to expire, so the Event is a warning.
     return EmitEvent(
@@ -226,8 +271,12 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
         kind=names.NODEPOOL_KIND,
         regarding=pool.name,
         regarding_uid=pool.uid,
-        note=f"NodeClaim {pool.anchor} was deleted without a successor: a surge could no longer"
-        " be over before its deadline",
+        note=(
+            f"Deleted NodeClaim {pool.anchor} without waiting for a successor node, because too"
+            " little time was left before the node expires. Its Pods may be Pending until"
+            " Karpenter provisions a node. Run `noderotation check` to see whether the"
+            " maintenance windows are sufficient."
+        ),
         at=view.now,
     )
 
@@ -242,8 +291,9 @@ def governance_lost_event(view: View, claim: Claim, why: Reason) -> EmitEvent | 
     if since is None and claim.state is None:
         return None
     name = event_name(view.pool.uid, claim.uid, Reason.GOVERNANCE_LOST, _timestamp_key(since))
-    note = f"the rotation of NodeClaim {claim.name} was rolled back, because no RotationPolicy"
-    note += f" governs the NodePool any more ({why.value})"
+    note = (
+        f"The rotation of NodeClaim {claim.name} was rolled back, because {_WHY_NOT_GOVERNED[why]}"
+    )
     return pool_event(view.pool, name, Reason.GOVERNANCE_LOST, note, view.now)
 
 
@@ -291,8 +341,8 @@ def pods_may_wait_events(
     """Return the Warnings that name every Pod that may stay Pending after the drain."""
     notes: list[str] = []
     for (first, *others), reason in risks:
-        text = f"Pod {first.key} {reason}"
-        notes += _naming_pods(f"{text}. The same applies to", others) or [text]
+        text = f"Pod {first.key} {reason}."
+        notes += _naming_pods(f"{text} The same applies to", others) or [text]
     return _attempt_events(pool, claim, names.PODS_MAY_WAIT, notes, now)
 
 
@@ -309,18 +359,18 @@ def clamp_events(
     reason = _CLAMP_REASONS.get(clamp.outcome)
     if reason is None:
         return ()
-    cuts = ", ".join(_format_clamped_resource(cut) for cut in clamp.cuts)
-    notes = [f"{_CLAMP_MESSAGES[clamp.outcome]}: {cuts}"]
+    cuts = "; ".join(_format_clamped_resource(cut) for cut in clamp.cuts)
+    notes = [_CLAMP_MESSAGES[clamp.outcome].format(cuts=cuts)]
     if clamp.outcome is ClampOutcome.BAND_EXCEEDED:
         # The scheduler decides only during the drain which of the Pods no longer fit.
-        lead = f"{notes[0]}. Any of these Pods may have to wait for another node:"
+        lead = f"{notes[0]} Any of these Pods may have to wait for another node:"
         notes = _naming_pods(lead, moving_pods) or notes
     return _attempt_events(pool, claim, reason, notes, now)
 
 
 def _format_clamped_resource(cut: ClampedResource) -> str:
     wanted, limit = format_quantity(cut.wanted), format_quantity(cut.limit)
-    return f"{cut.resource} {limit} of {wanted}"
+    return f"{cut.resource}: {wanted} requested, {limit} available"
 
 
 def drain_stuck_event(
@@ -337,7 +387,11 @@ def drain_stuck_event(
     name = event_name(
         rotation.pool.uid, claim.uid, Reason.DRAIN_STUCK, format_timestamp(interval_start)
     )
-    note = f"the drain goes on since {format_timestamp(since)}: {blockers}; {progress}"
+    note = (
+        f"The drain of NodeClaim {claim.name} began at {format_timestamp(since)} and is taking"
+        f" too long. {blockers}. Karpenter's progress: {progress}. Remove what blocks the"
+        " drain, or look for the cause in Karpenter's log."
+    )
     return claim_event(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
 
 

@@ -50,7 +50,8 @@ def _event_name_for(pool: Pool, uid: str, key: str, text: str) -> str:
 
 def _reason_and_note(key: str, text: str) -> tuple[str, str]:
     quoted = repr(text[:MAX_QUOTE_LENGTH])
-    return Reason.MALFORMED_STATE, f"annotation {key} is unreadable: {quoted}; mend or remove it"
+    note = f"The annotation {key} has the invalid value {quoted}. Correct or remove the annotation."
+    return Reason.MALFORMED_STATE, note
 
 
 def _log_line(subject: str, key: str, text: str, *extra_fields: tuple[str, LogValue]) -> LogLine:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from hooks.rotation.checks.start import STATIC_POOL_MESSAGE
 from hooks.rotation.context import Governed, View
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.decision import Decision
@@ -17,11 +18,12 @@ from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.findings import short_lead
 from hooks.rotation.policy.governance import GovernanceKind
-from hooks.rotation.reports.events import claim_event, event_name, pool_event
+from hooks.rotation.reports.events import claim_event, event_name, pool_event, with_period
 
 # The limit applies only to the ShortLead Events. The gauge counts all such NodeClaims.
 MAX_SHORT_LEAD_EVENTS: Final = 100
 """The maximum number of NodeClaims per sync that get a Warning Event for expiring too early."""
+_NO_HEADROOM: Final = "A new node would exceed the NodePool's spec.limits. Raise the limits"
 
 
 def pool_warning_events(
@@ -48,8 +50,11 @@ def _policy_conflict_event(view: View) -> EmitEvent:
     policies = [policy for policy in view.obs.policies if policy.name in tied]
     policy_versions = sorted(f"{policy.uid}/{policy.generation}" for policy in policies)
     name = event_name(view.pool.uid, Reason.POLICY_CONFLICT, *policy_versions)
-    note = f"nothing is rotated: RotationPolicies {', '.join(tied)} claim this NodePool with"
-    note += " selectors of equally many constraints; make one of them more specific"
+    note = (
+        f"No node is rotated, because the RotationPolicies {', '.join(tied)} select this"
+        " NodePool with equally specific selectors. Make one nodePoolSelector more specific,"
+        " or change the others so that they do not match this NodePool."
+    )
     return pool_event(view.pool, name, Reason.POLICY_CONFLICT, note, view.now)
 
 
@@ -57,14 +62,15 @@ def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[Emi
     notes = {finding.code: finding.message for finding in decision.findings
             if finding.severity == "warning"}  # fmt: skip
     if decision.reason is Reason.NO_HEADROOM:
-        notes.setdefault(Code.NO_HEADROOM, decision.detail or "spec.limits has no room")
+        notes.setdefault(Code.NO_HEADROOM, with_period(decision.detail or _NO_HEADROOM))
     if decision.reason is Reason.NODE_POOL_NOT_READY:
-        notes[Reason.NODE_POOL_NOT_READY] = f"no node is given up: {decision.detail}"
-    if view.pool.static and not policy.recreate:
-        notes[Reason.STATIC_NODE_POOL] = (
-            "spec.replicas is set, so no placeholder can bring a successor: only a forceful"
-            " fallback, or strategy Recreate, may rotate this pool"
+        notes[Reason.NODE_POOL_NOT_READY] = (
+            "No node is rotated, because Karpenter cannot add a node to this NodePool:"
+            f" {with_period(decision.detail)} Run `kubectl describe nodepool {view.pool.name}`"
+            " to see the NodePool's conditions."
         )
+    if view.pool.static and not policy.recreate:
+        notes[Reason.STATIC_NODE_POOL] = with_period(STATIC_POOL_MESSAGE)
     for reason, note in notes.items():
         name = _event_name_for(view, policy, reason)
         yield pool_event(view.pool, name, reason, note, view.now)

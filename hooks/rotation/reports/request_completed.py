@@ -39,7 +39,10 @@ def with_request_completed_event(obs: Observation, decision: Decision) -> Decisi
     # The Event is created before renewed-before is written. The Event's name is derived from the
     # requested time, so a repeated sync does not create a second Event.
     name = event_name(pool.uid, names.RENEWAL_COMPLETED, stamp)
-    note = f"all that was asked for is renewed: no node created before {stamp} is left"
+    note = (
+        "The requested rotation is complete. The NodePool has no node left that was created"
+        f" before {stamp}."
+    )
     return replace(
         decision,
         writes=(*decision.writes, pool_event(pool, name, names.RENEWAL_COMPLETED, note, obs.now)),

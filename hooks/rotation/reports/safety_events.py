@@ -31,15 +31,20 @@ def forced_drain_events(
     With ``enforced``, the node is on its last chance. Otherwise the policy only warns, and each Event has
     the reason for which the node would have been skipped.
     """
-    cause = "this is its last chance" if enforced else "safety.workloadChecks is Warn"
+    cause = (
+        "the node is on its last chance (waiting longer would miss a deadline)"
+        if enforced
+        else "safety.workloadChecks is Warn"
+    )
     by_reason: dict[str, list[str]] = {}
     for hazard in hazards:
         reason = names.LAST_CHANCE_TAKEN if enforced else hazard.reason
         by_reason.setdefault(reason, []).append(hazard.detail)
-    lead = f"Node {claim.node_name[:64]} is drained anyway, because {cause}:"
+    lead = f"Node {claim.node_name[:64]} is drained despite a risk to its Pods, because {cause}."
+    advice = "Check that the affected workloads recover after the drain."
     for reason, details in by_reason.items():
-        for text in join_into_parts(details, "; ", MAX_MESSAGE - len(lead)):
-            note = f"{lead} {text}"
+        for text in join_into_parts(details, ". ", MAX_MESSAGE - len(lead) - len(advice)):
+            note = f"{lead} {text}. {advice}"
             yield claim_event(
                 claim, event_name(pool.uid, claim.uid, reason, text), reason, note, now
             )
@@ -53,9 +58,11 @@ def move_event(pool: Pool, move: Move, reason: str, note: str, now: datetime) ->
 
 def failed_verification_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
     """Return the Warning that a rotation has failed verification."""
-    return move_event(
-        pool, failures.move, names.VERIFICATION_HAS_FAILED, describe_failure(failures), now
+    note = (
+        f"{describe_failure(failures)} Check the new node and its Pods. If the new image is the"
+        " cause, pin the last good image in the node class."
     )
+    return move_event(pool, failures.move, names.VERIFICATION_HAS_FAILED, note, now)
 
 
 def not_recovered_event(
@@ -78,7 +85,7 @@ def halted_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
 
 def resumed_event(pool: Pool, failures: Failures, why: str, now: datetime) -> EmitEvent:
     """Return the Event that reports that a halt has ended by itself, because of ``why``."""
-    note = f"Rotations resume, because {why}."
+    note = f"The NodePool is no longer halted, because {why}. Rotations resume."
     return move_event(pool, failures.move, names.ROTATION_RESUMED, note, now)
 
 
@@ -92,8 +99,8 @@ def drift_loop_event(pool: Pool, probe: DriftProbe, now: datetime, *, enforced: 
     )
     note = (
         f"NodeClaim {probe.claim} drifted right after its creation, and so did NodeClaim"
-        f" {probe.looping}, which was created to replace it. {effect} The reason of the NodeClaim's"
-        " Drifted condition shows what Karpenter compares."
+        f" {probe.looping}, which was created to replace it. {effect} To find the cause,"
+        " look at the reason of the new NodeClaim's Drifted condition."
     )
     return _repeated_event(pool, Reason.DRIFT_LOOP, probe.started, note, now)
 

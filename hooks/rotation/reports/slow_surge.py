@@ -24,7 +24,7 @@ from hooks.rotation.policy.schedule import (
     DEFAULT_PROVISIONING_ESTIMATE,
     PLACEHOLDER_CREATION_TIMEOUT,
 )
-from hooks.rotation.reports.events import attempt_event
+from hooks.rotation.reports.events import attempt_event, with_period
 
 _NORMAL_AT_FIRST: Final = frozenset(
     {
@@ -39,7 +39,10 @@ _NORMAL_AT_FIRST: Final = frozenset(
 Every new node needs time to be provisioned and to lose its startup taints. A workload can lack a Pod for
 a moment, for example during a rollout.
 """
-_NOT_CREATED_HINT: Final = "see the SyncError Events of the NodePool (quota, LimitRange, admission)"
+_NOT_CREATED_HINT: Final = (
+    "Check the NodePool's SyncError Events for a rejection by a ResourceQuota, a LimitRange or"
+    " an admission policy"
+)
 
 
 def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) -> datetime:
@@ -72,7 +75,10 @@ def report_surge_wait(
     if why is Reason.SURGE_NOT_CREATED:
         line = LogLine("placeholder not created", (("hint", _NOT_CREATED_HINT),), warning=True)
         timeout = format_go_duration(PLACEHOLDER_CREATION_TIMEOUT)
-        detail = f"no placeholder {timeout} after it was asked for: {_NOT_CREATED_HINT}"
+        detail = (
+            "The placeholder Pod, which reserves capacity for the node's Pods, has not been"
+            f" created within {timeout}. {_NOT_CREATED_HINT}"
+        )
     elif why is Reason.SURGE_UNSCHEDULABLE and pod is not None:
         warning = warning and _is_still_unscheduled(rotation, pod)
         message = next((m for kind, _, m in pod.conditions if kind == "PodScheduled"), "")
@@ -82,9 +88,14 @@ def report_surge_wait(
             change_key=str(warning),
             warning=warning,
         )
-        detail = message or "no node has room for it"
+        quote = f" The scheduler reports: {with_period(message)}" if message else ""
+        detail = (
+            f"There is no successor node yet, because the placeholder Pod {pod.name} cannot be"
+            f" scheduled.{quote} Check that Pod's Events and Karpenter's log to see why no node"
+            " is provisioned"
+        )
     elif detail or why is Reason.FROZEN:
-        detail = detail or f"{names.FREEZE} on the NodePool"
+        detail = detail or f"The NodePool's {names.FREEZE} annotation pauses the rotation"
         line = LogLine(
             "surge held", (("detail", detail),), change_key=f"{detail} {warning}", warning=warning
         )
@@ -94,7 +105,8 @@ def report_surge_wait(
     attempt = f"{claim.uid} {format_timestamp(began)}"
     # The line is logged again whenever the cause changes.
     line = replace(line, on_change=True, about=attempt)
-    return (line,), (attempt_event(rotation.pool, claim, why, detail, now),) if warning else ()
+    note = with_period(detail)
+    return (line,), (attempt_event(rotation.pool, claim, why, note, now),) if warning else ()
 
 
 def _is_still_unscheduled(rotation: GovernedRotation, pod: Pod) -> bool:

@@ -15,7 +15,7 @@ from hooks.rotation.checks.budgets import read_budgets
 from hooks.rotation.checks.drain_blockers import (
     blocker_after_drain,
     describe_unevictable_pods,
-    join_first_ten,
+    join_for_event,
 )
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods as blocking
 from hooks.rotation.checks.drain_blockers import termination_progress as progress_of
@@ -30,7 +30,7 @@ from hooks.rotation.reports.events import attempt_event, drain_stuck_event
 
 T = TypeVar("T")
 
-READ_FAILED_TEXT: Final = "could not be read"
+_PROGRESS_UNKNOWN: Final = "unknown, because the API request for the NodeClaim failed"
 
 
 def report_drain_problems(
@@ -59,7 +59,7 @@ def _report_stuck_drain(
     try:
         current_claim = reader.claim(claim.name)
     except ReadError:
-        progress = READ_FAILED_TEXT
+        progress = _PROGRESS_UNKNOWN
     else:
         if current_claim is None or current_claim.uid != claim.uid:
             # The NodeClaim is gone, so the hook request is stale. It may be a repeat from long ago.
@@ -86,13 +86,16 @@ def _report_endless_drain(
     policy = rotation.view.governance.policy
     safety = Safety() if policy is None else policy.safety
     budgets = _read_or_none(lambda: read_budgets(reader, safety, pods)) or []
-    blocked_pods = join_first_ten(
+    blocked_pods = join_for_event(
         _read_or_none(lambda: describe_unevictable_pods(pods, budgets, reader.is_rolled)) or ()
     )
     if not blocked_pods:
         return (), ()
     fields = (("since", format_timestamp(since)), ("blockers", blocked_pods))
-    note = f"nothing will ever evict {blocked_pods}: change that, or delete the Pod"
+    note = (
+        f"The drain cannot finish, because Karpenter can never evict {blocked_pods}. Remove"
+        " what blocks the eviction, or delete the Pod yourself."
+    )
     event = attempt_event(rotation.pool, claim, Reason.DRAIN_CANNOT_END, note, rotation.now)
     return (LogLine("drain can't end", fields, on_change=True, warning=True),), (event,)
 
@@ -100,11 +103,12 @@ def _report_endless_drain(
 def _describe_blockers(reader: Reader, node: str, now: datetime) -> str:
     pods = _read_or_none(lambda: reader.pods_on(node))
     if pods is None:
-        return f"the Pods {READ_FAILED_TEXT}"
+        return "The API request to list the node's Pods failed"
     budgets = _read_or_none(lambda: budgets_of(reader, pods))
-    blocked_pods = join_first_ten(blocking(pods, budgets or (), now))
-    pdb_error = f"the budgets {READ_FAILED_TEXT}" if budgets is None else ""
-    return "; ".join(part for part in (blocked_pods, pdb_error) if part) or "no Pod is held"
+    blocked_pods = join_for_event(blocking(pods, budgets or (), now))
+    pod_list = f"These Pods block the drain: {blocked_pods}" if blocked_pods else ""
+    pdb_error = "The API request to list the PodDisruptionBudgets failed" if budgets is None else ""
+    return ". ".join(part for part in (pod_list, pdb_error) if part) or "No Pod blocks the drain"
 
 
 def _read_or_none(read: Callable[[], T]) -> T | None:

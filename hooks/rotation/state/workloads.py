@@ -64,9 +64,10 @@ class WorkloadReservation:
 
     @property
     def message(self) -> str:
-        """The reason to report for a waiting node, such as "it shares a workload with NodeClaim a in ..."."""
-        whose = f"NodeClaim {self.pool.anchor}" if self.until is None else "the node last rotated"
-        return f"it shares a workload with {whose} in NodePool {self.pool.name}"
+        """The sentence that explains why a node has to wait for this rotation."""
+        rotating = f"NodeClaim {self.pool.anchor}, which is being rotated"
+        other = rotating if self.until is None else "the node that was rotated last"
+        return f"The node shares a workload with {other} in NodePool {self.pool.name}"
 
 
 def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[str]:

@@ -26,12 +26,28 @@ from hooks.rotation.steps.protect import record_freeze, record_successor, unprot
 from hooks.rotation.steps.wait import candidate_selected_line
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 
-ABORTED: Final = "aborted by an operator"
+ABORTED: Final = (
+    "A user aborted the rotation. noderotation will try again later. To prevent that, annotate"
+    " the Node with karpenter.sh/do-not-disrupt=true"
+)
 _CANCELLATIONS: Final = {
-    Reason.HALTED: "The surge was rolled back, because the NodePool is halted",
-    Reason.MALFORMED_STATE: "The surge was rolled back, because a NodePool annotation is invalid",
-    Reason.NO_LONGER_DUE: "The surge was rolled back, because drift no longer makes the node due",
+    Reason.HALTED: (
+        "The rotation was rolled back, because the NodePool is halted. See the NodePool's"
+        " RotationHalted Event"
+    ),
+    Reason.MALFORMED_STATE: (
+        "The rotation was rolled back, because a NodePool annotation is invalid. See the"
+        " NodePool's MalformedState Event"
+    ),
+    Reason.NO_LONGER_DUE: (
+        "The rotation was rolled back, because the node no longer needs to be rotated for drift."
+        " No action is needed"
+    ),
 }
+_POSTPONED: Final = (
+    "The rotation was rolled back and will start again later, because the drain had to wait"
+    " for longer than surge.readyTimeout"
+)
 ASSUMED_RETRY_COUNT: Final = 4
 """The value assumed for an invalid ``retry-count`` annotation. It gives the longest backoff (8 times)."""
 MAX_RETRY_COUNT: Final = 999_999
@@ -65,26 +81,28 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     # A timeout does not count as a failure if the user's freeze or another rotation caused it. The attempt
     # is postponed instead.
     if reason is Reason.FROZEN:
-        text = f"{names.FREEZE} held the surge beyond readyTimeout; it begins anew after the freeze"
+        text = (
+            f"The rotation was rolled back, because the NodePool's {names.FREEZE} annotation"
+            " paused it for longer than surge.readyTimeout. The rotation will start again"
+            " after the freeze"
+        )
         return _postpone_attempt(rotation, reason, text)
     if reason in _CANCELLATIONS:
         return _postpone_attempt(rotation, reason, _CANCELLATIONS[reason], needs_successor=False)
     wait = _reason_to_wait(rotation) if claim.surge_claim and not rotation.aborted else None
     if wait is not None:
-        text = (
-            f"{wait.detail}, beyond readyTimeout; the surge begins anew when that is free"
-            if wait.reason is Reason.WORKLOAD_BUSY
-            else f"The surge was rolled back after readyTimeout, and starts again later. {wait.detail}"
-        )
+        text = f"{_POSTPONED}. {wait.detail}"
         # Only another rotation is sure to end soon. In the other cases the successor would stand idle.
         soon = wait.reason is Reason.WORKLOAD_BUSY
         return _postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
     if not rotation.aborted and claim.waited_attempt and claim.waited_attempt == claim.started_at:
-        text = "The surge was rolled back, because its delete had to wait beyond readyTimeout"
-        return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, text)
+        return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
     waited = format_go_duration(rotation.policy.ready_timeout)
-    timed_out = f"no successor was ready within {waited}"
-    text = ABORTED if rotation.aborted else timed_out + _describe_daemon_sets(rotation)
+    timed_out = (
+        f"No successor node was ready within {waited} (surge.readyTimeout). The old node keeps"
+        " running, and noderotation will try again later"
+    )
+    text = ABORTED if rotation.aborted else f"{timed_out}. {_advice_after_timeout(rotation)}"
     return _fail_attempt(
         rotation,
         Step.ROLL_BACK,
@@ -197,7 +215,8 @@ def _postpone_attempt(
     NodePool's ``spec.limits`` or ``needs_successor`` is false.
     """
     claim = rotation.claim
-    event = attempt_event(rotation.pool, claim, names.ROTATION_POSTPONED, text, rotation.now)
+    note = events.with_period(text)
+    event = attempt_event(rotation.pool, claim, names.ROTATION_POSTPONED, note, rotation.now)
     # Do not keep a successor that uses up the NodePool's limits, or the next attempt could not start.
     keep_successor = (
         needs_successor
@@ -244,15 +263,16 @@ def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
     return None
 
 
-def _describe_daemon_sets(rotation: GovernedRotation) -> str:
-    """Return a sentence that names the DaemonSets that are not Ready on the successor, or "" if all are."""
+def _advice_after_timeout(rotation: GovernedRotation) -> str:
+    """Return where to look for the cause of a timeout, naming any DaemonSet that fails on the successor."""
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
     reader, hazard = rotation.reader.briefly(), None
     with suppress(ReadError):
         host = None if successor is None else reader.node(successor.node_name)
         if host is not None and host.ready:
             hazard = daemon_hazard(reader, rotation.claim.node_name, host)
-    return "" if hazard is None else f". {hazard.detail}"
+    general = "Check the NodeClaim's earlier Events and Karpenter's log for the cause"
+    return general if hazard is None else hazard.detail
 
 
 def _was_frozen(rotation: GovernedRotation) -> bool:
@@ -303,6 +323,9 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
     if count < 1:
         # The cleanup of orphaned annotations marked the NodeClaim failed, which is not a failed attempt.
         return None
-    why = "the attempt was rolled back"
+    why = (
+        "The attempt was rolled back, and noderotation will try again later. Check the"
+        " NodeClaim's earlier Events for the cause"
+    )
     announce = events.failed_event(rotation.view, claim, count, why)
     return announce, _failure_line(rotation, announce, why, count, failed_at)

@@ -22,7 +22,7 @@ from hooks.rotation.policy.due import has_drift_loop, mode_for, next_schedule_bo
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reports.events import claim_event, event_name, pool_event
+from hooks.rotation.reports.events import claim_event, event_name, pool_event, with_period
 from hooks.rotation.selection.select import Selection, select
 from hooks.rotation.state.annotations import (
     Changes,
@@ -243,7 +243,7 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
             claim,
             event_name(claim.uid, blocker.reason, day),
             blocker.reason,
-            blocker.detail,
+            with_period(blocker.detail),
             view.now,
         )
         for claim, blocker in selection.blocked
@@ -280,7 +280,9 @@ def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
     # The name makes the Event appear once a day for each such rotation.
     name = event_name(pool.uid, blocker.reason, str(pool.last_rotation_at), day)
     note = (
-        f"{blocker.detail}, for longer than readyTimeout; no further node goes without a successor"
+        f"{blocker.detail}. This has lasted longer than surge.readyTimeout, and no further node"
+        " is deleted without a successor node until it is resolved. Check the NodePool's"
+        " Events and Karpenter's log to see why capacity is missing."
     )
     return pool_event(pool, name, blocker.reason, note, view.now)
 
@@ -338,10 +340,11 @@ def _describe_policies(governance: Governance) -> str:
 
 def _dry_run_message(claim: Claim, mode: Mode) -> str:
     due = deadline(claim)
-    by = f", deadline {format_timestamp(due)}" if due is not None else ""
+    by = f" and expires at {format_timestamp(due)}" if due is not None else ""
     # The text is logged whenever it changes, so it must not depend on the current time.
     return (
-        f"would rotate {claim.name} ({mode.value}), created {format_timestamp(claim.created)}{by}"
+        f"Without dryRun, NodeClaim {claim.name} would be rotated now (mode {mode.value}). The"
+        f" NodeClaim was created at {format_timestamp(claim.created)}{by}"
     )
 
 

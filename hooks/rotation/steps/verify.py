@@ -32,6 +32,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Move, Workload
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
 from hooks.rotation.policy.schedule import is_overdue
+from hooks.rotation.reports.events import with_period
 from hooks.rotation.reports.safety_events import move_event, not_recovered_event
 from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.state.lanes import active_lanes_of, lanes_of
@@ -127,7 +128,8 @@ class _Verification:
             # Without a result the lane stays taken, even beyond recoveryTimeout.
             note = (
                 f"The workloads that were moved off NodeClaim {move.claim} cannot be verified, so the"
-                f" next rotation waits: {error}"
+                f" next rotation waits: {with_period(str(error))} If the problem persists, check the API"
+                " server and the hook server's permissions."
             )
             # A short API outage needs no Event.
             lasting = view.now - self._completed > POLL_DELAY * 6
@@ -157,6 +159,7 @@ class _Verification:
             with suppress(ListTooLongError):
                 unready = [p.key for p in read_pods(self._view.reader, workload) if not p.ready]
                 note += f" Pod {min(unready)} is not Ready." if unready else ""
+            note += " The next rotation waits. Find out why the workload's Pods are not Ready."
         return self._wait(Reason.AWAITING_REPLACEMENT, note, warn=late)
 
     def _wait(self, reason: Reason, note: str, *, warn: bool) -> Review:

@@ -114,11 +114,13 @@ def _check_taints_and_labels(
     # A Pod that cannot be parsed is a failure too, even if it already runs on the new node.
     for pod in (*moving_pods, *host_pods):
         if pod.unreadable:
-            yield FitFailure(pod, AvoidReason.UNPREPARED, f"can't be read: {pod.unreadable}")
+            yield FitFailure(pod, AvoidReason.UNPREPARED, f"cannot be parsed: {pod.unreadable}")
     for pod in moving_pods:
         taint = first_untolerated_taint(pod, host.taints)
         if taint is not None:
-            yield FitFailure(pod, AvoidReason.UNPREPARED, f"doesn't tolerate the taint {taint}")
+            yield FitFailure(
+                pod, AvoidReason.UNPREPARED, f"does not tolerate the Node's taint {taint}"
+            )
         unmet = (
             constraint
             for constraint in node_constraints_of(pod, old)
@@ -138,7 +140,10 @@ def _check_pod_slots(
     """
     slots = (host.allocatable or {}).get(PODS_RESOURCE)
     free = len(moving_pods) if slots is None else max(int(slots) - len(host_pods), 0)
-    why = f"finds no Pod slot: {len(moving_pods)} Pods move, {free} of {slots} slots are free"
+    why = (
+        f"would exceed the Node's limit of {slots} Pods (Pods to move: {len(moving_pods)}, free"
+        f" slots: {free})"
+    )
     return (FitFailure(pod, AvoidReason.SMALL, why) for pod in moving_pods[free + shortfall :])
 
 
@@ -161,9 +166,14 @@ def _check_volumes(
         driver, limit = volume.driver, limits.get(volume.driver)
         attached.add((driver, pod.namespace, volume.claim))
         if driver not in limits:
-            yield FitFailure(pod, AvoidReason.UNPREPARED, f"needs the CSI driver {driver}")
+            yield FitFailure(
+                pod, AvoidReason.UNPREPARED, f"needs the CSI driver {driver}, which the Node lacks"
+            )
         elif limit is not None and sum(item[0] == driver for item in attached) > limit:
-            why = f"can't have volume {volume.claim}: {driver} attaches {limit} volumes at most"
+            why = (
+                f"cannot attach volume {volume.claim} there (the CSI driver {driver} allows at"
+                f" most {limit} volumes on the Node)"
+            )
             yield FitFailure(pod, AvoidReason.SMALL, why)
 
 
@@ -171,7 +181,7 @@ def _check_host_ports(moving_pods: Sequence[Pod], host_pods: Sequence[Pod]) -> I
     """Yield a failure for each ``hostPort`` of the old node's Pods that would be taken on the new node."""
     return (
         FitFailure(
-            pod, AvoidReason.OCCUPIED, f"needs host port {port.port}, which Pod {other.key} has"
+            pod, AvoidReason.OCCUPIED, f"needs host port {port.port}, which Pod {other.key} uses"
         )
         for index, pod in enumerate(moving_pods)
         for port in pod.host_ports
@@ -215,7 +225,7 @@ def _check_anti_affinity(
                 yield FitFailure(
                     pod,
                     AvoidReason.OCCUPIED,
-                    f"may not run beside Pod {conflicting.key} (anti-affinity)",
+                    f"must not share a node with Pod {conflicting.key} (anti-affinity)",
                 )
 
 
@@ -232,7 +242,9 @@ def _check_affinity_and_spread(
             term_matches_pod(term, other, doubt=True) for other in (*host_pods, *moving_pods)
         ):
             yield FitFailure(
-                pod, AvoidReason.UNPREPARED, "lacks the Pod that its affinity asks for"
+                pod,
+                AvoidReason.UNPREPARED,
+                "has a required affinity to a Pod that does not run there",
             )
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
         # Every successor node runs the DaemonSets, so ignore their Pods here. If they skew the spread,
@@ -244,7 +256,10 @@ def _check_affinity_and_spread(
             and matching + sum(term_matches_pod(term, other) for other in moving_pods)
             > term.max_skew
         ):
-            why = f"is spread by host (maxSkew {term.max_skew}), and {matching} like it run there"
+            why = (
+                f"would violate its topology spread by hostname (maxSkew: {term.max_skew},"
+                f" matching Pods already on the Node: {matching})"
+            )
             yield FitFailure(pod, AvoidReason.OCCUPIED, why)
 
 
@@ -303,5 +318,10 @@ def _check_resources(
                 absent = is_extended(name) and not (host.allocatable or {}).get(name)
                 cause = AvoidReason.UNPREPARED if absent else AvoidReason.OCCUPIED
                 yield FitFailure(
-                    pod, cause, f"requests {requested_text} of {name}, and {available_text} is left"
+                    pod,
+                    cause,
+                    (
+                        f"requests {requested_text} of {name}, but the Node has only"
+                        f" {available_text} left"
+                    ),
                 )

@@ -76,9 +76,10 @@ class NodeConstraint:
 
     @property
     def description(self) -> str:
-        """The constraint as text to follow the Pod's name, as in "needs disk In ssd (nodeSelector)"."""
-        others = " or another of its terms" if len(self.terms) > 1 else ""
-        return f"needs {_format_term(self.terms[0]) or 'what no node has'}{others} ({self.source})"
+        """The text to follow the Pod's name, as in "needs a node with disk In ssd (from nodeSelector)"."""
+        others = ", or one that matches another of its terms" if len(self.terms) > 1 else ""
+        term = _format_term(self.terms[0]) or "an empty selector term, which matches no node"
+        return f"needs a node with {term}{others} (from {self.source})"
 
 
 def node_constraints_of(pod: Pod, old: Node) -> Iterator[NodeConstraint]:
@@ -94,7 +95,7 @@ def node_constraints_of(pod: Pod, old: Node) -> Iterator[NodeConstraint]:
     # The Pod's affinity and spread rules are known to allow its current zone. Nothing is known about
     # other zones, so keep the old node's value of each topology key.
     terms = (*pod.affinity, *pod.anti_affinity, *pod.spread)
-    keep_labels = {term.topology_key: "its affinity to other Pods, or its spread" for term in terms}
+    keep_labels = {term.topology_key: "Pod affinity or topology spread" for term in terms}
     keep_labels.pop(names.HOSTNAME_LABEL, None)
     for volume in (mounted for mounted in pod.volumes if not mounted.ephemeral):
         if volume.node_terms is None:
@@ -120,12 +121,16 @@ def combine_pod_constraints(
     # number of earlier rotation attempts that got no new node.
     for pod in pods:
         if pod.unreadable:
-            return f"Pod {pod.key} can't be read: {pod.unreadable}"
+            return (
+                f"Pod {pod.key} cannot be parsed: {pod.unreadable}. Correct that field, or move"
+                " the Pod off the node yourself"
+            )
         taint = first_untolerated_taint(pod, pool.taints)
         if taint is not None:
             return (
-                f"Pod {pod.key} doesn't tolerate {taint}, which each new node gets: add the"
-                " toleration, or take the taint out of the NodePool's template"
+                f"Pod {pod.key} does not tolerate the taint {taint}, which every new node of"
+                " the NodePool has. Add a toleration to the Pod, or remove the taint from the"
+                " NodePool's template"
             )
     pool_requirements = (
         *(_normalize_key(item, old) for item in pool.requirements),
@@ -155,7 +160,7 @@ def combine_pod_constraints(
         if option is None and turn:
             return combine_pod_constraints(pool, old, pods, surging=surging)
         if option is None:
-            return f"Pod {need.pod.key} {need.description}, {_explain_unmet(need, pool_requirements, old)}"
+            return f"Pod {need.pod.key} {need.description}. {_explain_unmet(need, pool_requirements, old)}"
         combined = option
     return {key: combined[key] for key in sorted(combined) if key != names.NODEPOOL_LABEL}
 
@@ -232,17 +237,20 @@ def _explain_unmet(constraint: NodeConstraint, pool_requirements: Term, old: Nod
         _is_node_name_requirement(requirement, old) and requirement.operator == "In"
         for requirement in term
     ):
-        return "which no new node is: move the Pod by hand"
+        return "That ties the Pod to an existing node, so move the Pod yourself"
     keys = {requirement.key for requirement in term}
     allowed = _format_term(
         tuple(requirement for requirement in pool_requirements if requirement.key in keys)
     )
     detail = (
-        f"the NodePool allows {allowed}" if allowed else "the NodePool's template doesn't name it"
+        f"The NodePool allows {allowed}"
+        if allowed
+        else "The NodePool's template does not mention that label"
     )
     return (
-        f"which no new node can be for all Pods of this one: {detail}. Allow it in"
-        " spec.template of the NodePool, or change the Pod"
+        "No new node can meet that requirement together with those of the node's other Pods."
+        f" {detail}. Allow the required value in the NodePool's spec.template, or change the"
+        " Pod"
     )
 
 

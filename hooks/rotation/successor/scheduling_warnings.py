@@ -57,7 +57,10 @@ def pending_pod_risks(old: Node, pods: Sequence[Pod], cluster: TopologyReader) -
 
 def pinned_pod_risks(pods: Sequence[Pod]) -> list[Risk]:
     """Return the Pods whose spec ties them to their current node."""
-    reason = "can run on this node only: take the node's name out of its spec"
+    reason = (
+        "is tied to the old node by name, so it cannot run anywhere after the drain. Remove"
+        " the node's name from the Pod's spec"
+    )
     pinned = [pod for pod in pods if pod_skip_reason(pod) is PodSkipReason.NODE_PINNED]
     return [(pinned, reason)] if pinned else []
 
@@ -81,7 +84,10 @@ def _hostname_risks(pods: Sequence[Pod]) -> Iterator[Risk]:
         # Until the drained node is deleted, the scheduler counts it as a node with no matching Pods.
         matching = sum(term_matches_pod(term, other) for other in moving_pods)
         if matching > term.max_skew:
-            yield group, _skew_message(term, f"{matching} like it leave this node")
+            yield (
+                group,
+                _skew_message(term, f"{matching} matching Pods leave the old node together"),
+            )
     for term, group in _by_term(moving_pods, lambda pod: hostname_terms(pod.affinity)):
         if not any(term_matches_pod(term, other) for other in daemons):
             yield group, _affinity_message(term)
@@ -103,7 +109,7 @@ def _daemon_set_spread_risks(
                 term_matches_pod(term, other) for other in moving_pods
             )
             if on_successor - min(counts.values(), default=0) > term.max_skew:
-                detail = "it counts Pods of a DaemonSet that not every node has"
+                detail = "the constraint also counts a DaemonSet that runs on only some nodes"
                 yield group, _skew_message(term, detail)
 
 
@@ -127,7 +133,8 @@ def _topology_domain_risks(
             min(counts.values(), default=0) if len(counts) >= term.min_domains else 0
         )
         if skew > term.max_skew:
-            yield group, _skew_message(term, f"{domain} has {skew} more like it than another")
+            detail = f"the skew in {domain} is already {skew}"
+            yield group, _skew_message(term, detail)
     for term, group in _by_term(moving_pods, lambda pod: by_domain(pod.affinity)):
         others = (node for node in cluster.all_nodes() if node.name != old.name)
         if not _pods_per_domain(term, group[-1], others, cluster)[old.labels[term.topology_key]]:
@@ -175,13 +182,16 @@ def _pods_per_domain(
 
 def _skew_message(term: PodTerm, detail: str) -> str:
     return (
-        f"is spread by {term.topology_key} with maxSkew {term.max_skew}, and {detail}, so it may need"
-        " another node than the successor: raise maxSkew, or write ScheduleAnyway"
+        "may stay Pending after the drain. The Pod has a topology spread constraint on"
+        f" {term.topology_key} with maxSkew {term.max_skew}, and {detail}, so the Pod may need"
+        " a node other than the successor. Raise maxSkew, or set whenUnsatisfiable to"
+        " ScheduleAnyway"
     )
 
 
 def _affinity_message(term: PodTerm) -> str:
     return (
-        f"must share {term.topology_key} with Pods that move too or are elsewhere, and no room is"
-        " held beside them: make its affinity a preferred one"
+        "may stay Pending after the drain. The Pod has a required affinity on"
+        f" {term.topology_key} to Pods that also move or that run elsewhere, and no capacity is"
+        " reserved next to those Pods. Change the affinity from required to preferred"
     )

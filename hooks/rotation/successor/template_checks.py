@@ -105,8 +105,9 @@ def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | N
     }.items():
         if not any(term_matches_pod(term, other, doubt=True) for other in pods):
             return (
-                f"Pod {pod.key} must share its node with a Pod that runs elsewhere: restart it, or"
-                " make its affinity a preferred one"
+                f"Pod {pod.key} has a required affinity to a Pod on another node, so it cannot"
+                " run on a new node. Restart the Pod, or change the affinity from required to"
+                " preferred"
             )
     return None
 
@@ -130,8 +131,9 @@ def _check_old_values_allowed(
         )
         if rule is not None:
             return (
-                f"its Pods need {key} {old.labels[key]}, whose {rule.key} is"
-                f" {old.labels[rule.key]}: allow that in the NodePool's template, or change the Pods"
+                f"The node's Pods need {key}={old.labels[key]}, which implies"
+                f" {rule.key}={old.labels[rule.key]}, but the NodePool does not allow that"
+                " value. Allow the value in the NodePool's template, or change the Pods"
             )
     return None
 
@@ -158,8 +160,10 @@ def _check_other_instance_types(
             and _is_restrictive(label_requirements[key])
         ):
             return (
-                f"its Pods depend on {key}, here {old.labels.get(key)}, and the NodePool allows only"
-                f" other instance types than {old.labels[type_key]}: name that label in its template"
+                f"The node's Pods depend on the label {key} ({old.labels.get(key)} on this"
+                " node). The NodePool no longer allows the instance type"
+                f" {old.labels[type_key]}, so a new node may have another value. Add a"
+                " requirement for that label to the NodePool's template"
             )
     return None
 
@@ -190,8 +194,9 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
             else ()
         ):
             return (
-                f"Pod {pod.key} requests {name}, which the NodeClaim doesn't list, so Karpenter"
-                " would bring no node for it: let a surge renew this node"
+                f"Pod {pod.key} requests the resource {name}, which the NodeClaim does not"
+                " list, so Karpenter would not provision a node for the evicted Pod. Rotate"
+                " this node with the Surge strategy, which provisions the successor node first"
             )
     return None
 
@@ -202,16 +207,16 @@ def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction, *, together: bool) -> st
     ``free_cpu`` is what the new node has left after its DaemonSets. If ``together`` is true, the sum of the
     Pods' requests must fit too.
     """
-    wanted = {f"Pod {p.key} needs": effective_requests(p).get("cpu", Fraction(0)) for p in pods}
+    wanted = {f"Pod {p.key} requests": effective_requests(p).get("cpu", Fraction(0)) for p in pods}
     if together:
-        wanted["its Pods need"] = sum(wanted.values(), Fraction(0))
+        wanted["Together, the node's Pods request"] = sum(wanted.values(), Fraction(0))
     for subject, cpu in wanted.items():
         # An exact fit is not enough, because the kubelet reserves some CPU on each node.
         if cpu >= free_cpu:
             return (
-                f"{subject} {format_quantity(cpu)} cpu, and a new node has less than"
-                f" {format_quantity(max(free_cpu, Fraction(0)))} beside its DaemonSets: allow larger ones"
-                " in the NodePool's template"
+                f"{subject} {format_quantity(cpu)} CPU, but a new node has less than"
+                f" {format_quantity(max(free_cpu, Fraction(0)))} CPU left after its DaemonSets."
+                " Allow larger instance types in the NodePool's template"
             )
     return None
 
@@ -234,8 +239,10 @@ def _check_static_pool(
         for pod in pods:
             if isinstance(combine_pod_constraints(narrowed_pool, old, [pod]), str):
                 return (
-                    f"Pod {pod.key} depends on {key}, here {old.labels.get(key)}, and a static"
-                    f" NodePool may bring {value}: allow in its template only what the Pod can use"
+                    f"Pod {pod.key} depends on the label {key} ({old.labels.get(key)} on this"
+                    " node), but a static NodePool ignores Pending Pods and may create a node"
+                    f" with the value {value}. In the NodePool's template, allow only values"
+                    " that the Pod can use"
                 )
     return None
 

@@ -25,7 +25,7 @@ def zone_conflict(
             node = None if pod is None else reader.node(other.node_name)
             domain = None if node is None else node.labels.get(term.topology_key)
             if pod is not None and domain and domain == host.labels.get(term.topology_key):
-                why = f"may not run in {domain}, because of the anti-affinity of Pod {other.key}"
+                why = f"is kept out of {domain} by the anti-affinity of Pod {other.key}"
                 return FitFailure(pod, AvoidReason.ZONE, why)
     return None
 

@@ -10,11 +10,11 @@ from fractions import Fraction
 import pytest
 
 from hooks import names
-from hooks.cluster.events import MAX_NOTE_BYTES
 from hooks.protocol.core import parse_pod_leniently
 from hooks.protocol.storage import parse_volume
 from hooks.rotation.model.objects import Node, Pod, Pool, Requirement, Taint, Volume
 from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.reports.events import pods_may_wait_events
 from hooks.rotation.successor.node_fit import AvoidReason, Host, first_fit_failure
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
