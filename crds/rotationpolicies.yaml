@@ -1,7 +1,8 @@
-# RotationPolicy: how and when the nodes of the selected NodePools are rotated.
-# The spec lives twice: here for the API server, and in hooks/protocol/policy_shapes.py for the hooks;
-# tests/protocol/test_crd.py holds both together. List sizes and text lengths are bounded, so that
-# the cost of the rules stays within the API server's budget.
+# A RotationPolicy specifies when and how the nodes of the selected NodePools are rotated.
+#
+# hooks/protocol/policy_shapes.py defines the same spec for the hook server, and tests/protocol/test_crd.py
+# verifies that the two definitions agree. Lists and strings have a maximum length so that the estimated
+# cost of the CEL rules stays within the API server's limit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -24,62 +25,67 @@ spec:
       additionalPrinterColumns:
         - name: Ready
           type: string
-          description: Whether the policy is valid and uncontested.
+          description: Whether the policy is valid and does not conflict with another policy.
           jsonPath: .status.conditions[?(@.type=="Ready")].status
         - name: Matched
           type: integer
-          description: How many NodePools this policy governs.
+          description: The number of NodePools that this policy applies to.
           jsonPath: .status.matchedNodePools
         - name: Rotating
           type: integer
-          description: How many of them have a rotation in flight.
+          description: The number of this policy's NodePools that have a rotation in progress.
           jsonPath: .status.rotatingNodePools
         - name: Next window
           type: string
-          description: When a maintenance window opens next.
+          description: The time at which the next maintenance window opens.
           jsonPath: .status.nextWindow
         - name: Open now
           type: boolean
-          description: Whether a maintenance window is open, exclusions aside.
+          description: Whether a maintenance window is open now, even during an exclusion.
           jsonPath: .status.windowOpen
         - name: Held by
           type: string
-          description: What keeps rotations from starting even in a window.
+          description: What prevents rotations from starting even in an open maintenance window.
           jsonPath: .status.heldBy
         - name: Age
           type: date
-          description: When the policy was created.
+          description: The time since the policy was created.
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
           description: >-
-            RotationPolicy says when and how the nodes of the selected NodePools are replaced, one
-            at a time and each with its successor first, before Karpenter's expireAfter would do it.
+            A RotationPolicy makes noderotation replace (rotate) the nodes of the selected Karpenter NodePools
+            in maintenance windows, before Karpenter expires the nodes. By default, noderotation rotates one
+            node of a NodePool at a time, and waits for the replacement node (the successor) to be ready
+            before the old node is drained.
           type: object
           required: [spec]
           properties:
             apiVersion:
               type: string
-              description: Version of the schema of this object.
+              description: The API group and version of this object's schema.
             kind:
               type: string
-              description: Kind of this object.
+              description: The kind of this object, which is RotationPolicy.
             metadata:
               type: object
             spec:
-              description: What the operator wants.
+              description: >-
+                Specifies which NodePools are rotated, when rotations may start, and how each node is
+                replaced.
               type: object
               required: [nodePoolSelector, maintenanceWindows]
               properties:
                 nodePoolSelector:
                   description: >-
-                    Which NodePools this policy governs, by their labels; {} selects all. Of several
-                    policies that select a NodePool the one with the most constraints wins; a tie
-                    stops rotation of that NodePool.
+                    Selects the NodePools that this policy applies to, by the labels in their metadata.labels.
+                    An empty selector ({}) selects all NodePools. If several policies select a NodePool, the
+                    policy with the most entries in matchLabels and matchExpressions applies. If there is a
+                    tie, the NodePool is not rotated.
                   type: object
                   properties:
                     matchLabels:
-                      description: Labels that the NodePool must have; each counts as one constraint.
+                      description: The labels that a NodePool must have in order to be selected.
                       type: object
                       maxProperties: 64
                       additionalProperties:
@@ -88,9 +94,11 @@ spec:
                         pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                       x-kubernetes-validations:
                         - rule: self.all(key, size(key) <= 317 && key.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
-                          message: keys of matchLabels must be label keys such as example.com/team
+                          message: every key in matchLabels must be a valid label key, such as example.com/team
                     matchExpressions:
-                      description: Further requirements; each counts as one constraint.
+                      description: >-
+                        The label requirements that a NodePool must meet in order to be selected. All entries
+                        must match.
                       type: array
                       maxItems: 64
                       x-kubernetes-list-type: atomic
@@ -99,16 +107,20 @@ spec:
                         required: [key, operator]
                         properties:
                           key:
-                            description: The label's key.
+                            description: The key of the label that the requirement applies to.
                             type: string
                             maxLength: 317
                             pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                           operator:
-                            description: How the label is compared with the values.
+                            description: >-
+                              The operator that compares the label with the values. It is In, NotIn, Exists or
+                              DoesNotExist.
                             type: string
                             enum: [In, NotIn, Exists, DoesNotExist]
                           values:
-                            description: The values for In and NotIn; the other operators have none.
+                            description: >-
+                              The label values to compare with. The operators In and NotIn need at least one
+                              value. For Exists and DoesNotExist, the list must be empty or omitted.
                             type: array
                             maxItems: 64
                             x-kubernetes-list-type: atomic
@@ -118,13 +130,13 @@ spec:
                               pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: (has(self.values) && size(self.values) > 0) == (self.operator in ['In', 'NotIn'])
-                            message: values must be given for In and NotIn, and only there
+                            message: values must not be empty for the operators In and NotIn, and must be empty for Exists and DoesNotExist
                             fieldPath: .values
                             reason: FieldValueInvalid
                 maintenanceWindows:
                   description: >-
-                    When rotations may start; the union of all entries. A rotation in flight goes on
-                    past the end of a window.
+                    The weekly time ranges in which rotations may start. A rotation may start while any of
+                    these windows is open. A rotation that is in progress continues after the window closes.
                   type: array
                   minItems: 1
                   maxItems: 64
@@ -135,15 +147,16 @@ spec:
                     properties:
                       timezone:
                         description: >-
-                          Time zone by its name in the IANA database, for example Asia/Tokyo. A name
-                          that doesn't exist makes the policy invalid.
+                          The IANA name of the time zone for days, start and end, for example Asia/Tokyo. If
+                          the time zone does not exist, the policy's Ready condition becomes False with the
+                          reason Invalid.
                         type: string
                         maxLength: 64
                         pattern: ^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+)*$
                       days:
                         description: >-
-                          Days on which the window starts. One that crosses midnight belongs to the
-                          day on which it starts.
+                          The days of the week on which the window opens. For a window that crosses midnight,
+                          list only the day on which the window opens.
                         type: array
                         minItems: 1
                         maxItems: 7
@@ -152,25 +165,27 @@ spec:
                           type: string
                           enum: [Mon, Tue, Wed, Thu, Fri, Sat, Sun]
                       start:
-                        description: When the window opens, HH:MM from 00:00 to 23:59.
+                        description: The time of day at which the window opens, as HH:MM from 00:00 to 23:59.
                         type: string
                         maxLength: 16
                         pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
                       end:
                         description: >-
-                          When the window closes, HH:MM from 00:00 to 24:00. One that isn't later
-                          than the start is of the next day; 00:00 and 24:00 are both the midnight
-                          that follows the start.
+                          The time of day at which the window closes, as HH:MM from 00:00 to 24:00. If end is
+                          earlier than start, the window closes on the next day. Both 00:00 and 24:00 mean the
+                          first midnight after the window opens.
                         type: string
                         maxLength: 16
                         pattern: ^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$
                     x-kubernetes-validations:
                       - rule: self.start != self.end
-                        message: "end must differ from start: a whole day is from 00:00 to 24:00"
+                        message: end must differ from start. For a whole day, set start to "00:00" and end to "24:00"
                         fieldPath: .end
                         reason: FieldValueInvalid
                 exclusions:
-                  description: Spans of time in which nothing starts, whatever the windows say.
+                  description: >-
+                    Periods in which no rotation starts, even if a maintenance window is open. Use them for
+                    holidays or change freezes.
                   type: array
                   maxItems: 256
                   x-kubernetes-list-type: atomic
@@ -179,19 +194,25 @@ spec:
                     required: [start, end]
                     properties:
                       start:
-                        description: First moment, RFC 3339, for example 2026-12-24T00:00:00Z.
+                        description: >-
+                          The time at which the exclusion begins, in RFC 3339 format, for example
+                          2026-12-24T00:00:00Z.
                         type: string
                         format: date-time
                         maxLength: 35
                         pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       end:
-                        description: First moment that is no longer excluded, RFC 3339.
+                        description: >-
+                          The time at which the exclusion ends and rotations may start again, in RFC 3339
+                          format.
                         type: string
                         format: date-time
                         maxLength: 35
                         pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       reason:
-                        description: Why, for people.
+                        description: >-
+                          An optional note that explains the exclusion. The Ready condition shows the note
+                          while the exclusion is in effect.
                         type: string
                         maxLength: 256
                     x-kubernetes-validations:
@@ -201,137 +222,163 @@ spec:
                         reason: FieldValueInvalid
                 ageThreshold:
                   description: >-
-                    Age from which a node is rotated: "auto" derives it from expireAfter, the windows
-                    and minRotationChances; a Go duration such as 240h overrides that.
+                    The age at which a node becomes due for rotation. With the default, auto, noderotation
+                    computes the age from the node's expireAfter, the maintenance windows and
+                    minRotationChances. To set the age yourself, write a duration such as 240h.
                   type: string
                   maxLength: 64
                   pattern: ^(auto|[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+))$
                   default: auto
                   x-kubernetes-validations:
                     - rule: self == 'auto' || duration(self) >= duration('1us')
-                      message: ageThreshold must be greater than zero, or auto
+                      message: ageThreshold must be auto or a duration greater than zero, such as 240h
                 minRotationChances:
                   description: >-
-                    How many maintenance windows each node is sure to get before its deadline. With 1
-                    there is no second try when one is missed.
+                    The minimum number of maintenance windows that each node should get between becoming due
+                    for rotation and expiring. With a value of 1, a node that misses its window may expire
+                    before the next window opens. The default is 2.
                   type: integer
                   minimum: 1
                   maximum: 100000
                   default: 2
                 suspend:
-                  description: Whether nothing starts; a rotation in flight goes on.
+                  description: >-
+                    If true, no new rotation starts. A rotation that is in progress continues. The default is
+                    false.
                   type: boolean
                   default: false
                 dryRun:
-                  description: Whether nothing starts, but what would have started is reported.
+                  description: >-
+                    If true, no new rotation starts, and the hook server logs which node it would have
+                    rotated. The default is false.
                   type: boolean
                   default: false
                 rotateDrifted:
                   description: >-
-                    Whether NodeClaims with the condition Drifted are due, after those whose deadline
-                    is near. Unset it is false.
+                    If true, noderotation also rotates NodeClaims that have Karpenter's Drifted condition.
+                    Nodes that are due because of their age are rotated first. The default is false.
                   type: boolean
                 strategy:
                   description: >-
-                    Surge brings the successor first. Recreate deletes one node after the other, each
-                    once the last one's replacement is up: for NodePools that can't have one more
-                    node. Unset it is Surge.
+                    Specifies whether the replacement node is provisioned before or after the old node is
+                    deleted. Surge waits until the replacement is ready, and then deletes the old node.
+                    Recreate deletes the old node first, one node at a time, and is meant for NodePools that
+                    cannot have an extra node. The default is Surge.
                   type: string
                   enum: [Surge, Recreate]
                 surge:
-                  description: How one rotation proceeds.
+                  description: >-
+                    Configures how nodes are replaced, including how many at once, the timeouts, and the
+                    pauses between rotations.
                   type: object
                   default: {}
                   properties:
                     maxUnavailable:
-                      description: How many nodes with Pods of one workload are rotated at once; only 1 exists.
+                      description: >-
+                        The number of nodes with Pods of the same workload that may be rotated at once. The
+                        only supported value is 1. To rotate several nodes at once, set parallelism.
                       type: integer
                       enum: [1]
                       default: 1
                     parallelism:
                       description: >-
-                        How many nodes of a NodePool are rotated at once, as long as they share no
-                        workload. Unset, and with strategy Recreate, it is 1.
+                        The maximum number of nodes of one NodePool that are rotated at once. Nodes that run
+                        Pods of the same workload are never rotated together. The Recreate strategy ignores
+                        this field and rotates one node at a time. The default is 1.
                       type: integer
                       minimum: 1
                       maximum: 50
                     cordon:
                       description: >-
-                        When the old node is cordoned: AtOnce, or WhenReady, only once its successor
-                        runs; for workloads that react to a cordon. Unset it is AtOnce.
+                        Specifies when the old node is cordoned. AtOnce cordons the node when the rotation
+                        starts. WhenReady waits until the replacement node is ready, which suits workloads
+                        that fail over as soon as their node is cordoned. The default is AtOnce.
                       type: string
                       enum: [AtOnce, WhenReady]
                     readyTimeout:
                       description: >-
-                        How long a successor may take to be ready, a Go duration above zero; then the
-                        attempt is rolled back.
+                        How long noderotation waits for the replacement node to become ready. After this time,
+                        noderotation rolls the attempt back and keeps the old node. The duration must be
+                        greater than zero. The default is 15m.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
                       default: 15m
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('1us')
-                          message: readyTimeout must be greater than zero, for example 15m
+                          message: readyTimeout must be a duration greater than zero, such as 15m
                     cooldownAfter:
-                      description: Pause after a success, a Go duration; may be 0s.
+                      description: >-
+                        How long noderotation waits after a successful rotation before it starts the next one.
+                        A value of 0s turns the pause off. The default is 10m.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
                       default: 10m
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('0s')
-                          message: cooldownAfter must not be negative
+                          message: cooldownAfter must be 0s or longer
                     failurePause:
                       description: >-
-                        Pause after a failure, a Go duration; may be 0s. Unset it is the longer one of
-                        10m and cooldownAfter.
+                        How long noderotation starts no rotation in a NodePool after a failed attempt. A value
+                        of 0s turns the pause off. The default is 10m, or cooldownAfter if that is longer.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('0s')
-                          message: failurePause must not be negative
+                          message: failurePause must be 0s or longer
                     drainEstimate:
                       description: >-
-                        How long a drain is expected to take, a Go duration above zero; for the
-                        throughput forecast only. Unset it is the shorter one of 10m and
-                        terminationGracePeriod.
+                        How long a drain usually takes. noderotation uses this estimate only to forecast how
+                        many rotations fit in a window. The duration must be greater than zero. The default is
+                        10m, or the NodePool's terminationGracePeriod if that is shorter.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('1us')
-                          message: drainEstimate must be greater than zero, for example 10m
+                          message: drainEstimate must be a duration greater than zero, such as 10m
                     provisioningEstimate:
                       description: >-
-                        How long a successor is expected to take, a Go duration above zero; for the
-                        throughput forecast only. Unset it is the shorter one of 5m and readyTimeout.
+                        How long a replacement node usually takes to become ready. noderotation uses this
+                        estimate only to forecast how many rotations fit in a window. The duration must be
+                        greater than zero. The default is 5m, or readyTimeout if that is shorter.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('1us')
-                          message: provisioningEstimate must be greater than zero, for example 5m
+                          message: provisioningEstimate must be a duration greater than zero, such as 5m
                     retryBackoff:
                       description: >-
-                        Wait before a node is tried again after a failure, a Go duration above zero;
-                        it doubles with each failure, to 8 times this at most.
+                        How long noderotation waits before it tries again to rotate a node whose rotation
+                        failed. The wait doubles with each further failure, up to 8 times this value. The
+                        duration must be greater than zero. The default is 30m.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
                       default: 30m
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('1us')
-                          message: retryBackoff must be greater than zero, for example 30m
+                          message: retryBackoff must be a duration greater than zero, such as 30m
                     matchNodeRequirements:
-                      description: Which properties of the old node its successor shares.
+                      description: >-
+                        Lists the node labels, such as the zone, for which the replacement node should have
+                        the same value as the old node.
                       type: object
                       default: {}
                       properties:
                         required:
                           description: >-
-                            Label keys whose values the successor must share. Without
-                            topology.kubernetes.io/zone, Pods with zonal volumes may strand.
+                            The label keys for which the replacement node must have the old node's value,
+                            until an attempt fails for lack of capacity. After one such failure, the capacity
+                            type is only preferred, so an on-demand node can replace a spot node or the
+                            reverse. After two, all keys except kubernetes.io/arch and kubernetes.io/os are
+                            only preferred. That already happens after one failure if the NodePool allows a
+                            single capacity type, or if this list omits the capacity type. To enforce a value
+                            in every case, require it in the NodePool or in the Pods. If this list omits
+                            topology.kubernetes.io/zone, the replacement node may be in another zone.
                           type: array
                           maxItems: 32
                           x-kubernetes-list-type: atomic
@@ -344,7 +391,9 @@ spec:
                             - kubernetes.io/arch
                             - karpenter.sh/capacity-type
                         preferred:
-                          description: Label keys whose values the successor shares if it can.
+                          description: >-
+                            The label keys for which the replacement node should have the old node's value, if
+                            such a node is available.
                           type: array
                           maxItems: 32
                           x-kubernetes-list-type: atomic
@@ -355,70 +404,79 @@ spec:
                           default: []
                     forcefulFallback:
                       description: >-
-                        What happens to a node whose deadline is too near for a surge.
+                        Specifies what happens to a node that expires too soon to wait for a replacement node.
                       type: object
                       default: {}
                       properties:
                         enabled:
                           description: >-
-                            Whether it is deleted in the window without a successor; its Pods'
-                            disruption budgets still hold.
+                            If true, noderotation deletes such a node in a maintenance window without waiting
+                            for a replacement node. The drain still respects PodDisruptionBudgets. If false,
+                            the node is left to Karpenter's expiry. The default is false.
                           type: boolean
                           default: false
                 safety:
-                  description: How rotations protect workloads. All checks are on by default.
+                  description: >-
+                    Configures the checks that protect workloads during rotations. All checks are on by
+                    default.
                   type: object
                   properties:
                     workloadChecks:
                       description: >-
-                        Enforce skips nodes whose drain would harm a workload, waits for moved workloads
-                        to recover, and halts the NodePool if they do not. Warn emits Events, but neither
-                        waits nor halts. The default is Enforce.
+                        Specifies whether the workload checks can block rotations. With Enforce, noderotation
+                        skips nodes whose drain would harm a workload, waits for moved workloads to recover,
+                        and halts the NodePool if they do not. With Warn, noderotation only emits Warning
+                        Events. The default is Enforce.
                       type: string
                       enum: [Enforce, Warn]
                     onLastChance:
                       description: >-
-                        What happens to a skipped node when waiting longer would miss its deadline. Rotate
-                        rotates the node anyway, with a Warning. Expire leaves the node to Karpenter. The
-                        default is Rotate.
+                        Specifies what happens to a node that the workload checks have skipped, once the node
+                        cannot wait any longer without expiring. With Rotate, noderotation rotates the node
+                        anyway and emits a Warning Event. With Expire, the node is left to Karpenter's expiry.
+                        The default is Rotate.
                       type: string
                       enum: [Rotate, Expire]
                     recoveryTimeout:
                       description: >-
-                        How long the moved workloads may take to be Ready again after the old node is
-                        gone, as a Go duration above zero. The default is 15m.
+                        How long the workloads of a rotated node may take to become Ready again after the old
+                        node is gone. If they take longer, the rotation fails verification. The duration must
+                        be greater than zero. The default is 15m.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('1us')
-                          message: recoveryTimeout must be greater than zero, for example 15m
+                          message: recoveryTimeout must be a duration greater than zero, such as 15m
                     canarySoak:
                       description: >-
-                        How long a node with a new image or template must run Ready Pods before more nodes
-                        are drained, as a Go duration. It may be 0s. The default is 5m.
+                        How long the first node with a new image or template must run Ready Pods before
+                        noderotation drains more nodes. A value of 0s turns the wait off. The default is 5m.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('0s')
-                          message: canarySoak must not be negative, for example 5m
+                          message: canarySoak must be 0s or longer
                     failureThreshold:
                       description: >-
-                        The number of consecutive rotations that must fail verification for the NodePool
-                        to be halted. The default is 1.
+                        The number of rotations in a row that must fail verification before noderotation halts
+                        the NodePool. A rotation fails verification if its workloads do not recover or its new
+                        node turns NotReady. The default is 1.
                       type: integer
                       minimum: 1
                       maximum: 100
                     operatorManagedBudgets:
                       description: >-
-                        Selects, by their labels, the PodDisruptionBudgets that an operator opens only
-                        after a cordon or an eviction attempt. Rotations do not wait for them. By default
-                        none is selected, and {} selects all.
+                        Selects, by their labels, the PodDisruptionBudgets that a Kubernetes operator relaxes
+                        only after a cordon or an eviction attempt. noderotation does not wait for these
+                        PodDisruptionBudgets to allow a disruption. By default none is selected. An empty
+                        selector ({}) selects all.
                       type: object
                       properties:
                         matchLabels:
-                          description: Labels that the PodDisruptionBudget must have; each counts as one constraint.
+                          description: >-
+                            The labels that a PodDisruptionBudget must have in order to be selected.
                           type: object
                           maxProperties: 64
                           additionalProperties:
@@ -427,9 +485,11 @@ spec:
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                           x-kubernetes-validations:
                             - rule: self.all(key, size(key) <= 317 && key.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
-                              message: keys of matchLabels must be label keys such as example.com/team
+                              message: every key in matchLabels must be a valid label key, such as example.com/team
                         matchExpressions:
-                          description: Further requirements; each counts as one constraint.
+                          description: >-
+                            The label requirements that a PodDisruptionBudget must meet in order to be
+                            selected. All entries must match.
                           type: array
                           maxItems: 64
                           x-kubernetes-list-type: atomic
@@ -438,16 +498,20 @@ spec:
                             required: [key, operator]
                             properties:
                               key:
-                                description: The label's key.
+                                description: The key of the label that the requirement applies to.
                                 type: string
                                 maxLength: 317
                                 pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                               operator:
-                                description: How the label is compared with the values.
+                                description: >-
+                                  The operator that compares the label with the values. It is In, NotIn,
+                                  Exists or DoesNotExist.
                                 type: string
                                 enum: [In, NotIn, Exists, DoesNotExist]
                               values:
-                                description: The values for In and NotIn; the other operators have none.
+                                description: >-
+                                  The label values to compare with. The operators In and NotIn need at least
+                                  one value. For Exists and DoesNotExist, the list must be empty or omitted.
                                 type: array
                                 maxItems: 64
                                 x-kubernetes-list-type: atomic
@@ -457,53 +521,58 @@ spec:
                                   pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: (has(self.values) && size(self.values) > 0) == (self.operator in ['In', 'NotIn'])
-                                message: values must be given for In and NotIn, and only there
+                                message: values must not be empty for the operators In and NotIn, and must be empty for Exists and DoesNotExist
                                 fieldPath: .values
                                 reason: FieldValueInvalid
                 prePull:
-                  description: Reserved for pulling images in advance.
+                  description: Reserved for a future feature that pulls container images in advance.
                   type: object
                   default: {}
                   properties:
                     enabled:
-                      description: Only false exists.
+                      description: Must be false, because the feature is not implemented.
                       type: boolean
                       enum: [false]
                       default: false
             status:
-              description: What was observed; nothing is ever decided on it.
+              description: >-
+                The observed state of the policy and its NodePools. The status is only informational, and no
+                rotation depends on it.
               type: object
               properties:
                 observedGeneration:
-                  description: Generation of the spec that this status is about.
+                  description: The metadata.generation of the policy that this status describes.
                   type: integer
                   format: int64
                   minimum: 0
                 matchedNodePools:
-                  description: How many NodePools this policy governs.
+                  description: The number of NodePools that this policy applies to.
                   type: integer
                   minimum: 0
                 rotatingNodePools:
-                  description: How many of them have a rotation in flight.
+                  description: The number of this policy's NodePools that have a rotation in progress.
                   type: integer
                   minimum: 0
                 windowOpen:
-                  description: Whether a maintenance window is open, exclusions aside.
+                  description: True while a maintenance window is open, even during an exclusion.
                   type: boolean
                 heldBy:
                   description: >-
-                    What keeps rotations from starting even in a window, in one NodePool or all:
-                    words with commas between them. The message of Ready says more.
+                    A comma-separated list of what prevents rotations from starting even in an open window,
+                    such as suspend or freeze. An entry may affect only some of the NodePools. The message of
+                    the Ready condition has the details.
                   type: string
                   maxLength: 256
                 nextWindow:
                   description: >-
-                    When a maintenance window opens next, exclusions aside; absent for windows that
-                    never close.
+                    The time at which the next maintenance window opens, even if that time is in an exclusion.
+                    The field is absent if the windows never close.
                   type: string
                   format: date-time
                 pools:
-                  description: The governed NodePools, by name, the first 50.
+                  description: >-
+                    The state of each NodePool that this policy applies to, sorted by name. At most 50
+                    NodePools are listed.
                   type: array
                   maxItems: 50
                   x-kubernetes-list-type: map
@@ -513,19 +582,26 @@ spec:
                     required: [name]
                     properties:
                       name:
-                        description: The NodePool's name.
+                        description: The name of the NodePool.
                         type: string
                         maxLength: 253
                       phase:
-                        description: "Where its rotation is: Idle, Surging or Draining."
+                        description: >-
+                          The phase of the NodePool's rotation. Idle means that no rotation is in progress.
+                          Surging means that noderotation is waiting for the replacement node. Draining means
+                          that the old node is being drained.
                         type: string
                         maxLength: 64
                       nodeClaim:
-                        description: The NodeClaim that is rotated; of several the first.
+                        description: >-
+                          The name of the NodeClaim that is being rotated. If several are being rotated, this
+                          is the first entry of rotations.
                         type: string
                         maxLength: 253
                       rotations:
-                        description: All rotations in flight, while there are several.
+                        description: >-
+                          All rotations that are in progress in the NodePool. The field is present only if
+                          there is more than one.
                         type: array
                         maxItems: 50
                         x-kubernetes-list-type: atomic
@@ -533,27 +609,33 @@ spec:
                           type: object
                           properties:
                             nodeClaim:
-                              description: The NodeClaim that is rotated.
+                              description: The name of the NodeClaim that is being rotated.
                               type: string
                               maxLength: 253
                             phase:
-                              description: Surging or Draining.
+                              description: The phase of this rotation, which is Surging or Draining.
                               type: string
                               maxLength: 64
                       ageThreshold:
-                        description: Age from which its nodes are rotated, a Go duration.
+                        description: >-
+                          The age at which the NodePool's nodes become due for rotation, as a duration such as
+                          142h43m0s.
                         type: string
                         maxLength: 64
                       capacity:
-                        description: How many rotations fit one window.
+                        description: >-
+                          The estimated number of rotations that can start in the shortest maintenance window,
+                          or in 24 hours if the windows never close.
                         type: integer
                         minimum: 0
                       lastRotationAt:
-                        description: When its last rotation ended well.
+                        description: The time at which the NodePool's last successful rotation ended.
                         type: string
                         format: date-time
                       findings:
-                        description: Codes of what is wrong or doubtful with its settings.
+                        description: >-
+                          The codes of the errors and warnings about the settings of the NodePool and this
+                          policy. Run noderotation check to see the full messages.
                         type: array
                         maxItems: 64
                         x-kubernetes-list-type: atomic
@@ -562,33 +644,36 @@ spec:
                           maxLength: 64
                       verifying:
                         description: >-
-                          The number of finished rotations whose workloads have not been verified yet.
-                          Absent if there are none.
+                          The number of finished rotations for which noderotation has not yet verified that
+                          the moved workloads recovered. The field is absent if there are none.
                         type: integer
                         minimum: 0
                       canary:
                         description: >-
-                          The name of the old NodeClaim, while a rotation onto an unproven revision runs
-                          or is being verified. No other node is drained in the meantime.
+                          The name of the old NodeClaim in a canary rotation, while that rotation is in
+                          progress or is being verified. A canary tests a node image or template that has not
+                          run workloads successfully yet. No other node is drained in the meantime.
                         type: string
                         maxLength: 253
                       halted:
                         description: >-
-                          True while the NodePool is halted because rotations failed verification, and
-                          absent otherwise. The condition Halted has the details.
+                          True while the NodePool is halted because rotations failed verification, and absent
+                          otherwise. The Halted condition has the details.
                         type: boolean
                       driftLoop:
                         description: >-
-                          True while the NodePool's new nodes are known to be Drifted from their creation,
-                          and absent otherwise.
+                          True while Karpenter marks the NodePool's new nodes as Drifted right after their
+                          creation, and absent otherwise.
                         type: boolean
                 conditions:
                   description: >-
-                    Ready is True with reason Accepted when the policy is valid and uncontested. It is
-                    False with Invalid when the policy, or what it means for one of its NodePools, can't
-                    work, else with Conflict when another policy selects a NodePool just as specifically.
-                    Halted is present, and True with reason VerificationFailed, only while one of the
-                    policy's NodePools is halted. Its message names the workloads and the images.
+                    The Ready and Halted conditions of the policy. Ready is True, with the reason Accepted, if
+                    the policy is valid and does not conflict with another policy. Ready is False, with the
+                    reason Invalid, if a field is invalid or the settings cannot work for one of the
+                    NodePools. Otherwise Ready is False, with the reason Conflict, if another policy selects
+                    one of the NodePools with an equally specific selector. Halted is present only while one
+                    of the NodePools is halted. Halted then has the status True and the reason
+                    VerificationFailed, and its message names the workloads and the images.
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: map
@@ -598,28 +683,28 @@ spec:
                     required: [type, status, lastTransitionTime, reason, message]
                     properties:
                       type:
-                        description: What the condition is about.
+                        description: The type of the condition, which is Ready or Halted.
                         type: string
                         maxLength: 316
                       status:
-                        description: Whether it holds.
+                        description: The status of the condition, which is True, False or Unknown.
                         type: string
                         enum: ["True", "False", Unknown]
                       observedGeneration:
-                        description: Generation of the spec that it is about.
+                        description: The metadata.generation of the policy that this condition describes.
                         type: integer
                         format: int64
                         minimum: 0
                       lastTransitionTime:
-                        description: When its status changed.
+                        description: The time at which the status of the condition last changed.
                         type: string
                         format: date-time
                       reason:
-                        description: Why, as one word.
+                        description: A CamelCase identifier that gives the reason for the condition's status.
                         type: string
                         minLength: 1
                         maxLength: 1024
                       message:
-                        description: Why, for people.
+                        description: A human-readable explanation of the condition's status.
                         type: string
                         maxLength: 32768

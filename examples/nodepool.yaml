@@ -1,4 +1,4 @@
-# A pool whose nodes live 14 days and drain within an hour.
+# A NodePool whose nodes expire after 14 days. Karpenter limits each drain to one hour.
 apiVersion: karpenter.sh/v1
 kind: NodePool
 metadata:

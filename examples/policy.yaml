@@ -1,5 +1,5 @@
-# Nodes of the pools labelled workload=api are renewed in two nights a week, one after the other,
-# each one's successor first.
+# Rotates the nodes of the NodePools labelled workload=api on two nights a week, one node at a time.
+# Each old node is drained only after its replacement is ready.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:

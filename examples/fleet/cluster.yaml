@@ -1,5 +1,6 @@
-# A made-up cluster on Monday, 2 November 2026, cut down to what a plan looks at. The nodes of
-# search came up together; one of shop is opted out, and one runs a Pod that no eviction removes.
+# A fictional cluster on Monday, 2 November 2026, with only the fields that `noderotation plan` reads.
+# All nodes of the NodePool "search" were created together. In the NodePool "shop", one node has opted
+# out of rotation, and another node runs a Pod that cannot be evicted.
 apiVersion: v1
 kind: List
 items:

@@ -1,4 +1,4 @@
-# Change something here, and see what `noderotation plan examples/fleet` says then.
+# Edit these policies, then run `noderotation plan examples/fleet` to see how the plan changes.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:

@@ -1,4 +1,4 @@
-# The same pool as in ../nodepool.yaml.
+# This NodePool is the same as the one in ../nodepool.yaml.
 apiVersion: karpenter.sh/v1
 kind: NodePool
 metadata:

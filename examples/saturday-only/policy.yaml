@@ -1,5 +1,6 @@
-# The same as ../policy.yaml with one night a week, which is too few: two weeks and a rotation don't
-# fit into the 14 days that a node lives. `noderotation check` says so, and what to change.
+# This policy cannot work, on purpose. It is ../policy.yaml with only one window a week. Each node needs
+# two windows plus the time for a rotation, which is more than its lifetime of 14 days.
+# `noderotation check` reports the problem and suggests what to change.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:

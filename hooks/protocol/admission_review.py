@@ -161,7 +161,7 @@ def _matching_field(field: str, in_request: str, in_eviction: str | None) -> str
     the two values differ, if both are missing, or if the value is too long.
     """
     if in_request and in_eviction and in_request != in_eviction:
-        raise ShapeError(f"request.object.metadata.{field}", f"is not the request's own {field}")
+        raise ShapeError(f"request.object.metadata.{field}", f"must be equal to request.{field}")
     value = in_request or in_eviction
     if not value:
         raise ShapeError(f"request.{field}", "is missing")

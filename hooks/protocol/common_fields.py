@@ -96,7 +96,9 @@ def require_timestamp(text: str, field: str) -> datetime:
     """
     parsed = parse_timestamp(text)
     if not isinstance(parsed, datetime):
-        raise ShapeError(field, f"{text[:64]!r} is not a time such as 2026-01-31T09:30:00Z")
+        raise ShapeError(
+            field, f"{text[:64]!r} is not an RFC 3339 time such as 2026-01-31T09:30:00Z"
+        )
     return parsed
 
 

@@ -399,7 +399,10 @@ def _registration_problem(status: PoolStatus, registered_since: ParsedTime) -> s
     # Karpenter clears the condition only after several more nodes have joined. One is enough here.
     if registered_since and registered_since == transition_time(failures, _REGISTRATION_HEALTHY):
         return None
-    message = "the pool's last new nodes didn't join (NodeRegistrationHealthy is False): mend the node class"
+    message = (
+        "the NodePool's newest nodes failed to join the cluster (NodeRegistrationHealthy is False,"
+        " so check the node class)"
+    )
     return message if failures else None
 
 

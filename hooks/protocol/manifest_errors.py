@@ -16,27 +16,29 @@ from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
 from hooks.protocol import suggestions
-from hooks.protocol.policy_formats import LABEL_VALUE
+from hooks.protocol.policy_formats import LABEL_VALUE, LABEL_VALUE_MESSAGE
 from hooks.protocol.unknown_fields import Fields, unknown_field_message
 from hooks.protocol.validation import format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal
 
 Location = tuple[str | int, ...]
 
+REQUIRED_MESSAGE: Final = "is required, but is missing"
+
 _LABEL_VALUE_REGEX: Final = re.compile(f"(?=.{{0,63}}$){LABEL_VALUE}")
 _ANY_STRING_REGEX: Final = re.compile(".*", re.DOTALL)
 _MESSAGE_TEMPLATES: Final[Mapping[str, str]] = MappingProxyType(
     {
-        "missing": "must be given",
-        "string_type": "must be a text",
+        "missing": REQUIRED_MESSAGE,
+        "string_type": "must be a string",
         "bool_type": "must be true or false",
         "int_type": "must be a whole number",
         "literal_error": "must be {expected}",
         "greater_than_equal": "must be at least {ge}",
         "less_than_equal": "must be at most {le}",
         "too_short": "must not be empty",
-        "too_long": "must not have more than {max_length} entries",
-        "string_too_long": "must not be longer than {max_length} characters",
+        "too_long": "must have at most {max_length} entries, but has {actual_length}",
+        "string_too_long": "must be at most {max_length} characters long",
         "list_type": "must be a list",
         "dict_type": "must be an object with fields",
         "model_type": "must be an object with fields",
@@ -55,7 +57,10 @@ _SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
         "list_type": suggestions.list_hint,
         "greater_than_equal": suggestions.no_hint,
         "less_than_equal": suggestions.no_hint,
+        "dict_type": suggestions.no_hint,
+        "model_type": suggestions.no_hint,
         "size": suggestions.no_hint,
+        "only": suggestions.no_hint,
         "clock": suggestions.time_of_day_hint,
         "duration": suggestions.duration_hint,
         "age": suggestions.age_threshold_hint,
@@ -93,10 +98,10 @@ def field_finding(code: ObjectCode, place: Location, message: str) -> Finding:
     """Return a problem report (Finding) of severity fatal for one invalid field of a manifest.
 
     ``place`` is the path of the field. The report's text is that path followed by ``message``, such as
-    ``metadata.name must be given``.
+    ``metadata.name is required, but is missing.`` This function adds the final full stop.
     """
     field = format_field_path(place)
-    return fatal(code, f"{field} {message}", field)
+    return fatal(code, f"{field} {message}.", field)
 
 
 def metadata_findings(
@@ -109,12 +114,8 @@ def metadata_findings(
     """
     parts = metadata if isinstance(metadata, dict) else {}
     for kind, pattern, message in (
-        (
-            "labels",
-            _LABEL_VALUE_REGEX,
-            "must be a label value: at most 63 letters, digits, -, _ or .",
-        ),
-        ("annotations", _ANY_STRING_REGEX, "must be a text"),
+        ("labels", _LABEL_VALUE_REGEX, LABEL_VALUE_MESSAGE),
+        ("annotations", _ANY_STRING_REGEX, "must be a string"),
     ):
         values = parts.get(kind)
         for key, value in values.items() if isinstance(values, dict) else ():
@@ -137,6 +138,8 @@ def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) 
         return invalid_value_message(
             message, value, suggestions.choice_hint(value, context["expected"].split("'")[1::2])
         )
+    if detail["type"] == "string_too_long":
+        return f"{message}, but has {len(value)} characters"
     if detail["type"] == "label":
         return _invalid_label_message(message, value)
     suggest = _SUGGESTERS.get(detail["type"])
@@ -151,14 +154,13 @@ def _invalid_label_message(message: str, value: object) -> str:
     """
     if isinstance(value, str):
         return invalid_value_message(message, value)
-    return invalid_value_message("must be a text", value, suggestions.string_hint(value))
+    return invalid_value_message("must be a string", value, suggestions.string_hint(value))
 
 
 def invalid_value_message(requirement: str, value: object, suggestion: str = "") -> str:
     """Return an error message that states the ``requirement``, the actual ``value`` and any correction.
 
-    An example is ``must be a duration such as 1h, not '2d': write 48h``.
+    An example is ``must be a duration such as 1h, but is '2d'. Write 48h``.
     """
-    text = f"{requirement}, not {suggestions.format_value(value)}"
-    hints = [hint for hint in (suggestion, suggestions.general_hint(value)) if hint]
-    return f"{text}: {', and '.join(hints)}" if hints else text
+    hints = map(suggestions.as_sentence, (suggestion, suggestions.general_hint(value)))
+    return f"{requirement}, but is {suggestions.format_value(value)}{''.join(hints)}"

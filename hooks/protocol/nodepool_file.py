@@ -26,6 +26,7 @@ from hooks.protocol.manifest_errors import (
     metadata_findings,
     validation_findings,
 )
+from hooks.protocol.policy_formats import LABEL_VALUE_MESSAGE
 from hooks.protocol.unknown_fields import Fields, misplaced_field_advice
 from hooks.protocol.validation import format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
@@ -42,7 +43,7 @@ _DURATION_FIELDS: Final[Mapping[str, tuple[re.Pattern[str], str, Callable[[objec
         {
             "expireAfter": (
                 re.compile(f"{_DURATION}|Never"),
-                "must be Never, or a duration such as 336h",
+                "must be Never or a duration such as 336h",
                 lambda found: suggestions.duration_or_keyword_hint(found, "Never"),
             ),
             "terminationGracePeriod": (
@@ -165,7 +166,7 @@ def _check_misplaced_fields(value: Json) -> Iterator[Finding]:
             advice = "" if name in names else misplaced_field_advice(name, place, _FIELDS)
             if advice:
                 field = format_field_path((*steps, name))
-                text = f"{field} {advice}; where it stands it has no effect"
+                text = f"{field} {advice}. As written, the field has no effect."
                 yield warning(ObjectCode.UNKNOWN_FIELD, text, field)
 
 
@@ -218,9 +219,7 @@ def _check_requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
             yield place, field_finding(_INVALID, (*place, "operator"), message)
         for value_index, text in enumerate(requirement.get("values") or ()):
             if not _LABEL_VALUE.fullmatch(text):
-                message = invalid_value_message(
-                    "must be a label's value: up to 63 letters, digits, - _ and .", text
-                )
+                message = invalid_value_message(LABEL_VALUE_MESSAGE, text)
                 yield place, field_finding(_INVALID, (*place, "values", value_index), message)
 
 

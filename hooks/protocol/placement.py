@@ -106,7 +106,8 @@ def _validated_selector(shape: SelectorShape | None, field: str) -> Selector | N
     parsed = selector(shape)
     for expression in parsed.match_expressions if parsed else ():
         if expression.operator not in _OPERATORS:
-            message = f"operator {expression.operator[:64]!r} is none of {', '.join(_OPERATORS)}"
+            found = expression.operator[:64]
+            message = f"the operator must be one of {', '.join(_OPERATORS)}, but is {found!r}"
             raise ShapeError(field, message)
     return parsed
 

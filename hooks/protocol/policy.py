@@ -23,6 +23,7 @@ from typing_extensions import TypedDict
 from hooks.lru import LRUCache
 from hooks.protocol.common_fields import Name, require_timestamp
 from hooks.protocol.manifest_errors import (
+    REQUIRED_MESSAGE,
     Location,
     field_finding,
     metadata_findings,
@@ -139,7 +140,7 @@ def _check_outside_spec(value: Mapping[str, Any], name: object) -> Iterator[Find
         if key not in _TOP_LEVEL:
             yield field_finding(_INVALID, (str(key),), unknown_field_message(str(key), "", _FIELDS))
     if not isinstance(name, str) or not name:
-        yield field_finding(_INVALID, ("metadata", "name"), "must be given")
+        yield field_finding(_INVALID, ("metadata", "name"), REQUIRED_MESSAGE)
     yield from (
         finding for _, finding in metadata_findings(_INVALID, value.get("metadata"), "metadata")
     )
@@ -152,7 +153,7 @@ def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Findi
     substitutes for the invalid fields, so that the caller can still check the other fields.
     """
     if spec is None:
-        missing = field_finding(_INVALID, ("spec",), "must be given")
+        missing = field_finding(_INVALID, ("spec",), REQUIRED_MESSAGE)
         return PolicySpec.model_validate(dict(_REQUIRED_FIELD_STAND_INS)), [((), missing)]
     try:
         return PolicySpec.model_validate(spec), []

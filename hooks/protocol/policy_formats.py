@@ -103,7 +103,7 @@ def _validate_time_zone(text: str) -> str:
 
 def _validate_timestamp(text: str) -> str:
     if not isinstance(parse_timestamp(text), datetime):
-        raise _validation_error("size", "must be a time that exists")
+        raise _validation_error("size", "must be a date and time that exist in the calendar")
     return text
 
 
@@ -111,9 +111,13 @@ def _string_schema(pattern: str, max_length: int) -> WithJsonSchema:
     return WithJsonSchema({"type": "string", "maxLength": max_length, "pattern": pattern})
 
 
-_DURATION_MESSAGE: Final = "must be a Go duration such as 15m or 1h30m"
-_TIME_ZONE_MESSAGE: Final = "must be a time zone of the IANA database, such as Europe/Berlin"
-_POSITIVE_MESSAGE: Final = "must be greater than zero, for example 15m"
+_DURATION_MESSAGE: Final = "must be a duration such as 15m or 1h30m"
+_TIME_ZONE_MESSAGE: Final = "must be an IANA time zone name such as Europe/Berlin"
+_POSITIVE_MESSAGE: Final = "must be a duration greater than zero, such as 15m"
+LABEL_VALUE_MESSAGE: Final = (
+    "must be a label value (at most 63 letters, digits, dashes, underscores or dots, with a letter or"
+    " digit at each end)"
+)
 
 PositiveDuration = Annotated[
     str,
@@ -126,14 +130,14 @@ PositiveDuration = Annotated[
 NonNegativeDuration = Annotated[
     str,
     _pattern_validator(DURATION, 64, "duration", _DURATION_MESSAGE),
-    AfterValidator(_duration_validator(ZERO, "must not be negative")),
+    AfterValidator(_duration_validator(ZERO, "must be 0s or longer")),
     _string_schema(DURATION, 64),
 ]
 """A Go duration string, such as ``15m``, that is zero or greater."""
 
 AgeThreshold = Annotated[
     str,
-    _pattern_validator(AGE_THRESHOLD, 64, "age", 'must be "auto" or a Go duration such as 240h'),
+    _pattern_validator(AGE_THRESHOLD, 64, "age", 'must be "auto" or a duration such as 240h'),
     AfterValidator(_duration_validator(timedelta.min, "must be a duration")),
     _string_schema(AGE_THRESHOLD, 64),
 ]
@@ -145,7 +149,7 @@ The CRD rejects a zero or negative duration. This type accepts one, and a later 
 WindowStart = Annotated[
     str,
     _pattern_validator(
-        WINDOW_START, 16, "clock", 'must be HH:MM from "00:00" to "23:59", in quotes'
+        WINDOW_START, 16, "clock", 'must be a quoted HH:MM time from "00:00" to "23:59"'
     ),
     _string_schema(WINDOW_START, 16),
 ]
@@ -153,7 +157,9 @@ WindowStart = Annotated[
 
 WindowEnd = Annotated[
     str,
-    _pattern_validator(WINDOW_END, 16, "clock", 'must be HH:MM from "00:00" to "24:00", in quotes'),
+    _pattern_validator(
+        WINDOW_END, 16, "clock", 'must be a quoted HH:MM time from "00:00" to "24:00"'
+    ),
     _string_schema(WINDOW_END, 16),
 ]
 """The local time of day, as HH:MM, at which a maintenance window closes.
@@ -195,9 +201,7 @@ LabelKey = Annotated[
 
 LabelValue = Annotated[
     str,
-    _pattern_validator(
-        LABEL_VALUE, 63, "label", "must be a label value: at most 63 letters, digits, -, _ or ."
-    ),
+    _pattern_validator(LABEL_VALUE, 63, "label", LABEL_VALUE_MESSAGE),
     _string_schema(LABEL_VALUE, 63),
 ]
 """A Kubernetes label value, which may be empty."""

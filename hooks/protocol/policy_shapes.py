@@ -39,6 +39,7 @@ from hooks.protocol.policy_formats import (
     WindowStart,
     is_label_key,
 )
+from hooks.protocol.suggestions import format_value
 
 
 def without_nulls(value: object) -> object:
@@ -71,7 +72,7 @@ AlwaysOne = Annotated[
 ]
 AlwaysFalse = Annotated[
     bool,
-    _only_value(value=False, message="must be false: it doesn't exist yet"),
+    _only_value(value=False, message="is reserved for a future feature and must be false"),
     WithJsonSchema({"type": "boolean", "enum": [False]}),
 ]
 Day = Literal["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
@@ -108,7 +109,8 @@ class MatchExpression(PolicyModel):
     ) -> list[str] | None:
         operator = info.data.get("operator")
         if operator is not None and bool(values) != (operator in {"In", "NotIn"}):
-            raise PydanticCustomError("values", "must be given for In and NotIn, and only there")
+            rule = "must be empty or omitted" if values else "must list at least one value"
+            raise PydanticCustomError("values", f"{rule}, because the operator is {operator}")
         return values
 
 
@@ -126,8 +128,10 @@ class LabelSelector(PolicyModel):
     @field_validator("match_labels")
     @classmethod
     def _check_label_keys(cls, labels: dict[str, str] | None) -> dict[str, str] | None:
-        if not all(is_label_key(key) for key in labels or ()):
-            raise PydanticCustomError("keys", "must have label keys such as example.com/team")
+        for key in labels or ():
+            if not is_label_key(key):
+                message = "has the invalid key {key}. Use a label key such as example.com/team"
+                raise PydanticCustomError("keys", message, {"key": format_value(key)})
         return labels
 
 
@@ -147,7 +151,9 @@ class MaintenanceWindow(PolicyModel):
     def _check_end_differs_from_start(cls, end: str, info: ValidationInfo) -> str:
         if end == info.data.get("start"):
             raise PydanticCustomError(
-                "empty", "must differ from start: a whole day is from 00:00 to 24:00"
+                "empty",
+                f"must differ from start, but both are {end!r}. For a whole day, set start to"
+                ' "00:00" and end to "24:00"',
             )
         return end
 
@@ -164,7 +170,9 @@ class ExclusionPeriod(PolicyModel):
     def _check_end_after_start(cls, end: str, info: ValidationInfo) -> str:
         start = info.data.get("start")
         if start is not None and require_timestamp(start, "start") >= require_timestamp(end, "end"):
-            raise PydanticCustomError("empty", "must be later than start")
+            raise PydanticCustomError(
+                "empty", f"must be later than start ({start}), but is {end!r}"
+            )
         return end
 
 
@@ -175,7 +183,8 @@ class MatchNodeRequirements(PolicyModel):
     """The ``spec.surge.matchNodeRequirements`` of a RotationPolicy: how the new node must match the old.
 
     Both fields list label keys. The new node must have the old node's value for each ``required``
-    label, and should have it for each ``preferred`` label.
+    label, and should have it for each ``preferred`` label. :mod:`hooks.rotation.successor.affinity`
+    relaxes the ``required`` labels after attempts that got no new node.
     """
 
     required: LabelKeys = Field(

@@ -1,7 +1,8 @@
 """Suggested corrections for invalid values in a manifest, for use in error messages.
 
 Each suggestion function takes the invalid value and returns a hint such as ``write 336h``, or an empty
-string if it has no suggestion. Hints are only shown to the user and are never applied.
+string if it has no suggestion. :func:`as_sentence` turns a hint into a sentence of the message. Hints are
+only shown to the user and are never applied.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ _TIMESTAMP: Final = re.compile(
 )
 _DAYS: Final = tuple(day.casefold() for day in WEEKDAY_NAMES)
 _RANGE_SEPARATOR: Final = re.compile(r" ?(?:[-\u2013]|\.\.|\bto\b|\bthrough\b) ?")
-_WITHOUT_QUOTES: Final = ", without quotes"
+_WITHOUT_QUOTES: Final = " without quotes"
 _ZONES_BY_ABBREVIATION: Final = MappingProxyType(
     {
         "PST": "America/Los_Angeles",
@@ -94,6 +95,14 @@ def format_value(value: object) -> str:
     return "a list" if isinstance(value, list) else "an object"
 
 
+def as_sentence(hint: str) -> str:
+    """Return a hint as a sentence that follows another one, such as ``. Write 48h``, or "" for no hint.
+
+    The result has no final full stop, because the caller ends the whole message.
+    """
+    return f". {hint[0].upper()}{hint[1:]}" if hint else ""
+
+
 def general_hint(value: object) -> str:
     """Return a hint for mistakes that can occur in any field of a manifest, or "" if ``value`` has none.
 
@@ -102,8 +111,9 @@ def general_hint(value: object) -> str:
     if not isinstance(value, str):
         return ""
     if _TEMPLATE.search(value):
-        return "fill in the template first, as with helm template or envsubst"
-    return "use straight quotes" if any(char in _TYPOGRAPHIC_QUOTES for char in value) else ""
+        return "render the template first, for example with helm template or envsubst"
+    has_curly_quotes = any(char in _TYPOGRAPHIC_QUOTES for char in value)
+    return "use straight quotes instead of curly quotes" if has_curly_quotes else ""
 
 
 def no_hint(_: object) -> str:
@@ -118,7 +128,7 @@ def list_hint(value: object) -> str:
 
 def string_hint(value: object) -> str:
     """Suggest quotes around a value that YAML parsed as a number or boolean. Return "" for a string."""
-    return "" if isinstance(value, str) else "put what stands there in quotes"
+    return "" if isinstance(value, str) else "put the value in quotes"
 
 
 def time_of_day_hint(value: object) -> str:
@@ -139,7 +149,7 @@ def duration_hint(value: object) -> str:
     """
     text = _normalize(value)
     if text != "0" and _NUMBER.fullmatch(text):
-        return f"write its unit, too: {text}h, {text}m or {text}s"
+        return f"add a unit, for example {text}h, {text}m or {text}s"
     if text.startswith("p") and not _ISO_MONTHS.fullmatch(text):
         text = text[1:].replace("t", "")
     total, position = ZERO, 0
@@ -174,9 +184,9 @@ def time_zone_hint(value: object) -> str:
         return ""
     text = value.strip(_TYPOGRAPHIC_QUOTES + " ").replace(" ", "_")
     if _OFFSET.fullmatch(text.casefold()):
-        return "write the zone of a place, for an offset knows no summer time"
+        return "use a named time zone, because a fixed offset ignores daylight saving time"
     if text.upper() in _ZONES_BY_ABBREVIATION:
-        return f"write the zone of a place, as {_ZONES_BY_ABBREVIATION[text.upper()]}"
+        return f"use a name instead of the abbreviation, probably {_ZONES_BY_ABBREVIATION[text.upper()]}"
     zones = {name.casefold(): name for name in sorted(known_zones(), reverse=True)}
     cities = {name.rpartition("/")[2]: name for name in zones if "/" in name}
     matches = get_close_matches(text.casefold(), [*zones, *cities], 1, 0.8)
@@ -187,7 +197,7 @@ def time_zone_hint(value: object) -> str:
         zone_name.rpartition("/")[2] for zone_name in (text.casefold(), matches[0])
     )
     if not get_close_matches(city, [matched_city], 1, 0.7):
-        return "write the zone that the place is in: most are called after their largest city"
+        return "use the time zone that contains this place, which is usually named after its largest city"
     return f"write {zones[cities.get(matches[0], matches[0])]}"
 
 

@@ -43,9 +43,9 @@ def misplaced_field_advice(name: str, place: str, fields: Fields) -> str:
         f"{other}.{name}".lstrip(".") for other, names in fields.items() if name in names
     ]
     if valid_paths:
-        return f"is not a field there: it belongs to {' or '.join(valid_paths)}"
+        return f"is in the wrong place. Move the field to {' or '.join(valid_paths)}"
     hint = suggestions.field_name_hint(name, fields.get(place, ()))
-    return f"is not a known field: {hint}" if hint else ""
+    return f"is not a known field{suggestions.as_sentence(hint)} instead" if hint else ""
 
 
 def unknown_field_message(name: str, place: str, fields: Fields) -> str:
@@ -55,7 +55,7 @@ def unknown_field_message(name: str, place: str, fields: Fields) -> str:
     """
     return (
         misplaced_field_advice(name, place, fields)
-        or "is not a known field: remove it, or check its spelling"
+        or "is not a known field. Check the spelling, or remove the field"
     )
 
 

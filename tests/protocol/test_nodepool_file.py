@@ -66,11 +66,14 @@ def test_labels_without_a_value() -> None:
 @pytest.mark.parametrize(
     ("value", "says"),
     [
-        (1200000, "must be a text, not 1200000: put what stands there in quotes"),
-        (True, "must be a text, not true: put what stands there in quotes"),
+        (1200000, "must be a string, but is 1200000. Put the value in quotes."),
+        (True, "must be a string, but is true. Put the value in quotes."),
         (
             "a b",
-            "must be a label value: at most 63 letters, digits, -, _ or ., not 'a b'",
+            (
+                "must be a label value (at most 63 letters, digits, dashes, underscores or dots, with a"
+                " letter or digit at each end), but is 'a b'."
+            ),
         ),
     ],
 )
@@ -93,26 +96,26 @@ def test_an_opt_out_must_be_a_text() -> None:
     ((severity, _, says),) = told(read)
     assert (severity, says) == (
         "fatal",
-        "must be a text, not true: put what stands there in quotes",
+        "must be a string, but is true. Put the value in quotes.",
     )
 
 
 @pytest.mark.parametrize(
     ("text", "ending"),
     [
-        (336, "not 336: write its unit, too: 336h, 336m or 336s"),
-        ("336", "not '336': write its unit, too: 336h, 336m or 336s"),
-        ("14d", "not '14d': write 336h"),
-        ("two weeks", "not 'two weeks'"),
-        ("1.5h", "not '1.5h': write 1h30m"),
-        ("never", "not 'never': write Never"),
-        (0, "not 0"),
-        (["336h"], "not a list"),
+        (336, "but is 336. Add a unit, for example 336h, 336m or 336s"),
+        ("336", "but is '336'. Add a unit, for example 336h, 336m or 336s"),
+        ("14d", "but is '14d'. Write 336h"),
+        ("two weeks", "but is 'two weeks'"),
+        ("1.5h", "but is '1.5h'. Write 1h30m"),
+        ("never", "but is 'never'. Write Never"),
+        (0, "but is 0"),
+        (["336h"], "but is a list"),
     ],
 )
 def test_lifetimes_that_are_refused(text: object, ending: str) -> None:
     read = file(template={"expireAfter": text})
-    says = f"must be Never, or a duration such as 336h, {ending}"
+    says = f"must be Never or a duration such as 336h, {ending}."
     assert told(read) == [("fatal", f"{SPEC}.expireAfter", says)]
     assert isinstance(read.pool.expire_after, Malformed)
     assert read.defaults == ()
@@ -141,7 +144,10 @@ def test_fields_in_the_wrong_place(spec: Json, field: str, belongs: str) -> None
         (
             "warning",
             field,
-            f"is not a field there: it belongs to {SPEC}.{belongs}; where it stands it has no effect",
+            (
+                f"is in the wrong place. Move the field to {SPEC}.{belongs}."
+                " As written, the field has no effect."
+            ),
         )
     ]
 
@@ -152,7 +158,10 @@ def test_fields_that_are_misspelt_and_those_of_a_newer_karpenter() -> None:
         (
             "warning",
             f"{SPEC}.terminationGracePeriodSeconds",
-            "is not a known field: write terminationGracePeriod; where it stands it has no effect",
+            (
+                "is not a known field. Write terminationGracePeriod instead."
+                " As written, the field has no effect."
+            ),
         )
     ]
 
@@ -168,16 +177,16 @@ def test_everything_that_is_wrong_is_told_at_once() -> None:
         (
             "fatal",
             f"{SPEC}.expireAfter",
-            "must be Never, or a duration such as 336h, not 5: write its unit, too: 5h, 5m or 5s",
+            "must be Never or a duration such as 336h, but is 5. Add a unit, for example 5h, 5m or 5s.",
         ),
-        ("fatal", "spec.limits.cpu", "must be a quantity such as 100 or 1.5Gi, not 'many'"),
-        ("fatal", "spec.replicas", "must be a whole number, not '3': write 3, without quotes"),
+        ("fatal", "spec.limits.cpu", "must be a quantity such as 100 or 1.5Gi, but is 'many'."),
+        ("fatal", "spec.replicas", "must be a whole number, but is '3'. Write 3 without quotes."),
         (
             "fatal",
             f"{SPEC}.requirements[0].values[0]",
-            "must be a text, not 4: put what stands there in quotes",
+            "must be a string, but is 4. Put the value in quotes.",
         ),
-        ("fatal", f"{SPEC}.taints[0].effect", "must be given"),
+        ("fatal", f"{SPEC}.taints[0].effect", "is required, but is missing."),
     ]
     assert list(read.pool.limits) == ["memory"]
 

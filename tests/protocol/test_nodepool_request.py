@@ -419,7 +419,7 @@ def test_an_unreadable_time_on_the_pool_is_a_value(
     assert of(parse_sync(body(request)).pool) == Malformed(text)
 
 
-def wrong(field: str, says: str = "must be given") -> Finding:
+def wrong(field: str, says: str = "is required, but is missing.") -> Finding:
     return fatal(ObjectCode.POLICY_INVALID, f"{field} {says}", field)
 
 
@@ -435,7 +435,9 @@ def test_a_policy_that_cannot_be_read_is_a_value_and_the_other_goes_on() -> None
         "broken", (wrong("spec.maintenanceWindows"),), Selector()
     )
     assert read["empty"] == InvalidPolicy("empty", (wrong("spec"),))
-    assert read["odd"] == InvalidPolicy("odd", (wrong("spec", "must be an object with fields"),))
+    assert read["odd"] == InvalidPolicy(
+        "odd", (wrong("spec", "must be an object with fields, but is a list."),)
+    )
 
 
 def test_a_customize_call_is_its_pools_name() -> None:

@@ -167,43 +167,50 @@ def test_all_problems_are_collected() -> None:
     )
     assert wrong(value) == {
         "spec.maintenanceWindows[1].timezone": (
-            "must be a time zone of the IANA database, such as Europe/Berlin, not 'Europe/Berln': "
-            "write Europe/Berlin"
+            "must be an IANA time zone name such as Europe/Berlin, but is 'Europe/Berln'. "
+            "Write Europe/Berlin."
         ),
         "spec.maintenanceWindows[1].start": (
-            """must be HH:MM from "00:00" to "23:59", in quotes, not '2:00': write "02:00\""""
+            """must be a quoted HH:MM time from "00:00" to "23:59", but is '2:00'. Write "02:00"."""
         ),
         "spec.maintenanceWindows[2].days[1]": (
-            "must be 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat' or 'Sun', not 'Monday': write Mon"
+            "must be 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat' or 'Sun', but is 'Monday'. Write Mon."
         ),
-        "spec.maintenanceWindows[2].ends": "is not a known field: write end",
-        "spec.minRotationChances": "minRotationChances K = 0: set it to 1 or more, better 2",
-        "spec.surge.readyTimeout": "must be greater than zero, for example 15m, not '0s'",
-        "spec.surge.retryBackoff": "must be a Go duration such as 15m or 1h30m, not 'soon'",
-        "spec.surge.maxUnavailable": "must be 1",
-        "spec.prePull.enabled": "must be false: it doesn't exist yet",
-        "spec.suspend": "must be true or false, not 'yes': write true, without quotes",
-        "spec.exclusions[0].end": "must be given",
+        "spec.maintenanceWindows[2].ends": "is not a known field. Write end instead.",
+        "spec.minRotationChances": (
+            "minRotationChances is 0, but each node needs at least one maintenance window. "
+            "Set minRotationChances to 1 or more (2 is recommended)."
+        ),
+        "spec.surge.readyTimeout": "must be a duration greater than zero, such as 15m, but is '0s'.",
+        "spec.surge.retryBackoff": "must be a duration such as 15m or 1h30m, but is 'soon'.",
+        "spec.surge.maxUnavailable": "must be 1, but is 2.",
+        "spec.prePull.enabled": "is reserved for a future feature and must be false, but is true.",
+        "spec.suspend": "must be true or false, but is 'yes'. Write true without quotes.",
+        "spec.exclusions[0].end": "is required, but is missing.",
     }
 
 
 @pytest.mark.parametrize(
     ("field", "value", "message"),
     [
-        ("workloadChecks", "warn", "must be 'Enforce' or 'Warn', not 'warn': write Warn"),
-        ("workloadChecks", False, "must be 'Enforce' or 'Warn', not false"),
-        ("onLastChance", "Wait", "must be 'Rotate' or 'Expire', not 'Wait'"),
-        ("recoveryTimeout", "0s", "must be greater than zero, for example 15m, not '0s'"),
+        ("workloadChecks", "warn", "must be 'Enforce' or 'Warn', but is 'warn'. Write Warn."),
+        ("workloadChecks", False, "must be 'Enforce' or 'Warn', but is false."),
+        ("onLastChance", "Wait", "must be 'Rotate' or 'Expire', but is 'Wait'."),
+        (
+            "recoveryTimeout",
+            "0s",
+            "must be a duration greater than zero, such as 15m, but is '0s'.",
+        ),
         (
             "recoveryTimeout",
             "1d",
-            "must be a Go duration such as 15m or 1h30m, not '1d': write 24h",
+            "must be a duration such as 15m or 1h30m, but is '1d'. Write 24h.",
         ),
-        ("canarySoak", "-1m", "must not be negative, not '-1m'"),
-        ("failureThreshold", 0, "must be at least 1, not 0"),
-        ("failureThreshold", 101, "must be at most 100, not 101"),
-        ("failureThreshold", "2", "must be a whole number, not '2': write 2, without quotes"),
-        ("canarySoakTime", "5m", "is not a known field: write canarySoak"),
+        ("canarySoak", "-1m", "must be 0s or longer, but is '-1m'."),
+        ("failureThreshold", 0, "must be at least 1, but is 0."),
+        ("failureThreshold", 101, "must be at most 100, but is 101."),
+        ("failureThreshold", "2", "must be a whole number, but is '2'. Write 2 without quotes."),
+        ("canarySoakTime", "5m", "is not a known field. Write canarySoak instead."),
     ],
 )
 def test_an_invalid_safety_field_is_refused_with_its_value_and_what_to_write(
@@ -214,8 +221,51 @@ def test_an_invalid_safety_field_is_refused_with_its_value_and_what_to_write(
 
 def test_a_safety_field_in_another_section_is_pointed_to_its_place() -> None:
     assert wrong(policy(surge={"canarySoak": "5m"})) == {
-        "spec.surge.canarySoak": "is not a field there: it belongs to spec.safety.canarySoak"
+        "spec.surge.canarySoak": "is in the wrong place. Move the field to spec.safety.canarySoak."
     }
+
+
+@pytest.mark.parametrize(
+    ("spec", "message"),
+    [
+        (
+            {"nodePoolSelector": {"matchLabels": {"a b": "c"}}},
+            "has the invalid key 'a b'. Use a label key such as example.com/team.",
+        ),
+        ({"nodePoolSelector": "all"}, "must be an object with fields, but is 'all'."),
+        (
+            {"nodePoolSelector": {"matchExpressions": [{"key": "a", "operator": "In"}]}},
+            "must list at least one value, because the operator is In.",
+        ),
+        (
+            {
+                "nodePoolSelector": {
+                    "matchExpressions": [{"key": "a", "operator": "Exists", "values": ["b"]}]
+                }
+            },
+            "must be empty or omitted, because the operator is Exists.",
+        ),
+        ({"maintenanceWindows": [WINDOW] * 65}, "must have at most 64 entries, but has 65."),
+        (
+            {"exclusions": [{"start": "2027-01-02T00:00:00Z", "end": "2027-01-01T00:00:00Z"}]},
+            "must be later than start (2027-01-02T00:00:00Z), but is '2027-01-01T00:00:00Z'.",
+        ),
+        (
+            {
+                "exclusions": [
+                    {
+                        "start": "2027-01-01T00:00:00Z",
+                        "end": "2027-01-02T00:00:00Z",
+                        "reason": "x" * 257,
+                    }
+                ]
+            },
+            "must be at most 256 characters long, but has 257 characters.",
+        ),
+    ],
+)
+def test_an_error_shows_what_was_found(spec: Json, message: str) -> None:
+    assert list(wrong(policy(**spec)).values()) == [message]
 
 
 def test_an_empty_selector_of_managed_budgets_differs_from_none() -> None:
@@ -227,9 +277,9 @@ def test_an_empty_selector_of_managed_budgets_differs_from_none() -> None:
 def test_one_is_no_truth_and_nothing_is_no_number() -> None:
     value = policy(surge={"maxUnavailable": True}, prePull={"enabled": 0}, suspend=0)
     assert wrong(value) == {
-        "spec.suspend": "must be true or false, not 0: write false",
-        "spec.surge.maxUnavailable": "must be a whole number, not true",
-        "spec.prePull.enabled": "must be true or false, not 0: write false",
+        "spec.suspend": "must be true or false, but is 0. Write false.",
+        "spec.surge.maxUnavailable": "must be a whole number, but is true.",
+        "spec.prePull.enabled": "must be true or false, but is 0. Write false.",
     }
 
 
@@ -264,7 +314,8 @@ def test_a_window_that_ends_where_it_starts_is_refused(start: str, end: str) -> 
     value = policy(maintenanceWindows=[WINDOW | {"start": start, "end": end}])
     assert wrong(value) == {
         "spec.maintenanceWindows[0].end": (
-            "must differ from start: a whole day is from 00:00 to 24:00"
+            f"must differ from start, but both are {end!r}."
+            ' For a whole day, set start to "00:00" and end to "24:00".'
         )
     }
 
@@ -303,15 +354,17 @@ def test_a_spec_that_is_none_has_no_selector(spec: object) -> None:
 )
 def test_a_policy_has_a_name(metadata: object, name: str) -> None:
     value = parse_policy(policy() | {"metadata": metadata})
-    nameless = fatal(ObjectCode.POLICY_INVALID, "metadata.name must be given", "metadata.name")
+    nameless = fatal(
+        ObjectCode.POLICY_INVALID, "metadata.name is required, but is missing.", "metadata.name"
+    )
     assert value == InvalidPolicy(name, (nameless,), Selector())
 
 
 def test_a_misspelt_field_beside_the_spec_is_found_with_the_rest() -> None:
     value = policy(suspend=1) | {"Spec": {}, "status": {"observedGeneration": 1}}
     assert wrong(value) == {
-        "Spec": "is not a known field: write spec",
-        "spec.suspend": "must be true or false, not 1: write true",
+        "Spec": "is not a known field. Write spec instead.",
+        "spec.suspend": "must be true or false, but is 1. Write true.",
     }
 
 

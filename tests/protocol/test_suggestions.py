@@ -56,7 +56,7 @@ def test_durations(found: object, told: str) -> None:
 
 @pytest.mark.parametrize("found", [336, "336", " 336 "])
 def test_a_number_lacks_its_unit(found: object) -> None:
-    assert suggestions.duration_hint(found) == "write its unit, too: 336h, 336m or 336s"
+    assert suggestions.duration_hint(found) == "add a unit, for example 336h, 336m or 336s"
 
 
 def test_a_word_instead_of_a_duration() -> None:
@@ -81,10 +81,10 @@ def test_no_duration(found: object) -> None:
         ("New York", "write America/New_York"),
         ("America/New York", "write America/New_York"),
         ("\u201cAsia/Tokyo\u201d", "write Asia/Tokyo"),
-        ("PST", "write the zone of a place, as America/Los_Angeles"),
-        ("jst", "write the zone of a place, as Asia/Tokyo"),
-        ("+09:00", "write the zone of a place, for an offset knows no summer time"),
-        ("UTC+2", "write the zone of a place, for an offset knows no summer time"),
+        ("PST", "use a name instead of the abbreviation, probably America/Los_Angeles"),
+        ("jst", "use a name instead of the abbreviation, probably Asia/Tokyo"),
+        ("+09:00", "use a named time zone, because a fixed offset ignores daylight saving time"),
+        ("UTC+2", "use a named time zone, because a fixed offset ignores daylight saving time"),
         ("Mars/Base", ""),
         (5, ""),
     ],
@@ -111,8 +111,8 @@ def test_instants(found: object, told: str) -> None:
 @pytest.mark.parametrize(
     ("found", "told"),
     [
-        ("yes", "write true, without quotes"),
-        ("Off", "write false, without quotes"),
+        ("yes", "write true without quotes"),
+        ("Off", "write false without quotes"),
         (1, "write true"),
         ("maybe", ""),
     ],
@@ -122,7 +122,7 @@ def test_truths(found: object, told: str) -> None:
 
 
 def test_whole_numbers() -> None:
-    assert suggestions.integer_hint("2") == "write 2, without quotes"
+    assert suggestions.integer_hint("2") == "write 2 without quotes"
     assert suggestions.integer_hint("two") == ""
 
 
@@ -169,9 +169,12 @@ def test_what_was_found_is_shown(found: object, told: str) -> None:
 @pytest.mark.parametrize(
     ("found", "told"),
     [
-        ("{{ .Values.tz }}", "fill in the template first, as with helm template or envsubst"),
-        ("${TZ}", "fill in the template first, as with helm template or envsubst"),
-        ("\u201cx\u201d", "use straight quotes"),
+        (
+            "{{ .Values.tz }}",
+            "render the template first, for example with helm template or envsubst",
+        ),
+        ("${TZ}", "render the template first, for example with helm template or envsubst"),
+        ("\u201cx\u201d", "use straight quotes instead of curly quotes"),
         ("x", ""),
         (1, ""),
     ],
@@ -203,5 +206,5 @@ def test_no_day_of_several_is_lost(found: str, days: str) -> None:
 
 def test_another_city_is_no_misspelling() -> None:
     assert suggestions.time_zone_hint("Europe/Munich").startswith(
-        "write the zone that the place is in"
+        "use the time zone that contains this place"
     )

@@ -19,7 +19,7 @@ from tests.support.fixtures import ROTATIONPOLICY, load, paths
 from tests.support.world import Json
 
 RECORDING = Path(__file__).parents[1] / "fixtures" / "metacontroller" / "policy-status.jsonl"
-ACCEPTED = "valid and uncontested"
+ACCEPTED = "The policy is valid and does not conflict with another policy."
 STATUS = schema()["properties"]["status"]
 VALID = Draft202012Validator(STATUS, format_checker=FORMATS)
 

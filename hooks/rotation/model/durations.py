@@ -159,7 +159,9 @@ def elapsed(since: datetime, now: datetime) -> timedelta:
 def _check_length(text: str) -> None:
     # The length is checked before parsing, because malicious input may be megabytes long.
     if len(text) > _MAX_TEXT_LENGTH:
-        message = f"a duration of {len(text)} characters is too long"
+        message = (
+            f"the duration has {len(text)} characters, but at most {_MAX_TEXT_LENGTH} are allowed"
+        )
         raise ValueError(message)
 
 
@@ -180,7 +182,7 @@ def _parse(text: str, units: Mapping[str, int]) -> timedelta:
         amount, position = _parse_component(text, body, position, units)
         nanos += amount
     if nanos > _MAX_NANOSECONDS:
-        message = f"duration {text!r} is out of range"
+        message = f"the duration {text!r} is longer than the maximum of about 292 years"
         raise ValueError(message)
     return timedelta(microseconds=nanos // 1000) * (-1 if sign == "-" else 1)
 
@@ -199,8 +201,10 @@ def _parse_component(
         message = f"{text!r} is not a duration such as 15m or 1h30m"
         raise ValueError(message)
     if unit not in units:
-        problem = f"has the unknown unit {unit!r}" if unit else "lacks a unit"
-        message = f"duration {text!r} {problem} (known: {', '.join(_unit_names(units))})"
+        problem = f"has the unknown unit {unit!r}" if unit else "has a number without a unit"
+        message = (
+            f"the duration {text!r} {problem}. The valid units are {', '.join(_unit_names(units))}"
+        )
         raise ValueError(message)
     unit_nanos = units[unit]
     fraction_nanos = int(fraction) * unit_nanos // 10 ** len(fraction) if fraction else 0

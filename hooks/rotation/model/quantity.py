@@ -44,15 +44,22 @@ def parse_quantity(text: object) -> Quantity:
         case str() if len(text) <= _MAX_TEXT_LENGTH:
             return _parse(text)
         case bool():
-            raise ValueError("a quantity is a string or a number, not a boolean")
+            raise ValueError(
+                "a quantity must be a string or a number, such as 500m or 2, but this value is a boolean"
+            )
         case int() if text.bit_length() <= _MAX_EXPONENT:
             return Fraction(text)
         case float():
             return _parse(repr(text))
         case str() | int():
-            raise ValueError("the quantity is too long")
+            raise ValueError(
+                "the quantity is too long. Write a shorter value with a suffix, such as 1.5Gi"
+            )
         case _:
-            raise ValueError(f"a quantity is a string or a number, not {type(text).__name__}")
+            raise ValueError(
+                "a quantity must be a string or a number, such as 500m or 2, but this value has the"
+                f" type {type(text).__name__}"
+            )
 
 
 @lru_cache(maxsize=4096)
@@ -79,7 +86,10 @@ def _suffix_multiplier(match: re.Match[str]) -> Fraction:
         return Fraction(10) ** _DECIMAL[match["decimal"]]
     exponent = int(match["exponent"] or 0)
     if abs(exponent) > _MAX_EXPONENT:
-        raise ValueError(f"the exponent of {match.string!r} is out of bounds")
+        raise ValueError(
+            f"the exponent of the quantity {match.string!r} is out of bounds. The exponent must be"
+            f" between -{_MAX_EXPONENT} and {_MAX_EXPONENT}"
+        )
     return Fraction(10) ** exponent
 
 

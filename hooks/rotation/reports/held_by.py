@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from hooks import names
 from hooks.rotation.checks.start import provisioning_problem
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import InvalidPolicy, Malformed, Policy, Pool
@@ -19,15 +20,16 @@ from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.state.halt import halt_of
 
 SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
+CLUSTER_SUSPENDED: Final = f"the hook server is suspended ({SUSPEND_SETTING} is true)"
 
 
 @dataclass(frozen=True, slots=True)
 class HeldBy:
     """An obstacle that prevents rotations from starting, such as a suspended RotationPolicy."""
 
-    # A short label.
+    # The obstacle's name in the policy's `status.heldBy`.
     word: str
-    # A clause for use in a message.
+    # A clause that describes the obstacle, without a capital letter or a full stop.
     why: str
     # When the obstacle ends, or None if the obstacle has no end time.
     until: datetime | None = None
@@ -40,30 +42,34 @@ def policy_held_by(policy: Policy, now: datetime, *, suspended: bool) -> Iterato
     """
     # `suspended` is the hook server's NODEROTATION_SUSPEND setting.
     if suspended:
-        yield HeldBy(SUSPEND_SETTING, f"all rotation is suspended ({SUSPEND_SETTING})")
+        yield HeldBy(SUSPEND_SETTING, CLUSTER_SUSPENDED)
     if policy.suspend:
-        yield HeldBy("suspend", f"{policy.name} is suspended")
+        yield HeldBy("suspend", f"RotationPolicy {policy.name} is suspended (spec.suspend)")
     if policy.dry_run:
-        yield HeldBy("dryRun", f"{policy.name} is a dry run")
+        yield HeldBy("dryRun", f"RotationPolicy {policy.name} is in dry-run mode (spec.dryRun)")
     exclusion = active_exclusion(policy, now)
     if exclusion is not None:
-        why = f"{policy.name} has an exclusion until {format_timestamp(exclusion.end)}"
+        end = format_timestamp(exclusion.end)
+        why = f"RotationPolicy {policy.name} has an exclusion (spec.exclusions) until {end}"
         yield HeldBy("exclusion", why, exclusion.end)
 
 
 def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> Iterator[HeldBy]:
     """Yield each reason why the NodePool itself blocks new rotations, such as a pause or a halt."""
     if pool.deleting:
-        yield HeldBy("deletion", "it is being deleted")
+        yield HeldBy("deletion", "the NodePool is being deleted")
     resume = f"`noderotation resume {pool.name}`"
     if pool.invalid_records and (not isinstance(policy, Policy) or policy.safety.enforce):
         key = pool.invalid_records[0][0]
-        yield HeldBy("invalidRecord", f"its annotation {key} is invalid ({resume} removes it)")
+        why = f"the NodePool's annotation {key} is invalid (run {resume} to remove the annotation)"
+        yield HeldBy("invalidRecord", why)
     if isinstance(policy, Policy) and halt_of(pool, policy) is not None:
-        advice = f"fix the image or the template, or run {resume}"
-        yield HeldBy("halted", f"it is halted, because a rotation failed verification ({advice})")
+        advice = f"fix the node image or the NodePool's template, or run {resume}"
+        why = f"the NodePool was halted after a rotation failed verification ({advice})"
+        yield HeldBy("halted", why)
     if isinstance(pool.freeze, datetime) and now < pool.freeze:
-        yield HeldBy("freeze", f"it is frozen until {format_timestamp(pool.freeze)}", pool.freeze)
+        why = f"the NodePool is frozen until {format_timestamp(pool.freeze)} (annotation {names.FREEZE})"
+        yield HeldBy("freeze", why, pool.freeze)
     for key, stamp in (
         ("freeze", pool.freeze),
         ("last-rotation-at", pool.last_rotation_at),
@@ -71,9 +77,9 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
     ):
         if isinstance(stamp, Malformed):
             advice = "write a time such as 2030-01-31T09:00:00Z, or remove the annotation"
-            yield HeldBy(key, f"its {key} {stamp.text[:64]!r} can't be read ({advice})")
+            annotation = f"the NodePool's annotation {names.PREFIX}{key}"
+            yield HeldBy(key, f"{annotation} has the invalid value {stamp.text[:64]!r} ({advice})")
     problem = provisioning_problem(pool, recreate=isinstance(policy, Policy) and policy.recreate)
     if problem is not None:
-        yield HeldBy(
-            "notReady", f"it isn't Ready ({problem[:200]!r})" if pool.not_ready else problem
-        )
+        not_ready = f"the NodePool is not Ready (Karpenter reports {problem[:200]!r})"
+        yield HeldBy("notReady", not_ready if pool.not_ready else problem)

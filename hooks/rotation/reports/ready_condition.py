@@ -21,13 +21,14 @@ from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.findings import fatal_findings, policy_findings
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule
-from hooks.rotation.reports.held_by import SUSPEND_SETTING, pool_held_by
+from hooks.rotation.reports.held_by import CLUSTER_SUSPENDED, pool_held_by
 
 CONDITION_TRUE: Final = "True"
 CONDITION_FALSE: Final = "False"
 MAX_MESSAGE_LENGTH: Final = 4096
 """The maximum length of the condition's message. The CRD allows more, but a longer text is hard to read."""
 _MAX_PROBLEMS: Final = 5
+_ACCEPTED_MESSAGE: Final = "The policy is valid and does not conflict with another policy."
 
 
 class ReadyReason(StrEnum):
@@ -123,7 +124,7 @@ def compute_ready_condition(
     # in rotations (the policy's exclusions or a NodePool's freeze annotation).
     reason, message = _reason_and_message(standing, now)
     # Obstacles outside the policy are appended whether or not the policy is valid.
-    message = "; ".join([message, *_external_blockers(standing, now, suspended=suspended)])
+    message = " ".join([message, *_external_blockers(standing, now, suspended=suspended)])
     condition = ReadyCondition(reason, message[:MAX_MESSAGE_LENGTH], now)
     # Keep the previous lastTransitionTime unless the condition's status changes.
     if shown is not None and shown.status == condition.status:
@@ -144,7 +145,7 @@ def _reason_and_message(standing: SelectedPools, now: datetime) -> tuple[ReadyRe
     if standing.contested:
         return ReadyReason.CONFLICT, _conflict_message(standing)
     notes = _policy_notes(policy, standing, now)
-    return ReadyReason.ACCEPTED, "; ".join(["valid and uncontested", *notes])
+    return ReadyReason.ACCEPTED, " ".join([_ACCEPTED_MESSAGE, *notes])
 
 
 def _fatal_problems(policy: Policy, standing: SelectedPools, now: datetime) -> Iterator[str]:
@@ -164,25 +165,30 @@ def _fatal_problems(policy: Policy, standing: SelectedPools, now: datetime) -> I
     contested = (pool for pool, _ in standing.contested)
     for pool in sorted((*standing.governed, *contested), key=lambda pool: pool.name):
         for finding in fatal_findings(policy, pool, compute_schedule(policy, pool, now)):
-            yield f"NodePool {pool.name}: {finding.message}"
+            # The finding's message names the NodePool.
+            yield finding.message
 
 
 def _join_problems(problems: tuple[str, ...]) -> str:
-    more = len(problems) - _MAX_PROBLEMS
-    rest = [f"and {more} more"] if more > 0 else []
-    return "; ".join([*problems[:_MAX_PROBLEMS], *rest])
+    """Join the first few problems into a text of full sentences, and say how many were left out."""
+    shown = [problem.removesuffix(".") + "." for problem in problems[:_MAX_PROBLEMS]]
+    total = len(problems)
+    rest = [f"Only the first {_MAX_PROBLEMS} of {total} problems are shown."]
+    return " ".join(shown + rest if total > _MAX_PROBLEMS else shown)
 
 
 def _conflict_message(standing: SelectedPools) -> str:
     pools = format_name_list(
-        [f"{pool.name} (also by {' and '.join(rivals)})" for pool, rivals in standing.contested]
+        [
+            f"{pool.name} (also selected by {' and '.join(rivals)})"
+            for pool, rivals in standing.contested
+        ]
     )
-    one = len(standing.contested) == 1
-    subject = f"NodePool {pools} is" if one else f"NodePools {pools} are"
+    subject = f"NodePool {pools} is" if len(standing.contested) == 1 else f"NodePools {pools} are"
     return (
-        f"{subject} selected with equally many constraints, so {'it is' if one else 'they are'} not"
-        " rotated: give spec.nodePoolSelector of one policy one constraint more, or let the"
-        " policies select different NodePools"
+        f"{subject} not rotated, because several RotationPolicies have equally specific selectors."
+        " Add a label or an expression to spec.nodePoolSelector of the policy that should apply, or"
+        " make the policies select different NodePools."
     )
 
 
@@ -190,19 +196,23 @@ def _policy_notes(policy: Policy, standing: SelectedPools, now: datetime) -> Ite
     """Yield the reasons why a valid RotationPolicy starts no rotation, such as being suspended."""
     if not standing.governed:
         yield (
-            "more specific policies govern every NodePool that it selects"
+            "The policy has no effect, because policies with more specific selectors apply to all"
+            " of the NodePools that it selects."
             if standing.outranked
-            else "spec.nodePoolSelector selects no NodePool: it is compared with the labels of the"
-            " NodePool itself (metadata.labels), not with those of its nodes"
+            else "No NodePool matches spec.nodePoolSelector. The selector is compared with the"
+            " NodePool's own metadata.labels, not with the labels of its nodes."
         )
     if policy.suspend:
-        yield "suspended (spec.suspend), so nothing starts"
+        yield "No rotation starts, because spec.suspend is true."
     if policy.dry_run:
-        yield "a dry run (spec.dryRun), so nothing starts"
+        yield "No rotation starts, because spec.dryRun is true."
     exclusion = active_exclusion(policy, now)
     if exclusion is not None:
         why = f" ({exclusion.reason})" if exclusion.reason else ""
-        yield f"nothing starts until {format_timestamp(exclusion.end)}, by spec.exclusions{why}"
+        yield (
+            f"No rotation starts until {format_timestamp(exclusion.end)}, because an entry of"
+            f" spec.exclusions is in effect{why}."
+        )
 
 
 def _external_blockers(standing: SelectedPools, now: datetime, *, suspended: bool) -> Iterator[str]:
@@ -211,9 +221,9 @@ def _external_blockers(standing: SelectedPools, now: datetime, *, suspended: boo
     The cause is a cluster-wide pause (``suspended``), or the state of a NodePool, such as not being Ready.
     """
     if suspended:
-        yield f"the hook server is suspended ({SUSPEND_SETTING}), so nothing starts"
+        yield f"No rotation starts, because {CLUSTER_SUSPENDED}."
     messages = tuple(
-        f"NodePool {pool.name}: {hold.why}, so nothing starts there"
+        f"No rotation starts in NodePool {pool.name}, because {hold.why}."
         for pool in standing.governed
         for hold in pool_held_by(pool, standing.policy, now)
     )

@@ -26,6 +26,7 @@ def span(days: float = 0, **parts: float) -> timedelta:
     return timedelta(days=days, **parts)
 
 
+UNITS = "The valid units are h, m, s, ms, us, ns"
 GO = [
     ("0", span()),
     ("-0", span()),
@@ -64,14 +65,17 @@ def test_go_durations(text: str, expected: timedelta) -> None:
         ("--5s", "'--5s' is not a duration such as 15m or 1h30m"),
         ("\u0665m", "'\u0665m' is not a duration such as 15m or 1h30m"),
         ("Never", "'Never' is not a duration such as 15m or 1h30m"),
-        ("5", "duration '5' lacks a unit (known: h, m, s, ms, us, ns)"),
-        ("1h5", "duration '1h5' lacks a unit (known: h, m, s, ms, us, ns)"),
-        ("14d", "duration '14d' has the unknown unit 'd' (known: h, m, s, ms, us, ns)"),
-        ("1h 5m", "duration '1h 5m' has the unknown unit 'h ' (known: h, m, s, ms, us, ns)"),
-        ("1H", "duration '1H' has the unknown unit 'H' (known: h, m, s, ms, us, ns)"),
-        ("2562048h", "duration '2562048h' is out of range"),
-        ("9" * 63 + "h", f"duration '{'9' * 63}h' is out of range"),
-        ("9" * 400 + "h", "a duration of 401 characters is too long"),
+        ("5", f"the duration '5' has a number without a unit. {UNITS}"),
+        ("1h5", f"the duration '1h5' has a number without a unit. {UNITS}"),
+        ("14d", f"the duration '14d' has the unknown unit 'd'. {UNITS}"),
+        ("1h 5m", f"the duration '1h 5m' has the unknown unit 'h '. {UNITS}"),
+        ("1H", f"the duration '1H' has the unknown unit 'H'. {UNITS}"),
+        ("2562048h", "the duration '2562048h' is longer than the maximum of about 292 years"),
+        (
+            "9" * 63 + "h",
+            f"the duration '{'9' * 63}h' is longer than the maximum of about 292 years",
+        ),
+        ("9" * 400 + "h", "the duration has 401 characters, but at most 64 are allowed"),
     ],
 )
 def test_what_go_refuses_is_refused_with_a_clear_message(text: str, message: str) -> None:

@@ -33,9 +33,21 @@ def _pool(**changes: Any) -> Observation:
     ("seen", "word", "says"),
     [
         (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND", "hook server is suspended"),
-        (_pool(freeze=NOW + DAY), "freeze", "api: it is frozen until 2026-12-02T00:00:00Z"),
-        (_pool(freeze=Malformed("true")), "freeze", "'true' can't be read"),
-        (_pool(last_failure_at=Malformed("")), "last-failure-at", "'' can't be read"),
+        (
+            _pool(freeze=NOW + DAY),
+            "freeze",
+            "api, because the NodePool is frozen until 2026-12-02T00:00:00Z",
+        ),
+        (
+            _pool(freeze=Malformed("true")),
+            "freeze",
+            "noderotation.io/freeze has the invalid value 'true'",
+        ),
+        (
+            _pool(last_failure_at=Malformed("")),
+            "last-failure-at",
+            "noderotation.io/last-failure-at has the invalid value ''",
+        ),
         (_pool(not_ready="no subnets"), "notReady", "no subnets"),
         (_pool(deleting=True), "deletion", "being deleted"),
     ],

@@ -24,6 +24,7 @@ def utc(text: str) -> datetime:
     return datetime.fromisoformat(text).replace(tzinfo=UTC)
 
 
+ACCEPTED = "The policy is valid and does not conflict with another policy."
 NOW = utc("2026-11-29T22:00")
 BEFORE = utc("2026-11-01T08:00")
 WED_SAT = (Window("Asia/Tokyo", frozenset({2, 5}), 120, 360),)
@@ -82,35 +83,38 @@ def test_a_policy_without_a_readable_selector_stands_nowhere() -> None:
 @pytest.mark.parametrize(
     ("policy", "pools", "message"),
     [
-        (POLICY, (POOL,), "valid and uncontested"),
+        (POLICY, (POOL,), ACCEPTED),
         (
             POLICY,
             (),
             (
-                "valid and uncontested; spec.nodePoolSelector selects no NodePool: it is compared with "
-                "the labels of the NodePool itself (metadata.labels), not with those of its nodes"
+                f"{ACCEPTED} No NodePool matches spec.nodePoolSelector. The selector is compared with "
+                "the NodePool's own metadata.labels, not with the labels of its nodes."
             ),
         ),
         (
             replace(POLICY, suspend=True, dry_run=True),
             (POOL,),
             (
-                "valid and uncontested; suspended (spec.suspend), so nothing starts; "
-                "a dry run (spec.dryRun), so nothing starts"
+                f"{ACCEPTED} No rotation starts, because spec.suspend is true. "
+                "No rotation starts, because spec.dryRun is true."
             ),
         ),
         (
             replace(POLICY, exclusions=(Exclusion(NOW, utc("2026-12-01"), "Christmas"),)),
             (POOL,),
             (
-                "valid and uncontested; nothing starts until 2026-12-01T00:00:00Z, by spec.exclusions "
-                "(Christmas)"
+                f"{ACCEPTED} No rotation starts until 2026-12-01T00:00:00Z, because an entry of "
+                "spec.exclusions is in effect (Christmas)."
             ),
         ),
         (
             replace(POLICY, exclusions=(Exclusion(BEFORE, utc("2026-12-01")),)),
             (POOL,),
-            "valid and uncontested; nothing starts until 2026-12-01T00:00:00Z, by spec.exclusions",
+            (
+                f"{ACCEPTED} No rotation starts until 2026-12-01T00:00:00Z, because an entry of "
+                "spec.exclusions is in effect."
+            ),
         ),
         (
             replace(
@@ -121,7 +125,7 @@ def test_a_policy_without_a_readable_selector_stands_nowhere() -> None:
                 ),
             ),
             (POOL,),
-            "valid and uncontested",
+            ACCEPTED,
         ),
     ],
 )
@@ -138,7 +142,8 @@ def test_a_policy_that_others_outrank_everywhere_says_so() -> None:
     pool = replace(POOL, labels={"workload": "api", "tier": "1"})
     assert judged(POLICY, special, pools=(pool,)) == ReadyCondition(
         ReadyReason.ACCEPTED,
-        "valid and uncontested; more specific policies govern every NodePool that it selects",
+        f"{ACCEPTED} The policy has no effect, because policies with more specific selectors apply to "
+        "all of the NodePools that it selects.",
         NOW,
     )
 
@@ -147,9 +152,10 @@ def test_a_tie_names_the_pool_and_the_rivals() -> None:
     tied = judged(POLICY, RIVAL, replace(RIVAL, name="another"))
     assert tied == ReadyCondition(
         ReadyReason.CONFLICT,
-        "NodePool api (also by another and rival) is selected with equally many constraints, so it "
-        "is not rotated: give spec.nodePoolSelector of one policy one constraint more, or let the "
-        "policies select different NodePools",
+        "NodePool api (also selected by another and rival) is not rotated, because several "
+        "RotationPolicies have equally specific selectors. Add a label or an expression to "
+        "spec.nodePoolSelector of the policy that should apply, or make the policies select "
+        "different NodePools.",
         NOW,
     )
     assert tied.status == "False"
@@ -158,8 +164,8 @@ def test_a_tie_names_the_pool_and_the_rivals() -> None:
 def test_of_many_contested_pools_five_are_named() -> None:
     tied = judged(POLICY, RIVAL, pools=named(*"gfedcba"))
     assert tied.message.startswith(
-        "NodePools a (also by rival), b (also by rival), c (also by rival), d (also by rival), "
-        "e (also by rival) and 2 more are selected with equally many constraints, so they are not"
+        "NodePools a (also selected by rival), b (also selected by rival), c (also selected by rival), "
+        "d (also selected by rival), e (also selected by rival) and 2 more are not rotated, because"
     )
 
 
@@ -175,7 +181,7 @@ def test_a_broken_rival_makes_a_conflict_too() -> None:
 
 def test_invalid_goes_before_conflict() -> None:
     assert judged(BROKEN, RIVAL) == ReadyCondition(
-        ReadyReason.INVALID, "spec.suspend must be true or false", NOW
+        ReadyReason.INVALID, "spec.suspend must be true or false.", NOW
     )
 
 
@@ -183,14 +189,14 @@ def test_invalid_goes_before_conflict_also_for_the_very_pool_that_is_contested()
     weekly = replace(POLICY, windows=(Window("Asia/Tokyo", frozenset({5}), 120, 360),))
     invalid, tied = judged(weekly, RIVAL), judged(RIVAL, weekly)
     assert (invalid.reason, tied.reason) == (ReadyReason.INVALID, ReadyReason.CONFLICT)
-    assert invalid.message.startswith("NodePool api: ageThreshold A -1h17m isn't positive")
+    assert invalid.message.startswith("The expireAfter of NodePool api (14d) is too short")
 
 
 def test_of_many_problems_five_are_told() -> None:
     problems = tuple(fatal(ObjectCode.POLICY_INVALID, f"spec.f{n} must be given") for n in range(7))
     assert judged(replace(BROKEN, problems=problems)).message == (
-        "spec.f0 must be given; spec.f1 must be given; spec.f2 must be given; "
-        "spec.f3 must be given; spec.f4 must be given; and 2 more"
+        "spec.f0 must be given. spec.f1 must be given. spec.f2 must be given. "
+        "spec.f3 must be given. spec.f4 must be given. Only the first 5 of 7 problems are shown."
     )
 
 
@@ -205,17 +211,23 @@ def test_a_message_stays_readable() -> None:
         (
             replace(POLICY, windows=()),
             (
-                "the maintenance windows never open (P = 0): give maintenanceWindows an entry with at "
-                "least one day"
+                "The maintenance windows never open. Add an entry with at least one day to "
+                "maintenanceWindows."
             ),
         ),
         (
             replace(POLICY, chances=0),
-            "minRotationChances K = 0: set it to 1 or more, better 2",
+            (
+                "minRotationChances is 0, but each node needs at least one maintenance window. "
+                "Set minRotationChances to 1 or more (2 is recommended)."
+            ),
         ),
         (
             replace(POLICY, age_threshold=timedelta(0)),
-            "ageThreshold A = 0s: set it to a positive duration, or to auto",
+            (
+                "ageThreshold is 0s, but must be greater than zero. Set ageThreshold to a positive "
+                "duration, or to auto."
+            ),
         ),
     ],
 )
@@ -231,10 +243,10 @@ def test_a_policy_that_can_not_work_for_a_pool_of_its_own_is_invalid_and_names_i
     invalid = judged(pools=pools)
     assert invalid.reason is ReadyReason.INVALID
     assert invalid.message == (
-        "NodePool short: ageThreshold A -1h17m isn't positive: A = E - (K*P + t_rot) = 8d - (2*4d + "
-        "1h17m), so 2 windows before each deadline can't be guaranteed; raise expireAfter of "
-        "NodePool short above 193h17m, or add windows until P is below 3d23h21m30s, or lower "
-        "minRotationChances to 1"
+        "The expireAfter of NodePool short (8d) is too short for the maintenance windows. Windows open "
+        "up to 4d apart, each node must get 2 of them (minRotationChances), and a rotation can take "
+        "1h17m. Raise expireAfter above 193h17m, or add windows so that they open less than "
+        "3d23h21m30s apart, or lower minRotationChances to 1."
     )
 
 

@@ -114,7 +114,7 @@ def test_an_invalid_record_blocks_the_pool_unless_the_policy_only_warns() -> Non
     assert status(pool, policy=replace(POLICY, safety=Safety(enforce=False))).held_by == ()
     shown = status(pool)
     assert shown.held_by == ("invalidRecord",)
-    assert "its annotation noderotation.io/verifying is invalid" in shown.ready.message
+    assert "the NodePool's annotation noderotation.io/verifying is invalid" in shown.ready.message
 
 
 def test_the_crd_declares_every_field_of_a_pool_so_that_none_is_pruned() -> None:

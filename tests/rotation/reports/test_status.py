@@ -34,7 +34,7 @@ WED_SAT = (Window("Asia/Tokyo", frozenset({2, 5}), 120, 360),)
 ALWAYS = (Window("UTC", frozenset(range(7)), 0, 1440),)
 API = Selector((("workload", "api"),))
 POLICY = Policy("api", API, WED_SAT, generation=3)
-WRONG = fatal(ObjectCode.POLICY_INVALID, "spec.ageThreshold must be a text")
+WRONG = fatal(ObjectCode.POLICY_INVALID, "spec.ageThreshold must be a string.")
 BROKEN = InvalidPolicy("api", (WRONG,), API, generation=4)
 POOL = Pool(
     "api",
@@ -69,7 +69,11 @@ def test_a_whole_status() -> None:
             IDLE,
             PoolStatus("batch", Phase.SURGING, "batch-1", A, 10, utc("2026-11-27T18:30")),
         ),
-        ready=ReadyCondition(ReadyReason.ACCEPTED, "valid and uncontested", NOW),
+        ready=ReadyCondition(
+            ReadyReason.ACCEPTED,
+            "The policy is valid and does not conflict with another policy.",
+            NOW,
+        ),
         resync_after=HOUR,
     )
 
@@ -145,7 +149,7 @@ def test_of_a_broken_policy_pools_are_told_without_figures_and_no_windows() -> N
         window_open=None,
         next_window=None,
         pools=(PoolStatus("api", Phase.DRAINING, "api-1", last_rotation_at=NOW),),
-        ready=ReadyCondition(ReadyReason.INVALID, "spec.ageThreshold must be a text", NOW),
+        ready=ReadyCondition(ReadyReason.INVALID, "spec.ageThreshold must be a string.", NOW),
         resync_after=HOUR,
     )
 
