@@ -17,7 +17,7 @@ from tests.shipped.kubelet import Kubelet
 from tests.shipped.shell import PAGES, Failed, Shell, blocks
 from tests.support.waiting import wait_until
 
-README, HELM, INSTALL = "README.md", "docs/helm.md", "docs/install.md"
+START, HELM, INSTALL = "docs/getting-started.md", "docs/helm.md", "docs/install.md"
 LONGEST = 180.0
 CRD = "crd/rotationpolicies.noderotation.io"
 
@@ -59,9 +59,9 @@ class Trial:
         self.world.await_settled()
         (old,) = self.world.claims()
         self.hold(held=True)
-        self.user.run("cat >policy.yaml", *blocks(README, "yaml", "Write a policy"))
-        self.user.follow(README, "Write a policy")
-        self.user.follow(README, "See a rotation now")
+        self.user.run("cat >policy.yaml", *blocks(START, "yaml", "Write a policy"))
+        self.user.follow(START, "Write a policy")
+        self.user.follow(START, "See a rotation now")
         wait_until("a cordon", lambda: "unschedulable" in self.world.node_of(old)["spec"], LONGEST)
         return old
 
@@ -79,14 +79,14 @@ def await_kinds(user: Shell) -> None:
 
 @pytest.fixture(scope="module")
 def trial(kubelet: Kubelet, user: Shell, world: World) -> Trial:
-    user.run(blocks(README, "sh", "Install it")[1])
+    user.run(blocks(START, "sh", "Install it")[1])
     await_kinds(user)
     return Trial(user, world, kubelet)
 
 
 def test_by_helm_a_rotation_outlasts_gitops_an_upgrade_and_a_rollback(trial: Trial) -> None:
     user, world = trial.user, trial.world
-    install = blocks(README, "sh", "Install it")[2].strip()
+    install = blocks(START, "sh", "Install it")[2].strip()
     policies = {"policies": yaml.safe_load(*blocks(HELM, "yaml", "Values"))["policies"]}
     user.run("cat >values.yaml", yaml.safe_dump(policies))
     with pytest.raises(Failed, match="install with --set policies=null"):
@@ -165,7 +165,7 @@ def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user.follow(INSTALL, "Does it work?")
     old = trial.begin()
     user.follow(INSTALL, "Upgrading")
-    user.follow(README, "Stop it")
+    user.follow(START, "Stop it")
     wait_until("the rollback", lambda: not trial.anchor(), LONGEST)
     assert trial.world.claims() == [old]
     assert "unschedulable" not in trial.world.node_of(old)["spec"]
