@@ -248,10 +248,10 @@ def test_the_body_of_an_event() -> None:
 
 def test_an_event_without_a_uid_and_with_a_long_note() -> None:
     long = EmitEvent("e", "r", "success", warning=False, kind="NodePool", regarding="api",
-                    regarding_uid="", note="x" * 2000, at=NOW)  # fmt: skip
+                    regarding_uid="", note="x" * 2000 + "Fix it.", at=NOW)  # fmt: skip
     body = event_body(long)
     assert body["type"] == "Normal"
-    assert body["note"] == "x" * 1000
+    assert body["note"] == "x" * 595 + " ... " + "x" * 393 + "Fix it."
     assert body["regarding"] == {
         "apiVersion": "karpenter.sh/v1", "kind": "NodePool", "name": "api",
     }  # fmt: skip

@@ -98,7 +98,7 @@ def test_a_local_volume_keeps_a_node_that_its_pod_names(stage: Pools, strategy: 
     stage.api.apply_objects(volume, claim)
     stage.app("osd", "1", nodeSelector={HOST: host}, **mounting("data"))
     stage.renew(strategy=strategy)
-    _is_refused(stage, "(volume data), which no new node is")
+    _is_refused(stage, "(from volume data). That ties the Pod to an existing node")
 
 
 @pytest.mark.parametrize("strategy", ["Surge", "Recreate"])
@@ -107,7 +107,7 @@ def test_a_pod_that_names_its_node_is_warned_of(stage: Pools, strategy: str) -> 
     stage.renew(strategy=strategy)
     stage.pause(120)
     (warning,) = stage.told("PodsMayWait")
-    assert "can run on this node only" in warning
+    assert "is tied to the old node by name" in warning
 
 
 def test_recreate_guesses_no_label_of_another_instance_type(stage: Pools) -> None:
@@ -115,7 +115,7 @@ def test_recreate_guesses_no_label_of_another_instance_type(stage: Pools) -> Non
     stage.app("a", "3", nodeSelector={"pool": "pa", FAMILY: "c"})
     world.allow("node.kubernetes.io/instance-type", "s-4x-amd64-linux")
     stage.renew(strategy="Recreate")
-    _is_refused(stage, f"depend on {FAMILY}, here c")
+    _is_refused(stage, f"depend on the label {FAMILY} (c on this node)")
 
 
 def _plug_in(stage: Pools) -> None:
@@ -135,7 +135,7 @@ def _virtual_machine(stage: Pools) -> None:
 def test_recreate_keeps_a_node_with_a_device_that_karpenter_does_not_know(stage: Pools) -> None:
     _virtual_machine(stage)
     stage.renew(strategy="Recreate")
-    _is_refused(stage, "requests devices.kubevirt.io/kvm")
+    _is_refused(stage, "requests the resource devices.kubevirt.io/kvm")
 
 
 def test_the_second_surge_waits_for_such_a_device_on_the_old_instance_type(stage: Pools) -> None:
@@ -167,4 +167,4 @@ def test_a_pod_whose_neighbour_has_moved_keeps_its_node(stage: Pools) -> None:
     stage.renew()
     stage.pause(420)
     (warning,) = stage.told("NoSuccessorPossible")
-    assert ("a Pod that runs elsewhere" in warning, stage.told("RotationFailed")) == (True, [])
+    assert ("a Pod on another node" in warning, stage.told("RotationFailed")) == (True, [])

@@ -43,5 +43,5 @@ def test_any_mapping_will_do_and_nothing_else() -> None:
     pod = MappingProxyType({"kind": "Pod", "spec": MappingProxyType({})})
     assert b'[{"kind":"Pod","spec":{}}]' in render(_listing(pod))
     alien = cast("MappingProxyType[str, object]", MappingProxyType({"x": object()}))
-    with pytest.raises(TypeError, match="object has no place in an answer"):
+    with pytest.raises(TypeError, match="A value of type object cannot be written to the JSON"):
         render(_listing(alien))

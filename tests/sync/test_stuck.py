@@ -12,32 +12,42 @@ from tests.support.fixtures import NODEPOOL, load
 DRAINING = "Drained Unknown (Draining), VolumesDetached not begun, InstanceTerminating not begun"
 SINCE = "2026-11-29T19:59:10Z"
 JOBS = "; ".join(f"default/job-{at:02} (karpenter.sh/do-not-disrupt)" for at in range(10))
+BLOCKED = "These Pods block the drain:"
+BY_WEB = f"{BLOCKED} default/web-1 (PodDisruptionBudget web allows no disruption)"
+BY_ANNOTATION = f"{BLOCKED} default/web-1 (karpenter.sh/do-not-disrupt)"
+NO_BUDGETS = "The API request to list the PodDisruptionBudgets failed"
 TOLD = {
-    "stuck-behind-a-budget": ("default/web-1 (budget web)", DRAINING),
+    "stuck-behind-a-budget": (BY_WEB, DRAINING),
     "stuck-behind-two-budgets": (
-        "default/web-1 (2 budgets at once, all and web: no Pod of several can be evicted)",
+        (
+            f"{BLOCKED} default/web-1 (matches 2 PodDisruptionBudgets, including all and web;"
+            " Kubernetes cannot evict a Pod that matches more than one)"
+        ),
         DRAINING,
     ),
-    "stuck-behind-do-not-disrupt": ("default/web-1 (karpenter.sh/do-not-disrupt)", DRAINING),
+    "stuck-behind-do-not-disrupt": (BY_ANNOTATION, DRAINING),
     "stuck-on-a-pod-that-does-not-die": (
-        "no Pod is held",
+        "No Pod blocks the drain",
         DRAINING,
     ),
-    "stuck-behind-a-crowd": (f"{JOBS}; and 3 more", DRAINING),
+    "stuck-behind-a-crowd": (f"{BLOCKED} {JOBS}; and 3 more", DRAINING),
     "stuck-after-the-drain": (
-        "Karpenter hasn't got the cloud provider to end the instance",
+        "The cloud provider has not yet accepted Karpenter's request to terminate the instance",
         "Drained True, VolumesDetached True, InstanceTerminating not begun",
     ),
-    "stuck-behind-a-budget-that-allows": ("no Pod is held", DRAINING),
+    "stuck-behind-a-budget-that-allows": ("No Pod blocks the drain", DRAINING),
     "stuck-and-the-budgets-are-not-read": (
-        "default/web-1 (karpenter.sh/do-not-disrupt); the budgets could not be read",
+        f"{BY_ANNOTATION}. {NO_BUDGETS}",
         DRAINING,
     ),
-    "stuck-and-budgets-are-not-served": ("the budgets could not be read", DRAINING),
-    "stuck-and-the-pods-are-not-read": ("the Pods could not be read", DRAINING),
-    "stuck-and-the-claim-is-not-read": ("default/web-1 (budget web)", "could not be read"),
+    "stuck-and-budgets-are-not-served": (NO_BUDGETS, DRAINING),
+    "stuck-and-the-pods-are-not-read": ("The API request to list the node's Pods failed", DRAINING),
+    "stuck-and-the-claim-is-not-read": (
+        BY_WEB,
+        "unknown, because the API request for the NodeClaim failed",
+    ),
     "drain-is-stuck": (
-        "no Pod is held",
+        "No Pod blocks the drain",
         "Drained not begun, VolumesDetached not begun, InstanceTerminating not begun",
     ),
 }

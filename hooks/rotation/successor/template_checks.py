@@ -209,7 +209,7 @@ def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction, *, together: bool) -> st
     """
     wanted = {f"Pod {p.key} requests": effective_requests(p).get("cpu", Fraction(0)) for p in pods}
     if together:
-        wanted["Together, the node's Pods request"] = sum(wanted.values(), Fraction(0))
+        wanted["The node's Pods together request"] = sum(wanted.values(), Fraction(0))
     for subject, cpu in wanted.items():
         # An exact fit is not enough, because the kubelet reserves some CPU on each node.
         if cpu >= free_cpu:

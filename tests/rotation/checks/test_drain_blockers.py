@@ -13,6 +13,7 @@ from hooks.rotation.checks.drain_blockers import (
     describe_blocking_pods,
     describe_unevictable_pods,
     join_first_ten,
+    join_for_event,
     termination_progress,
 )
 from hooks.rotation.model.objects import Budget, Malformed, Pod, Requirement, Selector
@@ -25,7 +26,8 @@ WEB = Pod(
     started=NOW - 30 * MINUTE, controller_kind="ReplicaSet",
 )  # fmt: skip
 HELD = Budget("web", "shop", Selector((("app", "web"),)))
-BY_WEB = ("shop/web-1 (budget web)",)
+STILL_TERMINATING = "still terminating, although its grace period ended at"
+BY_WEB = ("shop/web-1 (PodDisruptionBudget web allows no disruption)",)
 KEPT = "karpenter.sh/do-not-disrupt"
 
 
@@ -75,10 +77,16 @@ def test_no_budget_is_asked_about_a_pod_that_has_not_begun() -> None:
 def test_a_pod_with_several_budgets_can_not_be_evicted_whatever_they_allow() -> None:
     free = [replace(HELD, name=name, allowed=5) for name in ("d", "c", "b", "a")]
     assert describe_blocking_pods((WEB,), free[2:], NOW) == (
-        "shop/web-1 (2 budgets at once, a and b: no Pod of several can be evicted)",
+        (
+            "shop/web-1 (matches 2 PodDisruptionBudgets, including a and b; Kubernetes cannot"
+            " evict a Pod that matches more than one)"
+        ),
     )
     assert describe_blocking_pods((WEB,), free, NOW) == (
-        "shop/web-1 (4 budgets at once, a and b and c: no Pod of several can be evicted)",
+        (
+            "shop/web-1 (matches 4 PodDisruptionBudgets, including a and b and c; Kubernetes"
+            " cannot evict a Pod that matches more than one)"
+        ),
     )
     elsewhere = replace(HELD, namespace="bank")
     assert describe_blocking_pods((WEB,), (replace(HELD, allowed=1), elsewhere), NOW) == ()
@@ -103,8 +111,8 @@ def test_a_pod_with_several_budgets_can_not_be_evicted_whatever_they_allow() -> 
         ("29m", WEB.started, ""),
         ("87600h", WEB.started, f"{KEPT} until 2036-11-26T19:30:00Z"),
         # Without a readable start Karpenter leaves the Pod alone.
-        ("5m", None, f"{KEPT} for 5m from its start"),
-        ("5m", Malformed("then"), f"{KEPT} for 5m from its start"),
+        ("5m", None, f"{KEPT} for 5m from the Pod's start"),
+        ("5m", Malformed("then"), f"{KEPT} for 5m from the Pod's start"),
     ],
 )
 def test_do_not_disrupt(text: str | None, started: datetime | None, hold: str) -> None:
@@ -114,13 +122,15 @@ def test_do_not_disrupt(text: str | None, started: datetime | None, hold: str) -
 
 def test_all_that_holds_a_pod_is_told() -> None:
     pod = replace(WEB, do_not_disrupt="true")
-    assert describe_blocking_pods((pod,), (HELD,), NOW) == (f"shop/web-1 ({KEPT}, budget web)",)
+    assert describe_blocking_pods((pod,), (HELD,), NOW) == (
+        f"shop/web-1 ({KEPT}, PodDisruptionBudget web allows no disruption)",
+    )
 
 
 @pytest.mark.parametrize(
     ("ends_by", "held"),
     [
-        (NOW - MINUTE, ("shop/web-1 (terminating, its grace ended at 2026-11-29T19:59:00Z)",)),
+        (NOW - MINUTE, (f"shop/web-1 ({STILL_TERMINATING} 2026-11-29T19:59:00Z)",)),
         (NOW - MINUTE - timedelta(seconds=1), ()),
         (NOW, ()),
         (NOW + MINUTE, ()),
@@ -162,7 +172,11 @@ def test_the_order_is_by_namespace_and_name() -> None:
     pods = [replace(WEB, name=name, namespace=where) for name, where in (
         ("b", "shop"), ("a", "shop"), ("c", "bank"))]  # fmt: skip
     budgets = [replace(HELD, name="all", namespace=where) for where in ("shop", "bank")]
-    expected = ("bank/c (budget all)", "shop/a (budget all)", "shop/b (budget all)")
+    expected = (
+        "bank/c (PodDisruptionBudget all allows no disruption)",
+        "shop/a (PodDisruptionBudget all allows no disruption)",
+        "shop/b (PodDisruptionBudget all allows no disruption)",
+    )
     assert describe_blocking_pods(pods, budgets, NOW) == expected
     assert describe_blocking_pods(pods[::-1], budgets[::-1], NOW) == expected
 
@@ -214,7 +228,7 @@ def test_progress(conditions: tuple[tuple[str, str, str], ...], text: str) -> No
 @pytest.mark.parametrize(
     ("statuses", "says"),
     [
-        (("True", "Unknown", ""), "volumes are still attached"),
+        (("True", "Unknown", ""), "Volumes are still attached"),
         (("True", "False", ""), "cloud provider"),
         (("True", "True", "True"), "a finalizer"),
     ],
@@ -223,3 +237,9 @@ def test_what_holds_a_drained_node(statuses: tuple[str, ...], says: str) -> None
     assert says in blocker_after_drain(
         (stage, status, "") for stage, status in zip(TERMINATION_CONDITIONS, statuses, strict=True)
     )
+
+
+@pytest.mark.parametrize(("length", "named"), [(10, 10), (98, 5), (600, 1)])
+def test_an_event_names_fewer_pods_if_their_descriptions_are_long(length: int, named: int) -> None:
+    parts = ["x" * length] * 12
+    assert join_for_event(parts).split("; ") == [*parts[:named], f"and {12 - named} more"]

@@ -107,7 +107,7 @@ def test_a_protection_blocks_if_it_outlasts_the_wait_of_the_drain(
 def test_a_missing_permission_is_quoted() -> None:
     reader = reader_of(pod("db-0"), error=Refused(403, "statefulsets.apps is forbidden"))
     detail = (
-        "the health of the workload of Pod shop/db-0 cannot be determined:"
+        "The health of the workload of Pod shop/db-0 cannot be determined:"
         " the API server refused it (403): statefulsets.apps is forbidden"
     )
     assert find_hazards(reader, Safety(), OLD, NOW) == [Hazard(Reason.HEALTH_UNKNOWN, detail)]

@@ -2,23 +2,27 @@
 
 from __future__ import annotations
 
-from hooks.rotation.checks.hazards import Hazard
-from hooks.rotation.model.objects import Pool
+import pytest
+
+from hooks.rotation.checks.hazards import ADVICE, HAZARD_REASONS, Hazard, blocking_hazard
+from hooks.rotation.model.objects import Pool, Safety
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Failures, Move, Revision, Workload
+from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.reports.safety_events import forced_drain_events, halted_event
 from tests.rotation.health.objects import NOW, claim
 
 POOL = Pool(name="api", uid="api")
-MAX_NOTE_BYTES = 1024
 
 
 def test_the_warnings_of_a_last_chance_name_each_of_250_pods() -> None:
     details = [f"Pod shop/db-{n} has karpenter.sh/do-not-disrupt" for n in range(250)]
     hazards = [Hazard(Reason.POD_PROTECTED, detail) for detail in details]
     events = list(forced_drain_events(POOL, claim("old"), hazards, NOW, enforced=True))
-    parts = [event.note.partition("its last chance: ")[2] for event in events]
-    assert "; ".join(parts).split("; ") == details
+    advice = ". Check that the affected workloads recover after the drain."
+    assert all(event.note.endswith(advice) for event in events)
+    parts = [event.note.partition("miss a deadline). ")[2].removesuffix(advice) for event in events]
+    assert ". ".join(parts).split(". ") == details
     assert len({event.name for event in events}) == len(events) < 20
     assert max(len(event.note) for event in events) <= MAX_NOTE_BYTES
 
@@ -31,3 +35,13 @@ def test_the_warning_of_a_halt_keeps_its_advice_with_250_workloads() -> None:
     assert "The new image is unknown, and the last good image is ami-good." in note
     assert note.endswith("run `noderotation resume api`.")
     assert len(note) <= MAX_NOTE_BYTES
+
+
+@pytest.mark.parametrize("reason", HAZARD_REASONS)
+def test_the_warning_of_a_skipped_node_keeps_its_advice_with_250_pods(reason: Reason) -> None:
+    hazards = [Hazard(reason, f"Pod shop/{'x' * 100}-{n} is protected") for n in range(250)]
+    summary = blocking_hazard(hazards, Safety(), last_chance=False)
+    assert summary is not None
+    assert "; and 247 more. " in summary.detail
+    assert summary.detail.endswith(ADVICE[reason])
+    assert len(summary.detail) < MAX_NOTE_BYTES

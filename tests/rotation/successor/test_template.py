@@ -55,10 +55,10 @@ def test_processors(texts: list[str], found: tuple[int | None, int | None]) -> N
     ("cpus", "mode", "why"),
     [
         ([1, 2], Mode.SURGE, ""),
-        ([3, 3], Mode.SURGE, "its Pods need 6 cpu"),
+        ([3, 3], Mode.SURGE, "The node's Pods together request 6 CPU"),
         ([3, 3], Mode.RECREATE, ""),
-        ([1, 4], Mode.RECREATE, "Pod shop/web-1 needs 4 cpu"),
-        ([5], Mode.FALLBACK, "Pod shop/web-0 needs 5 cpu"),
+        ([1, 4], Mode.RECREATE, "Pod shop/web-1 requests 4 CPU"),
+        ([5], Mode.FALLBACK, "Pod shop/web-0 requests 5 CPU"),
     ],
 )
 def test_nodes_that_have_become_smaller(cpus: list[int], mode: Mode, why: str) -> None:
@@ -117,7 +117,7 @@ def test_a_new_daemon_set_takes_its_share_first(mode: Mode) -> None:
     same, pods = pool(f"{CPU} In 8"), [asking("db", 7)]
     assert find_template_problem(same, OLD, pods, mode, tuple) is None
     why = find_template_problem(same, OLD, pods, mode, lambda: [asking("agent", 2, "DaemonSet")])
-    assert "needs 7 cpu, and a new node has less than 6" in str(why)
+    assert "requests 7 CPU, but a new node has less than 6" in str(why)
 
 
 @pytest.mark.parametrize(("families", "fits"), [("c5 m5", True), ("m5", False)])
@@ -153,7 +153,9 @@ def test_a_zone_has_one_id(needed: str, ruled: str) -> None:
     pods = [Pod("db", node_selector={needed: old.labels[needed]})]
     same, other = (pool(f"{ruled} In {value}") for value in (old.labels[ruled], "other"))
     assert find_template_problem(same, old, pods, Mode.SURGE, tuple) is None
-    assert f"whose {ruled} is" in str(find_template_problem(other, old, pods, Mode.SURGE, tuple))
+    assert f"which implies {ruled}=" in str(
+        find_template_problem(other, old, pods, Mode.SURGE, tuple)
+    )
     claim = Claim("old", "uid", datetime(2026, 1, 1, tzinfo=UTC))
     assert unmatchable_keys([needed], claim, old.labels, other.requirements) == (needed,)
 
@@ -175,7 +177,7 @@ def test_only_a_successor_shows_the_labels_of_another_type(
     why = find_template_problem(
         pool(*allowed), old, [Pod("train", node_selector={GPU: "a10g"})], mode, tuple
     )
-    assert (f"depend on {GPU}, here a10g" in str(why)) is refused
+    assert (f"depend on the label {GPU} (a10g on this node)" in str(why)) is refused
 
 
 @pytest.mark.parametrize("local", [True, False])
@@ -192,7 +194,9 @@ def test_a_pod_needs_its_neighbour_to_move_with_it() -> None:
     term = PodTerm(names.HOSTNAME_LABEL, Selector((("app", "cache"),)), ("shop",))
     web, cache = Pod("web", "shop", affinity=(term,)), Pod("cache", "shop", labels={"app": "cache"})
     assert find_template_problem(pool(), OLD, [web, cache], Mode.SURGE, tuple) is None
-    assert "runs elsewhere" in str(find_template_problem(pool(), OLD, [web], Mode.SURGE, tuple))
+    assert "required affinity to a Pod on another node" in str(
+        find_template_problem(pool(), OLD, [web], Mode.SURGE, tuple)
+    )
 
 
 @pytest.mark.parametrize(

@@ -134,10 +134,10 @@ class Around:
 @pytest.mark.parametrize(
     ("spec", "other", "words"),
     [
-        ({"nodeSelector": {HOST: "old"}}, pod({}, "cache-1"), "on this node only"),
-        (spread(WEB), pod({}, "web-2"), "2 like it leave"),
+        ({"nodeSelector": {HOST: "old"}}, pod({}, "cache-1"), "tied to the old node by name"),
+        (spread(WEB), pod({}, "web-2"), "2 matching Pods leave"),
         (spread(WEB, maxSkew=2), pod({}, "web-2"), None),
-        (spread(WEB, ZONE), pod({}, "web-2", "near"), "a has 2 more"),
+        (spread(WEB, ZONE), pod({}, "web-2", "near"), "the skew in a is already 2"),
         (spread(WEB, ZONE), pod({}, "web-2", "far"), None),
         (spread(WEB, ZONE), replace(pod({}, "web-2", "near"), deleting=True), None),
         (spread(WEB, ZONE) | {"nodeSelector": {ZONE: "a"}}, pod({}, "web-2", "near"), None),
@@ -145,16 +145,16 @@ class Around:
         (
             spread(WEB, ZONE, nodeTaintsPolicy="Honor", minDomains=2),
             pod({}, "web-2", "near"),
-            "a has 2 more",
+            "the skew in a is already 2",
         ),
         (
             spread(WEB, ZONE, nodeAffinityPolicy="Ignore") | {"nodeSelector": {ZONE: "a"}},
             pod({}, "web-2", "near"),
-            "a has 2 more",
+            "the skew in a is already 2",
         ),
-        (beside(CACHE), pod({}, "cache-1"), f"must share {HOST}"),
+        (beside(CACHE), pod({}, "cache-1"), f"required affinity on {HOST}"),
         (beside(CACHE), replace(pod({}, "cache-1"), controller_kind="DaemonSet"), None),
-        (beside(CACHE, ZONE), pod({}, "cache-1", "far"), f"must share {ZONE}"),
+        (beside(CACHE, ZONE), pod({}, "cache-1", "far"), f"required affinity on {ZONE}"),
         (beside(CACHE, ZONE), pod({}, "cache-1", "near"), None),
     ],
 )
@@ -173,7 +173,7 @@ def test_a_daemon_set_skews_a_spread_only_where_a_node_lacks_it(nodes: tuple[str
     told = pending_pod_risks(
         OLD, [pod(spread(WEB)), daemons[0]], Around((pod(spread(WEB)), *daemons))
     )
-    assert told == [] if "far" in nodes else "DaemonSet that not every node has" in str(told)
+    assert told == [] if "far" in nodes else "DaemonSet that runs on only some nodes" in str(told)
 
 
 def test_the_warnings_name_every_pod_that_may_wait() -> None:

@@ -31,5 +31,5 @@ def test_the_search_reads_a_bounded_number_of_pods(
     moving, rival = pod("db-0"), pod("rival-0", "other", namespace=rival_in, anti_affinity=(term,))
     crowd = (pod(f"crowd-{n}", "other", namespace=crowd_in) for n in range(500) if crowd_in)
     failure = zone_conflict(reader_of(moving, rival, *crowd, nodes=[OTHER]), [moving], OLD, HOST)
-    why = f"may not run in eu-1b, because of the anti-affinity of Pod {rival_in}/rival-0"
+    why = f"is kept out of eu-1b by the anti-affinity of Pod {rival_in}/rival-0"
     assert (failure and failure.why) == (why if found else None)

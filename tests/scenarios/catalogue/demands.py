@@ -196,7 +196,8 @@ def a_daemon_set_takes_the_last_slot(stage: Stage) -> None:
     driver.world.await_lodgers("small", 14)
 
     warning = driver.reported("SurgeClampBandExceeded", driver.originals[0])
-    assert "pods 14 of 15. Any of these Pods may have to wait" in warning.object["message"]
+    assert "(pods: 15 requested, 14 available)" in warning.object["message"]
+    assert "Any of these Pods may have to wait" in warning.object["message"]
     assert driver.reports() == [("RotationCompleted", *driver.originals)]
 
 
@@ -213,5 +214,5 @@ def a_spread_by_zone_is_out_of_balance(stage: Stage) -> None:
 
     warning = driver.reported("PodsMayWait", first)
     assert warning.revision < driver.deleted(first).revision
-    assert f"{ZONES[0]} has 2 more like it" in warning.object["message"]
+    assert f"the skew in {ZONES[0]} is already 2" in warning.object["message"]
     assert len({pod["spec"]["nodeName"] for pod in world.await_lodgers("web", 2)}) == 2

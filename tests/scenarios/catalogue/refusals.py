@@ -86,7 +86,7 @@ def nothing_would_end_the_drain(stage: Stage) -> None:
     told = _refusal(driver, "DrainCannotEnd")
 
     assert f"{name} ({DO_NOT_DISRUPT})" in told
-    assert f"{held['metadata']['name']} (budget {driver.pool} " in told
+    assert f"{held['metadata']['name']} (PodDisruptionBudget {driver.pool} " in told
 
 
 @scenario(takes=80, long=True)
