@@ -126,4 +126,4 @@ def _not_ready_reason(connection: Connection) -> str | None:
     """Return the reason why ``/readyz`` fails, or None if the API server responds in time."""
     if is_ready(connection.within(time.monotonic() + READINESS_TIMEOUT)):
         return None
-    return "the API server gives no answer"
+    return "The server is not ready because its request to the Kubernetes API server failed."

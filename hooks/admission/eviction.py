@@ -97,19 +97,24 @@ class EvictionReview:
         """Return the decision to allow or deny an eviction. If deciding fails, allow the eviction."""
         if isinstance(review, ShapeError):
             return allow_after_failure(
-                Reason.MALFORMED_REVIEW, f"the review can't be understood ({review})"
+                Reason.MALFORMED_REVIEW, f"The AdmissionReview is invalid ({review})"
             )
         try:
             return self._decide_and_patch(review, self.within(deadline))
         except OutOfTime:
-            return allow_after_failure(Reason.OUT_OF_TIME, "there was no time left to look at it")
+            return allow_after_failure(
+                Reason.OUT_OF_TIME, "The webhook ran out of time while checking the Pod"
+            )
         except ClusterError as error:
-            return allow_after_failure(Reason.INTERNAL_ERROR, str(error))
+            return allow_after_failure(
+                Reason.INTERNAL_ERROR, f"The webhook failed to check the Pod ({error})"
+            )
         except Exception:
             log = structlog.get_logger()
             log.exception("review failed", request_id=request_id)
             return allow_after_failure(
-                Reason.INTERNAL_ERROR, f"a defect; its log says more of {request_id}"
+                Reason.INTERNAL_ERROR,
+                f"The webhook had an internal error, which is logged with request_id {request_id}",
             )
 
     def _decide_and_patch(self, review: Review, api: DrainApi) -> Verdict:
@@ -130,7 +135,8 @@ class EvictionReview:
                 case = self.memory.recall(replace(case, deployment=Unread.UNREAD))
             except ClusterError as error:
                 return allow_after_failure(
-                    Reason.TRACKING_NOT_WRITTEN, f"tracking can't be written ({error})"
+                    Reason.TRACKING_NOT_WRITTEN,
+                    f"The webhook failed to annotate the Deployment ({error})",
                 )
             else:
                 break
@@ -138,7 +144,10 @@ class EvictionReview:
             # The last conflict may also be due to a concurrent request, which makes the patch unnecessary.
             case, verdict = self._read_and_decide(case, reads)
             if verdict.patch is not None:
-                message = "tracking can't be written (the Deployment changes at every moment)"
+                message = (
+                    "The webhook failed to annotate the Deployment (every patch conflicted with"
+                    " another update)"
+                )
                 return allow_after_failure(Reason.TRACKING_NOT_WRITTEN, message)
         self.memory.note(case, verdict)
         return verdict

@@ -39,7 +39,7 @@ class HookToken:
         configured.
         """
         if self.path is None:
-            raise ValueError("no file is named")
+            raise ValueError("NODEROTATION_TOKEN_FILE is not set")
         token = self.path.read_bytes().strip()
         if not token:
             raise ValueError(f"{self.path} is empty")
@@ -62,17 +62,17 @@ def check_token(token: HookToken) -> None:
     try:
         admitted = token.admits(presented.strip().encode("latin-1", "replace"))
     except (OSError, ValueError) as error:
-        raise ServiceUnavailable(f"there is no token to compare with: {error}") from error
+        raise ServiceUnavailable(f"The server cannot load its own bearer token: {error}") from error
     if scheme.lower() != "bearer" or not admitted:
-        raise Unauthorized("a bearer token is needed, and this is not it")
+        raise Unauthorized("The bearer token is missing or wrong.")
 
 
 def check_content_type() -> None:
     """Raise UnsupportedMediaType unless the request's headers declare an uncompressed JSON body."""
     if request.mimetype != JSON:
-        raise UnsupportedMediaType(f"must be {JSON}")
+        raise UnsupportedMediaType(f"The Content-Type must be {JSON}.")
     if request.headers.get("Content-Encoding", "identity").lower() != "identity":
-        raise UnsupportedMediaType(f"must be {JSON}, without a Content-Encoding")
+        raise UnsupportedMediaType(f"The request body must be {JSON}, without a Content-Encoding.")
 
 
 def read_body(limit: int) -> bytes:
@@ -84,15 +84,15 @@ def read_body(limit: int) -> bytes:
     if length is None and not request.environ.get("wsgi.input_terminated"):
         return b""
     if length is not None and length > limit:
-        raise RequestEntityTooLarge(f"is larger than {limit} bytes")
+        raise RequestEntityTooLarge(f"The request body is larger than {limit} bytes.")
     try:
         body: bytes = request.environ["wsgi.input"].read(limit + 1 if length is None else length)
     except OSError:
-        raise RequestTimeout("did not arrive whole, or not in time") from None
+        raise RequestTimeout("The request body was incomplete or arrived too slowly.") from None
     except ValueError:
-        raise BadRequest("the framing of the body is malformed") from None
+        raise BadRequest("The chunked encoding of the request body is malformed.") from None
     if len(body) > limit:
-        raise RequestEntityTooLarge(f"is larger than {limit} bytes")
+        raise RequestEntityTooLarge(f"The request body is larger than {limit} bytes.")
     if length is not None and len(body) < length:
-        raise RequestTimeout("did not arrive whole")
+        raise RequestTimeout("The request body was shorter than its Content-Length.")
     return body

@@ -78,7 +78,12 @@ def problem_of(error: Exception) -> Problem:
         case HTTPException():
             return Problem(status, code, field, error.description or error.name)
         case _:
-            return Problem(status, code, field, "a defect; the log tells more under the request_id")
+            return Problem(
+                status,
+                code,
+                field,
+                "An internal error occurred. Search the server's log for the request_id.",
+            )
 
 
 def error_response(error: Exception) -> Response:

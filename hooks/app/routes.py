@@ -96,7 +96,7 @@ def create_app(
         g.size = len(body)
         deadline = arrival + settings.write_time.total_seconds()
         if clock() >= deadline:
-            raise OutOfTime("the request had waited too long when its turn came")
+            raise OutOfTime("The request timed out while it waited for a free server thread.")
         answer = handlers[path](body, deadline=deadline, request_id=g.request_id)
         return Response(answer, mimetype=JSON)
 

@@ -125,4 +125,6 @@ def _hint_if_not_found(kind: Resource) -> Iterator[None]:
     try:
         yield
     except NotFound as error:
-        raise NotFound(f"{error}: kubectl get {kind.plural} lists them") from error
+        raise NotFound(
+            f"{error}. Run 'kubectl get {kind.plural}' to list the valid names."
+        ) from error

@@ -117,7 +117,9 @@ class Connection:
             failed = failed_test(ops, self.get(path))
             if failed is None:
                 raise
-            raise Conflict(f"{path}: {failed['path']} is not {failed['value']!r}") from refused
+            raise Conflict(
+                f"the object {path} has changed: {failed['path']} is not {failed['value']!r}"
+            ) from refused
 
     def delete(self, path: str, *, uid: str, resource_version: str | None = None) -> None:
         """Delete the object at an API path, provided that its UID and optional resourceVersion match.
@@ -156,7 +158,10 @@ class Connection:
             request = replace(request, headers={**request.headers, "Authorization": authorization})
         remaining = self.deadline - self.clock()
         if remaining <= 0:
-            raise OutOfTime("the time of this pass is over, nothing more is sent")
+            raise OutOfTime(
+                "the API call was not sent because the time limit for this sync or webhook request"
+                " has passed"
+            )
         try:
             return send_request(self.http, request, min(remaining, CALL_TIMEOUT), self.clock)
         except (HTTPError, OSError, ValueError) as error:
@@ -184,5 +189,5 @@ def connect(access: ClusterAccess, *, clock: Callable[[], float] = time.monotoni
 
 def _describe_error(error: Exception) -> str:
     if isinstance(error, ReadTimeoutError | TooSlowError):
-        return "no answer in time"
+        return "the request timed out"
     return " ".join(str(error).split()) or type(error).__name__

@@ -100,7 +100,7 @@ def find_access(
                 f"service account of a Pod ({reason})"
             ) from error
         if isinstance(error, TypeError | AttributeError):
-            reason = "it has another form than a kubeconfig"
+            reason = "the file does not have the structure of a kubeconfig"
         raise NotConfigured(f"cannot use kubeconfig {files}: {reason}") from error
 
 
@@ -149,7 +149,9 @@ def _from_kubeconfig(files: str, context: str | None) -> ClusterAccess:
         base = Path(entry.path).resolve().parent
         return ClusterAccess(configuration, TokenFile(base / user["tokenFile"]))
     if user.get("exec") and not (configuration.api_key or configuration.cert_file):
-        raise NotConfigured(f"the credential plugin {user['exec'].get('command')} gave nothing")
+        raise NotConfigured(
+            f"the credential plugin {user['exec'].get('command')} returned no credentials"
+        )
     return ClusterAccess(configuration, lambda: _authorization_header(configuration))
 
 

@@ -50,7 +50,7 @@ class Refused(ClusterError):
 
     def __init__(self, status: int, message: str, fields: tuple[str, ...] = ()) -> None:
         """Store the details of the rejection. The error text includes ``status`` and ``message``."""
-        super().__init__(f"the API server refused it ({status}): {message}")
+        super().__init__(f"the API server refused the request ({status}): {message}")
         self.status = status
         self.message = message
         self.fields = fields

@@ -29,7 +29,7 @@ the permission is granted.
 
 _REQUIRED_RESOURCES: Final = (
     (KARPENTER, (NODECLAIMS, NODEPOOLS), "install Karpenter v1 or later"),
-    (POLICIES, (ROTATIONPOLICIES,), "apply the CRD in crds/"),
+    (POLICIES, (ROTATIONPOLICIES,), "install the RotationPolicy CRD from the crds/ directory"),
 )
 
 
@@ -84,8 +84,8 @@ def _missing_permission(connection: Connection) -> str | None:
         refused = _probe_permission(connection, resource)
         if refused is not None:
             return (
-                f"may not read {resource.plural}: {refused.message}; "
-                "grant it by the ClusterRole in manifests/"
+                f"the hook server has no permission to get {resource.plural}: {refused.message}. Apply"
+                " the ClusterRole in manifests/hooks/rbac.yaml to grant the permission."
             )
     return None
 

@@ -236,7 +236,7 @@ class ApiReader:
     ) -> tuple[Value, ...]:
         items = self.api.list_all(kind, fields, most, namespace=namespace, labels=labels)
         if len(items) == most:
-            raise ListTooLongError(f"there are {most} {kind.plural} or more")
+            raise ListTooLongError(f"there are too many {kind.plural} to list ({most} or more)")
         return tuple(parse_api_object(parse, what, obj) for obj in items)
 
     def _get_optional(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:

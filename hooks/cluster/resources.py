@@ -40,7 +40,7 @@ def escape_field_value(value: str) -> str:
 
 def _path_segment(name: str) -> str:
     if name in {"", ".", ".."} or "/" in name or "%" in name:
-        raise NotFound(f"no object can have the name {name!r}")
+        raise NotFound(f"invalid Kubernetes object name {name!r}")
     return quote(name, safe="")
 
 

@@ -39,7 +39,7 @@ def json_object(body: bytes) -> Json:
     """Parse the body of a successful (2xx) response. Raise Unavailable if it is not a JSON object."""
     parsed = _parse_object(body)
     if parsed is None:
-        raise Unavailable("the API server answered with something that is not a JSON object")
+        raise Unavailable("the API server's response is not a JSON object")
     return parsed
 
 

@@ -127,8 +127,8 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
     if not dry_run and is_controller_installed(connection):
         raise ControllerStillInstalled(
             f"DecoratorController {names.DECORATOR_CONTROLLER} still exists and would undo the "
-            f"sweep: delete it first (kubectl delete decoratorcontroller "
-            f"{names.DECORATOR_CONTROLLER})"
+            "sweep. Delete the DecoratorController first: kubectl delete decoratorcontroller"
+            f" {names.DECORATOR_CONTROLLER}"
         )
     editor = BulkEditor(connection, MAX_PATCH_ATTEMPTS, dry_run=dry_run)
     # Clean the NodePools first, each with a single patch.

@@ -81,7 +81,7 @@ def _read_body(response: BaseHTTPResponse, deadline: float, clock: Callable[[], 
     while chunk := response.read1(CHUNK_SIZE):
         chunks.append(chunk)
         if clock() > deadline:
-            raise TooSlowError("the answer came in too slowly")
+            raise TooSlowError("the API server's response arrived too slowly")
     return b"".join(chunks)
 
 

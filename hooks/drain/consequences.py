@@ -21,11 +21,13 @@ from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_
 
 MESSAGE_PREFIX: Final = "noderotation graceful-drain"
 """The prefix of every message and warning that is sent to the client that asked for the eviction."""
+NOT_PROTECTED: Final = "The eviction is allowed without waiting for a replacement Pod."
+"""The last sentence of a warning about an eviction that the webhook allows instead of delaying it."""
 ADVICE: Final = {
-    Obstacle.PAUSED: "resume it",
-    Obstacle.TYPE: "set it to RollingUpdate",
-    Obstacle.SURGE: "set it to 1 or more",
-    Obstacle.UNAVAILABLE: "set it to 0",
+    Obstacle.PAUSED: "Resume the Deployment",
+    Obstacle.TYPE: "Set the field to RollingUpdate",
+    Obstacle.SURGE: "Set the field to 1 or more",
+    Obstacle.UNAVAILABLE: "Set the field to 0",
 }
 """The fix to suggest for each Deployment field that can prevent a zero-downtime rollout."""
 _SECOND: Final = timedelta(seconds=1)
@@ -96,7 +98,10 @@ def no_consequences(_: Facts) -> Consequences:
 def not_an_eviction(_: Facts) -> Consequences:
     """Return Consequences that warn the client that its request is not a Pod eviction."""
     # The AdmissionReview is incomplete, or the webhook's rules match more requests than they should.
-    return _warn("asked about something else than the eviction of a Pod; not protected")
+    return _warn(
+        "The request is allowed unchecked because it is not a Pod eviction. Check the rules of the"
+        " ValidatingWebhookConfiguration graceful-drain."
+    )
 
 
 def pod_not_read(facts: Facts) -> Consequences:
@@ -105,8 +110,8 @@ def pod_not_read(facts: Facts) -> Consequences:
     # of its Deployment.
     review = facts.review
     return Consequences(
-        f"{MESSAGE_PREFIX}: Pod {review.namespace}/{review.pod} can't be read"
-        f" ({_read_error(facts.case.pod)}); try again",
+        f"{MESSAGE_PREFIX}: The webhook failed to get Pod {review.namespace}/{review.pod}"
+        f" ({_read_error(facts.case.pod)}). Retry the eviction.",
         counts=True,
     )
 
@@ -114,7 +119,10 @@ def pod_not_read(facts: Facts) -> Consequences:
 def pod_not_read_for_long(facts: Facts) -> Consequences:
     """Return Consequences with a warning: reads of the Pod kept failing, so the eviction is allowed."""
     # A permanent failure, such as a missing permission, must not block a drain forever.
-    return _warn(f"{_read_error(facts.case.pod)}, for too long; not protected")
+    return _warn(
+        "The webhook has failed to get the Pod for the whole rollout timeout"
+        f" ({_read_error(facts.case.pod)}). {NOT_PROTECTED}"
+    )
 
 
 def owner_not_read(facts: Facts) -> Consequences:
@@ -124,7 +132,9 @@ def owner_not_read(facts: Facts) -> Consequences:
     """
     # A failure to find the Pod's owner never blocks a drain.
     error = _read_error(facts.case.deployment) or _read_error(facts.case.replica_set)
-    return _warn(f"the owner of the Pod can't be read ({error}); not protected")
+    return _warn(
+        f"The webhook failed to get the Pod's ReplicaSet or Deployment ({error}). {NOT_PROTECTED}"
+    )
 
 
 def timed_out(facts: Facts) -> Consequences:
@@ -134,9 +144,8 @@ def timed_out(facts: Facts) -> Consequences:
     """
     since = _since(facts)
     return _warn(
-        f"the rollout of Deployment {_name(facts.deployment)} that was requested at {since}"
-        f" wasn't ready within {format_span(timeout_of(facts.deployment, facts.terms))};"
-        " not protected"
+        f"The rollout of Deployment {_name(facts.deployment)}, requested at {since}, did not complete"
+        f" within {format_span(timeout_of(facts.deployment, facts.terms))}. {NOT_PROTECTED}"
     )
 
 
@@ -150,8 +159,8 @@ def denied_too_long(facts: Facts) -> Consequences:
     pod, since = facts.pod, facts.case.remembered.denied_since or facts.terms.now
     return _warn(
         f"Pod {pod.namespace}/{pod.name} has waited for a rollout of Deployment"
-        f" {_name(facts.deployment)} since {format_stamp(since.replace(microsecond=0))}, longer than"
-        f" {format_span(timeout_of(facts.deployment, facts.terms))}; not protected"
+        f" {_name(facts.deployment)} since {format_stamp(since.replace(microsecond=0))}, which exceeds"
+        f" the timeout of {format_span(timeout_of(facts.deployment, facts.terms))}. {NOT_PROTECTED}"
     )
 
 
@@ -164,8 +173,9 @@ def interrupted(facts: Facts) -> Consequences:
     # that is evicted immediately at least gets its termination grace period.
     pod = facts.pod
     note = (
-        f"the cloud is about to end Node {pod.node_name}, so Pod {pod.name} can't wait for a"
-        " successor; give the Deployment two replicas, or keep it off spot nodes"
+        f"The cloud provider is about to terminate Node {pod.node_name}, so Pod {pod.name} is evicted"
+        " without waiting for a replacement Pod. To avoid downtime, run two replicas or keep the"
+        " Deployment off spot nodes."
     )
     # The Event is emitted once for each Pod.
     event = build_event(facts.deployment, names.DRAIN_IMPOSSIBLE, pod.uid, note, facts.terms.now)
@@ -177,7 +187,8 @@ def is_successor(facts: Facts) -> Consequences:
 
     The new Pod must stay, because the Deployment controller is about to remove the old Pod.
     """
-    return _deny(facts, "this Pod is the successor of one that goes first", _since(facts))
+    cause = "This Pod replaces an old Pod and cannot be evicted until the old Pod is removed."
+    return _deny(facts, cause, _since(facts))
 
 
 def already_rolled(facts: Facts) -> Consequences:
@@ -187,8 +198,8 @@ def already_rolled(facts: Facts) -> Consequences:
     """
     # The webhook's earlier request for this Pod has ended, and one Pod never gets a second rollout.
     return _warn(
-        f"a rollout of Deployment {_name(facts.deployment)} was requested for this Pod before, and"
-        " is over; not protected again"
+        f"An earlier rollout of Deployment {_name(facts.deployment)} did not replace this Pod, and a"
+        f" Pod gets only one rollout. {NOT_PROTECTED}"
     )
 
 
@@ -214,8 +225,11 @@ def describe_obstacle(deployment: Deployment) -> str:
     The message names the field that is responsible and says how to change it.
     """
     field = find_obstacle(deployment)
-    advice = f"{field.value} stands against it: {ADVICE[field]}" if field else ""
-    return f"Deployment {_name(deployment)} can't get a ready successor first; {advice}"
+    advice = f" because of {field.value}. {ADVICE[field]}" if field else ""
+    return (
+        f"Deployment {_name(deployment)} cannot start a replacement Pod before its only Pod is"
+        f" evicted{advice}."
+    )
 
 
 def in_progress(facts: Facts) -> Consequences:
@@ -226,9 +240,9 @@ def in_progress(facts: Facts) -> Consequences:
     """
     if facts.has_two_ready and facts.deployment.ready_not_available:
         return _deny(
-            facts, "its successor hasn't been ready for minReadySeconds yet", _since(facts)
+            facts, "The replacement Pod has not been Ready for minReadySeconds yet.", _since(facts)
         )
-    return _deny(facts, "its successor isn't ready yet", _since(facts))
+    return _deny(facts, "The replacement Pod is not Ready yet.", _since(facts))
 
 
 def adopt_rollout(facts: Facts) -> Consequences:
@@ -237,7 +251,7 @@ def adopt_rollout(facts: Facts) -> Consequences:
     They contain the denial message, Events, and a patch that records the wait on the Deployment.
     """
     since = _new_request_stamp(facts)
-    note = f"the eviction of Pod {facts.pod.name} waits for the rollout that is under way"
+    note = f"The eviction of Pod {facts.pod.name} is delayed because a rollout is already replacing the Pod."
     # The patch writes the same time to two Deployment annotations. `restarted-at` records that an
     # eviction is waiting. `rolled-for` tells the Deployment's sync hook not to start another rollout.
     return _begin_tracking(facts, note, since, rolled_for=since)
@@ -249,7 +263,8 @@ def request_rollout(facts: Facts) -> Consequences:
     They contain the denial message, Events, and a patch that writes the request to the Deployment.
     """
     note = (
-        f"the eviction of Pod {facts.pod.name} asked for a rollout, so that a successor comes first"
+        f"The eviction of Pod {facts.pod.name} is delayed while a rolling restart creates a"
+        " replacement Pod."
     )
     # The patch sets the Deployment's `restarted-at` annotation, which asks the sync hook for a rollout.
     # The patch also removes the `rolled-for` annotation, which marks a rollout as started. A value left
@@ -287,8 +302,8 @@ def _node_tolerated_events(facts: Facts, since: str) -> tuple[DeploymentEvent, .
         return ()
     # Only warn. The rollout is worth doing anyway, because the scheduler may choose another Node.
     note = (
-        f"the successor of Pod {facts.pod.name} may come up on Node {facts.pod.node_name}, though"
-        f" that is being drained: {scheduling_advice(facts.deployment)}"
+        f"The replacement for Pod {facts.pod.name} may be scheduled on Node {facts.pod.node_name},"
+        f" although that Node is being drained. {scheduling_advice(facts.deployment)}"
     )
     return (
         build_event(facts.deployment, names.DRAIN_NODE_TOLERATED, since, note, facts.terms.now),
@@ -312,8 +327,8 @@ def _deny(facts: Facts, cause: str, since: str) -> Consequences:
     deployment, terms = facts.deployment, facts.terms
     until = facts.tracking.until or _new_request_time(facts) + timeout_of(deployment, terms)
     return Consequences(
-        f"{MESSAGE_PREFIX}: {cause} (Deployment {_name(deployment)}, since {since},"
-        f" until {format_stamp(until)} at most)",
+        f"{MESSAGE_PREFIX}: {cause} The wait for Deployment {_name(deployment)} began at {since} and"
+        f" times out at {format_stamp(until)}.",
         counts=not facts.is_for_another_pod,
     )
 

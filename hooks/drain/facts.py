@@ -35,7 +35,9 @@ def _require(value: T | ReadFailure | Unread | None) -> T:
     """Return the given Kubernetes object, or raise LookupError if it is unread, missing or failed to load."""
     if value is None or isinstance(value, ReadFailure | Unread):
         # The decision table checks for missing objects and failed reads first, so this indicates a bug.
-        raise LookupError("a row asks for what no row before it has made sure of")
+        raise LookupError(
+            "A row of the decision table needs an object that no earlier row has checked."
+        )
     return value
 
 

@@ -56,8 +56,8 @@ def can_schedule_on_draining_node(deployment: Deployment, pod: Pod, node: Node) 
 def scheduling_advice(deployment: Deployment) -> str:
     """Return advice on how to change the Deployment so that its new Pods stay off a draining Node."""
     if deployment.pinned:
-        return "take spec.template.spec.nodeName out"
-    return "let spec.template.spec.tolerations name only the taints that it needs"
+        return "Remove spec.template.spec.nodeName from the Deployment."
+    return "Limit spec.template.spec.tolerations to the taints that the Pod must tolerate."
 
 
 def _is_draining(node: Node) -> bool:

@@ -159,9 +159,9 @@ def _complete(view: View) -> Step:
     took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
         note = (
-            f"the rollout that was requested at {_since(view)} was taken back, so Pod {survivor.pod.name}"
-            " goes without a successor: let whatever manages the Deployment ignore"
-            f" {names.POD_TEMPLATE_RESTARTED_AT} in its Pod template"
+            f"The rollout requested at {_since(view)} was reverted, so Pod {survivor.pod.name} is"
+            " evicted without a replacement Pod. Configure the tool that manages the Deployment to"
+            f" ignore the annotation {names.POD_TEMPLATE_RESTARTED_AT} in the Pod template."
         )
         return _end_with_event(view, Outcome.REVERTED, names.DRAIN_REVERTED, note, took)
     if (
@@ -170,19 +170,19 @@ def _complete(view: View) -> Step:
         and can_schedule_on_draining_node(deployment, survivor.pod, survivor.node)
     ):
         note = (
-            f"the successor, Pod {survivor.pod.name}, came up on Node {survivor.node.name}, which is being"
-            f" drained, and will go with it: {scheduling_advice(deployment)}"
+            f"The replacement Pod {survivor.pod.name} started on Node {survivor.node.name}, which is"
+            f" being drained, so this Pod will be terminated too. {scheduling_advice(deployment)}"
         )
         return _end_with_event(view, Outcome.MISPLACED, names.DRAIN_MISPLACED, note, took)
-    note = f"the rollout that was requested at {_since(view)} is complete after {format_span(took)}"
+    note = f"The rollout requested at {_since(view)} completed after {format_span(took)}."
     return _end_with_event(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note, took)
 
 
 def _time_out(view: View) -> Step:
     timeout = timeout_of(view.deployment, view.terms)
     note = (
-        f"the rollout that was requested at {_since(view)} wasn't complete within {format_span(timeout)}:"
-        " evictions aren't denied any longer"
+        f"The rollout requested at {_since(view)} did not complete within {format_span(timeout)}, so"
+        " the old Pod can now be evicted. Check why the replacement Pod is not available."
     )
     return _end_with_event(view, Outcome.TIMEOUT, names.DRAIN_TIMEOUT, note, _elapsed(view))
 
@@ -208,7 +208,10 @@ def _start_rollout(view: View) -> Step:
     """Return a Step that starts a rollout by patching the Pod template, like ``kubectl rollout restart``."""
     since, deployment = _since(view), view.deployment
     rolled_for = (names.DRAIN_ROLLED_FOR, since)
-    note = "a rollout begins, so that a successor comes before the only Pod goes"
+    note = (
+        "A rolling restart has begun, to create a replacement Pod before the Deployment's only Pod is"
+        " evicted."
+    )
     return Step(
         # The template's `restartedAt` annotation starts the rollout, and the Deployment's `rolled-for`
         # annotation records the start. Both get the time of the webhook's request, so repeating the patch

@@ -103,12 +103,12 @@ def _check_timeout(deployment: Deployment, terms: DrainContext) -> Finding | Non
         return None
     text = override.text if isinstance(override, Malformed) else format_span(override)
     is_too_long = isinstance(override, timedelta) and override > MAX_ROLLOUT_TIMEOUT
-    problem = "longer than 24h" if is_too_long else "no positive duration such as 15m"
+    problem = "longer than 24h" if is_too_long else "not a positive duration such as 15m"
     effective = timeout_of(deployment, terms)
     return Finding(
         Code.TIMEOUT_INVALID,
-        f"annotation {names.DRAIN_ROLLOUT_TIMEOUT} ({_quoted(text)}) is {problem}:"
-        f" {format_span(effective)} counts",
+        f"The annotation {names.DRAIN_ROLLOUT_TIMEOUT} ({_quoted(text)}) is {problem}. A timeout of"
+        f" {format_span(effective)} is used instead.",
     )
 
 
@@ -121,12 +121,13 @@ def _check_restarted_at(deployment: Deployment, terms: DrainContext) -> Finding 
     if isinstance(since, Malformed):
         return Finding(
             Code.TRACKING_UNREADABLE,
-            f"annotation {names.DRAIN_RESTARTED_AT} ({_quoted(since.text)}) is no time: it is removed",
+            f"The annotation {names.DRAIN_RESTARTED_AT} ({_quoted(since.text)}) is not a valid time"
+            " and will be removed.",
         )
     if since is not None and since - terms.now > MAX_CLOCK_SKEW:
         return Finding(
             Code.TRACKING_AHEAD,
-            f"annotation {names.DRAIN_RESTARTED_AT} ({format_stamp(since)}) lies too far ahead of"
-            f" {format_stamp(terms.now)}: it is removed",
+            f"The annotation {names.DRAIN_RESTARTED_AT} ({format_stamp(since)}) is too far ahead of"
+            f" the current time ({format_stamp(terms.now)}) and will be removed.",
         )
     return None

@@ -188,8 +188,10 @@ def decide_eviction(case: EvictionCase) -> Verdict | Read:
 def allow_after_failure(reason: Reason, what: str) -> Verdict:
     """Return a decision that allows the eviction because the webhook itself has failed.
 
-    The client gets a warning that includes ``what``, a description of the failure.
+    The client gets a warning that includes ``what``, a sentence about the failure without its full stop.
     """
     return Verdict(
-        Answer.ALLOW, reason, warnings=(f"{consequences.MESSAGE_PREFIX}: {what}; not protected",)
+        Answer.ALLOW,
+        reason,
+        warnings=(f"{consequences.MESSAGE_PREFIX}: {what}. {consequences.NOT_PROTECTED}",),
     )

@@ -48,7 +48,7 @@ class BackgroundTasks:
             self._executor.submit(partial(self._run, job)).add_done_callback(self._log_failure)
         else:
             self._log.warning(
-                "dropped what was left to do after an answer: too much of that waits already"
+                "Dropped a background job, such as creating an Event, because the job queue is full."
             )
 
     def stop_pausing(self) -> None:
@@ -65,4 +65,4 @@ class BackgroundTasks:
     def _log_failure(self, future: Future[None]) -> None:
         error = future.exception()
         if error is not None:
-            self._log.error("failed after the answer was out", exc_info=error)
+            self._log.error("A background job failed after the response was sent.", exc_info=error)

@@ -91,8 +91,8 @@ class CertificateFiles:
         if self.client_ca is not None:
             if not _load_ca_file(context, self.client_ca):
                 raise CertificateError(
-                    f"{_CLIENT_CA_ENV}: {self.client_ca} holds no certificate that can be read; "
-                    "it must be PEM"
+                    f"{_CLIENT_CA_ENV}: {self.client_ca} contains no valid certificate. The file must"
+                    " be in PEM format."
                 )
             context.verify_mode = ssl.CERT_REQUIRED
         return context
@@ -102,20 +102,23 @@ class CertificateFiles:
         reason = getattr(error, "reason", None)
         if reason in _KEY_MISMATCH_REASONS:
             return (
-                f"{_KEY_ENV}: {self.key} is not the key of the certificate in {self.cert} ({_CERT_ENV}); "
-                "give the two that were made together"
+                f"{_KEY_ENV}: {self.key} is not the key of the certificate in {self.cert}"
+                f" ({_CERT_ENV}). Use a certificate and a key that belong together."
             )
         if reason is not None:
             description = reason.replace("_", " ").lower()
-            return f"{_CERT_ENV}: {self.cert} and its key can't be used ({description}); make them anew"
+            return (
+                f"{_CERT_ENV}: {self.cert} and its key were rejected by OpenSSL ({description})."
+                " Create a new certificate and key."
+            )
         if not _load_ca_file(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.cert):
             return (
-                f"{_CERT_ENV}: {self.cert} holds no certificate that can be read; "
-                "it must be PEM, the server's own certificate first"
+                f"{_CERT_ENV}: {self.cert} contains no valid certificate. The file must be in PEM"
+                " format, with the server's own certificate first."
             )
         return (
-            f"{_KEY_ENV}: {self.key} holds no key that can be read; "
-            "it must be PEM, and without a password"
+            f"{_KEY_ENV}: {self.key} contains no usable private key. The key must be in PEM format and"
+            " must not have a password."
         )
 
 
@@ -200,11 +203,15 @@ class Certificates:
         self._context = loaded
         self._warned = False
         self._expiry.track(loaded, self._files.cert)
-        log.info("read the certificate anew: %s", self._files.cert)
+        log.info("Reloaded the TLS certificate from %s", self._files.cert)
 
     def _warn_once(self, error: CertificateError, log: Logger) -> None:
         if not self._warned:
-            log.warning("goes on with the certificate it has: %s", error)
+            log.warning(
+                "The server keeps its current TLS certificate because the changed files failed to"
+                " load: %s",
+                error,
+            )
         self._warned = True
 
 
@@ -220,7 +227,8 @@ def _read_file(variable: str, path: Path) -> bytes:
         return path.read_bytes()
     except OSError as error:
         raise CertificateError(
-            f"{variable}: {path} can't be read ({error.strerror}); name a file that can"
+            f"{variable}: {path} cannot be opened ({error.strerror}). Check the path and the file's"
+            " permissions."
         ) from error
 
 
@@ -234,4 +242,4 @@ def _load_ca_file(context: ssl.SSLContext, path: Path) -> bool:
 
 
 def _reject_password_prompt() -> str:
-    raise ValueError("a password is asked for, and there is nobody to ask")
+    raise ValueError("The private key has a password, which the server does not support.")

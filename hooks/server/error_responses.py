@@ -27,7 +27,7 @@ class Busy(ParseException):
 
     @override
     def __str__(self) -> str:
-        return "too much waits for its turn already"
+        return "The server has too many queued requests. Retry later."
 
 
 class LargeBody(ParseException):
@@ -35,7 +35,7 @@ class LargeBody(ParseException):
 
     @override
     def __str__(self) -> str:
-        return "the body is larger than is taken"
+        return "The request body exceeds the server's size limit."
 
 
 ERROR_STATUSES: Final = (
@@ -65,7 +65,11 @@ def build_error_response(error: BaseException) -> bytes:
         if isinstance(error, error_type)
     )
     is_parse_error = isinstance(error, ParseException)
-    message = str(error)[:MAX_MESSAGE_LENGTH] if is_parse_error else "a defect; the log tells more"
+    message = (
+        str(error)[:MAX_MESSAGE_LENGTH]
+        if is_parse_error
+        else ("An internal error occurred. See the server log for details.")
+    )
     body = json.dumps({"error": {"code": code, "field": "", "message": message}}).encode()
     head = (
         f"HTTP/1.1 {status} {phrase}\r\n"

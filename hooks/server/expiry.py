@@ -58,9 +58,10 @@ class Expiry:
         )
         log.log(
             ERROR if expired else WARNING,
-            "the certificate in %s %s at %s; renew it, or the API server goes on without asking us",
+            "The TLS certificate in %s %s at %s. Renew the certificate. With an expired certificate,"
+            " evictions bypass the graceful drain.",
             cert,
-            "ended" if expired else "ends",
+            "expired" if expired else "expires",
             f"{datetime.fromtimestamp(expires_at, UTC):%Y-%m-%dT%H:%M:%SZ}",
         )
 

@@ -40,7 +40,7 @@ class PlainRequest(ParseException):
 
     @override
     def __str__(self) -> str:
-        return "this port speaks HTTP over TLS only"
+        return "This port accepts only HTTPS requests."
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ class Handshakes:
         If too many handshakes are in progress, abort the oldest one first.
         """
         if len(self.due) >= MAX_HANDSHAKES:
-            self._abort(next(iter(self.due)), "gave way to a newer one")
+            self._abort(next(iter(self.due)), "too many handshakes were in progress")
         context = self.certificates.context(self.log)
         try:
             conn.sock = context.wrap_socket(
@@ -99,10 +99,10 @@ class Handshakes:
         """Abort the TLS handshakes whose deadline has passed."""
         now = time.monotonic()
         for conn in [conn for conn, deadline in self.due.items() if deadline <= now]:
-            self._abort(conn, f"took longer than {HANDSHAKE_TIME:g} s")
+            self._abort(conn, f"the handshake took longer than {HANDSHAKE_TIME:g} s")
 
     def _abort(self, conn: TConn, reason: str) -> None:
-        self.log.debug("cut off a handshake that %s", reason)
+        self.log.debug("Aborted a TLS handshake because %s.", reason)
         del self.due[conn]
         self.gone(conn)
 
@@ -129,14 +129,14 @@ class Handshakes:
     def _report_failure(self, conn: TConn, error: OSError) -> None:
         """Log a failed TLS handshake, and send an HTTP error response if the client used plain HTTP."""
         if not isinstance(error, ssl.SSLError) or isinstance(error, ssl.SSLEOFError):
-            self.log.debug("a peer was gone before its connection was encrypted")
+            self.log.debug("A client disconnected before its TLS handshake finished.")
             return
         description = str(error).partition(" (_ssl")[0]
         host = conn.client[0] if isinstance(conn.client, tuple) else conn.client
-        self.log.info("refused a connection from %s: %s", host, description)
+        self.log.info("Refused a TLS connection from %s: %s", host, description)
         if error.reason == _PLAIN_HTTP_REASON:
             try:
                 # Bypass the TLS layer, because this client does not use TLS.
                 socket.socket.send(conn.sock, build_error_response(PlainRequest()))
             except OSError:
-                self.log.debug("the refusal did not reach its peer")
+                self.log.debug("Failed to send an error response to a client.")

@@ -60,7 +60,9 @@ class BufferedRequest:
         # would let any client block a thread. StopIteration would look to the parser like the regular
         # end of the body.
         if not self._data:
-            raise ConnectionResetError(ECONNRESET, "the rest of the request isn't waited for")
+            raise ConnectionResetError(
+                ECONNRESET, "The request is incomplete, and the server does not wait for the rest."
+            )
         piece = bytes(self._data[:PARSER_READ_BYTES])
         self._data = self._data[PARSER_READ_BYTES:]
         return piece

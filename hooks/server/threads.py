@@ -106,8 +106,11 @@ class BufferedThreadWorker(ThreadWorker):
         try:
             return super().handle_request(req, conn)
         except TimeoutError:
-            self.log.info("a peer did not take its answer within %g s", WRITE_TIME)
-            raise BrokenPipeError(EPIPE, "a peer did not take its answer") from None
+            self.log.info(
+                "A client did not read its response within %g s, so the connection was closed.",
+                WRITE_TIME,
+            )
+            raise BrokenPipeError(EPIPE, "A client did not read its response.") from None
 
     @override
     def handle_error(
@@ -118,17 +121,19 @@ class BufferedThreadWorker(ThreadWorker):
         After a TLS error, the connection is broken and no response is sent.
         """
         if isinstance(exc, ssl.SSLError):
-            self.log.debug("a peer broke its connection: %s", exc)
+            self.log.debug("A client's TLS connection failed: %s", exc)
             return
         if isinstance(exc, ParseException):
-            self.log.info("refused a malformed request: %s", exc)
+            self.log.info("Refused a malformed HTTP request: %s", exc)
         else:
-            self.log.error("failed to answer a request", exc_info=exc)
+            self.log.error(
+                "Failed to respond to a request because of an internal error.", exc_info=exc
+            )
         try:
             client.settimeout(WRITE_TIME)
             client.sendall(build_error_response(exc))
         except OSError:
-            self.log.debug("the refusal did not reach its peer")
+            self.log.debug("Failed to send an error response to a client.")
 
 
 class Readable(Protocol):

@@ -70,7 +70,10 @@ class WholeRequestWorker(BufferedThreadWorker):
         """Set up the tracking of connections, then run gunicorn's event loop until the worker stops."""
         self._handshakes = None
         if self.certificates is not None:
-            self.log.info("the first address of those speaks TLS only, the others never do")
+            self.log.info(
+                "The server uses TLS on the first address that it listens on, and plain HTTP on any"
+                " others."
+            )
             self._handshakes = Handshakes(
                 self.poller,
                 self.sockets[0].getsockname(),
@@ -143,7 +146,9 @@ class WholeRequestWorker(BufferedThreadWorker):
         """
         progress = incoming.add(data)
         if progress is Progress.OVERLONG:
-            self._reject(conn, LimitRequestHeaders("the head has no end"))
+            self._reject(
+                conn, LimitRequestHeaders("The request headers exceed the server's size limit.")
+            )
         elif progress is Progress.TOO_LARGE:
             self._reject(conn, LargeBody())
         elif progress is Progress.READY:
@@ -165,7 +170,7 @@ class WholeRequestWorker(BufferedThreadWorker):
         try:
             conn.sock.send(data)
         except OSError:
-            self.log.debug("a peer was gone before it could be told")
+            self.log.debug("A client disconnected before the server could respond.")
 
     def _is_valid_token(self, token: bytes | None) -> bool:
         try:
@@ -226,7 +231,10 @@ class WholeRequestWorker(BufferedThreadWorker):
         for conn, incoming in list(self._reading.items()):
             if incoming.due <= now:
                 if incoming.data:
-                    self.log.info("cut off a request that did not arrive within %g s", READ_TIME)
+                    self.log.info(
+                        "Closed a connection because its request did not arrive within %g s.",
+                        READ_TIME,
+                    )
                 self._abandon_request(conn)
         self._lingering.end_overdue()
         if self._handshakes is not None:
@@ -242,11 +250,14 @@ class WholeRequestWorker(BufferedThreadWorker):
         """
         tls_address = None if self._handshakes is None else self._handshakes.server
         for conn in select_excess_connections(self._waiting_connections(), tls_address):
-            self.log.debug("cut off the peer that was waited for longest, to make room")
+            self.log.debug(
+                "Closed the oldest waiting connection because too many connections are open."
+            )
             self._drop(conn)
         for entry in select_largest_buffers(self._waiting_connections(), self.buffer_limit):
             self.log.info(
-                "cut off the largest unfinished request (%d bytes): all of them held more than %d",
+                "Dropped the largest incomplete request (%d bytes) because incomplete requests"
+                " together exceeded %d bytes.",
                 entry.buffered_bytes,
                 self.buffer_limit,
             )

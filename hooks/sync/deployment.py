@@ -164,7 +164,10 @@ def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod |
         if pod.ready and not pod.terminating:
             node = api.get_node(pod.node_name)
             return RemainingPod(
-                pod, None if node is None else parse_api_object(parse_node, "its Node", node)
+                pod,
+                None
+                if node is None
+                else parse_api_object(parse_node, f"Node {pod.node_name}", node),
             )
     # The Deployment's status may still count the old Pod after its eviction has been allowed. So if
     # all Pods are terminating, return the Pod whose eviction caused the rollout, without a Node.

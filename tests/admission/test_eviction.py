@@ -81,8 +81,8 @@ def test_a_denial_says_who_what_since_when_and_until_when_at_most() -> None:
             continue
         seen += 1
         assert (status["code"], status["reason"]) == (429, "TooManyRequests")
-        for part in ("noderotation graceful-drain", "Deployment default/single", "since 2026-",
-                     "until 2026-", "at most"):  # fmt: skip
+        for part in ("noderotation graceful-drain", "Deployment default/single", "began at 2026-",
+                     "times out at 2026-"):  # fmt: skip
             assert part in status["message"], fixture.name
     assert seen > 10
 

@@ -143,7 +143,10 @@ def test_one_that_arrived_too_long_ago_is_allowed_without_any_call(served: Serve
     response = served.ask(left=-1.0)
     assert response["allowed"] is True
     assert response["warnings"] == [
-        "noderotation graceful-drain: there was no time left to look at it; not protected"
+        (
+            "noderotation graceful-drain: The webhook ran out of time while checking the Pod. The"
+            " eviction is allowed without waiting for a replacement Pod."
+        )
     ]
     assert (served.called(), reason_of(served)) == ([], ["OutOfTime"])
 
@@ -182,7 +185,10 @@ def test_a_defect_allows_and_is_logged(served: Served, monkeypatch: pytest.Monke
         "uid": review()["request"]["uid"],
         "allowed": True,
         "warnings": [
-            f"{MESSAGE_PREFIX}: a defect; its log says more of {request_id}; not protected"
+            (
+                f"{MESSAGE_PREFIX}: The webhook had an internal error, which is logged with request_id"
+                f" {request_id}. The eviction is allowed without waiting for a replacement Pod."
+            )
         ],
     }
     assert (told["reason"], told["request_id"]) == ("InternalError", request_id)

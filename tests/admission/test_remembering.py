@@ -81,7 +81,9 @@ def test_a_right_that_is_missing_for_good_wedges_no_drain(
     asked.forbid()
     assert asked.first_allowed(every) == allowed
     (warning,) = asked.ask()["warnings"]
-    assert warning.endswith("(403): pods is forbidden, for too long; not protected")
+    assert warning.endswith(
+        "(403): pods is forbidden). The eviction is allowed without waiting for a replacement Pod."
+    )
     asked.live.fault = lambda _verb, _name: None
     assert asked.ask()["allowed"] is False
 
@@ -101,7 +103,10 @@ def test_who_takes_the_annotations_away_holds_no_drain_and_gets_one_rollout() ->
     asked.become(deployment())
     asked.now += 30 * SECOND
     (warning,) = asked.ask()["warnings"]
-    assert "was requested for this Pod before, and is over; not protected again" in warning
+    assert (
+        "did not replace this Pod, and a Pod gets only one rollout. The eviction is allowed without"
+        " waiting for a replacement Pod."
+    ) in warning
     assert asked.trackings() == 1
 
 
@@ -133,7 +138,8 @@ def test_tracking_that_is_taken_away_in_the_middle_is_begun_anew_but_not_its_tim
     (warning,) = asked.ask()["warnings"]
     assert warning == (
         "noderotation graceful-drain: Pod default/single-6d6cd94fd5-sjv82 has waited for a rollout of"
-        " Deployment default/single since 2026-11-29T20:00:00Z, longer than 10m0s; not protected"
+        " Deployment default/single since 2026-11-29T20:00:00Z, which exceeds the timeout of 10m0s."
+        " The eviction is allowed without waiting for a replacement Pod."
     )
 
 

@@ -39,7 +39,7 @@ def test_without_the_token_nothing_of_the_body_is_read(world: World, presented: 
         input_stream=Unread(),
         headers=headers(Authorization=presented) | {"Content-Length": "2"},
     )
-    message = "a bearer token is needed, and this is not it"
+    message = "The bearer token is missing or wrong."
     assert (answer.status_code, answer.json, answer.headers["WWW-Authenticate"]) == (
         401,
         error("Unauthorized", "Authorization", message),
@@ -73,10 +73,13 @@ def test_without_a_token_to_compare_with_nobody_is_let_in(
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"Content_Type": None}, "must be application/json"),
-        ({"Content_Type": "text/plain"}, "must be application/json"),
-        ({"Content_Type": "application/yaml"}, "must be application/json"),
-        ({"Content_Encoding": "gzip"}, "must be application/json, without a Content-Encoding"),
+        ({"Content_Type": None}, "The Content-Type must be application/json."),
+        ({"Content_Type": "text/plain"}, "The Content-Type must be application/json."),
+        ({"Content_Type": "application/yaml"}, "The Content-Type must be application/json."),
+        (
+            {"Content_Encoding": "gzip"},
+            "The request body must be application/json, without a Content-Encoding.",
+        ),
     ],
 )
 def test_only_json_is_taken(world: World, changes: dict[str, str | None], message: str) -> None:
@@ -96,7 +99,10 @@ def test_a_body_of_exactly_the_limit_is_taken(world: World) -> None:
 
 
 def test_a_larger_body_is_refused(world: World) -> None:
-    expected = (413, error("BodyTooLarge", "body", f"is larger than {LIMIT} bytes"))
+    expected = (
+        413,
+        error("BodyTooLarge", "body", f"The request body is larger than {LIMIT} bytes."),
+    )
     assert world.post(b" " * (LIMIT + 1)) == expected
 
 
@@ -107,7 +113,10 @@ def test_a_larger_body_of_unknown_length_is_refused(world: World) -> None:
         "wsgi.input_terminated": True,
         "HTTP_TRANSFER_ENCODING": "chunked",
     }
-    expected = (413, error("BodyTooLarge", "body", f"is larger than {LIMIT} bytes"))
+    expected = (
+        413,
+        error("BodyTooLarge", "body", f"The request body is larger than {LIMIT} bytes."),
+    )
     assert world.post(b"", environ=unknown) == expected
 
 
@@ -134,12 +143,32 @@ class Broken(io.BytesIO):
     [
         (
             Broken(TimeoutError()),
-            (408, error("BodyIncomplete", "body", "did not arrive whole, or not in time")),
+            (
+                408,
+                error(
+                    "BodyIncomplete",
+                    "body",
+                    "The request body was incomplete or arrived too slowly.",
+                ),
+            ),
         ),
-        (io.BytesIO(b"{"), (408, error("BodyIncomplete", "body", "did not arrive whole"))),
+        (
+            io.BytesIO(b"{"),
+            (
+                408,
+                error(
+                    "BodyIncomplete",
+                    "body",
+                    "The request body was shorter than its Content-Length.",
+                ),
+            ),
+        ),
         (
             Broken(ValueError()),
-            (400, error("BadRequest", "", "the framing of the body is malformed")),
+            (
+                400,
+                error("BadRequest", "", "The chunked encoding of the request body is malformed."),
+            ),
         ),
     ],
 )
@@ -160,7 +189,7 @@ def test_a_token_is_read_anew_each_time(tmp_path: Path) -> None:
 
 
 def test_without_a_file_nobody_is_admitted() -> None:
-    with pytest.raises(ValueError, match="no file is named"):
+    with pytest.raises(ValueError, match="NODEROTATION_TOKEN_FILE is not set"):
         HookToken(None).admits(b"")
 
 

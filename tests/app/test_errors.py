@@ -26,7 +26,7 @@ from tests.app.world import HEADERS, World, error
         (OutOfTime("too late"), (503, error("ClusterUnavailable", "", "too late"))),
         (
             Refused(403, "no"),
-            (503, error("ClusterUnavailable", "", "the API server refused it (403): no")),
+            (503, error("ClusterUnavailable", "", "the API server refused the request (403): no")),
         ),
     ],
 )
@@ -43,7 +43,7 @@ def test_a_defect_is_logged_and_not_shown(world: World) -> None:
         status, body = world.post()
     (line,) = lines
     request_id = line["request_id"]
-    message = "a defect; the log tells more under the request_id"
+    message = "An internal error occurred. Search the server's log for the request_id."
     shown = error("Internal", "", message)
     shown["error"]["request_id"] = request_id
     assert (status, body) == (500, shown)

@@ -37,7 +37,10 @@ def test_a_review_that_nobody_can_be_answered_is_refused(world: World) -> None:
     world.hook.error = ShapeError("request.uid", "is missing")
     refused = (400, error("WrongShape", "request.uid", "is missing"))
     assert world.post(path=REVIEW, environ=TLS) == refused
-    too_large = (413, error("BodyTooLarge", "body", f"is larger than {LIMIT} bytes"))
+    too_large = (
+        413,
+        error("BodyTooLarge", "body", f"The request body is larger than {LIMIT} bytes."),
+    )
     assert world.post(b" " * (LIMIT + 1), path=REVIEW, environ=TLS) == too_large
 
 

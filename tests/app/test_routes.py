@@ -21,7 +21,7 @@ def test_the_time_counts_from_the_arrival(world: World) -> None:
 
 
 def test_a_request_that_waited_too_long_is_not_worked_on(world: World) -> None:
-    message = "the request had waited too long when its turn came"
+    message = "The request timed out while it waited for a free server thread."
     expected = (503, error("ClusterUnavailable", "", message))
     assert world.post(environ={ARRIVAL_TIME_KEY: NOW - 8}) == expected
     assert world.hook.calls == []
@@ -93,7 +93,9 @@ def test_what_is_no_hook_is_not_measured(world: World) -> None:
 
 
 def test_readiness_says_why_not(world: World) -> None:
-    world.reason = "the API server gives no answer"
+    world.reason = (
+        "The server is not ready because its request to the Kubernetes API server failed."
+    )
     answer = world.client.get("/readyz")
     assert (answer.status_code, answer.json) == (503, error("NotReady", "", world.reason))
     assert world.client.get("/healthz").status_code == 200

@@ -63,7 +63,7 @@ def test_a_refusal_keeps_status_message_and_the_fields_that_were_named() -> None
         "words of the server",
         ("metadata.labels", "spec"),
     )
-    assert str(error) == "the API server refused it (422): words of the server"
+    assert str(error) == "the API server refused the request (422): words of the server"
 
 
 def test_details_of_another_shape_are_no_trouble() -> None:

@@ -199,7 +199,7 @@ def test_a_call_ends_when_its_time_is_over(
 ) -> None:
     server.rules.append(lambda _: slow)
     clock = Stopwatch()
-    with pytest.raises(Unavailable, match="no answer in time"):
+    with pytest.raises(Unavailable, match="the request timed out"):
         replace(connection, clock=clock).within(0.3).get(NODE)
     assert clock() > 0.25
     assert not server.was_waited_for

@@ -149,7 +149,9 @@ def test_credentials_that_cannot_be_renewed_are_one_clear_line(
 
 def test_a_credential_plugin_that_fails_is_named(tmp_path: Path) -> None:
     # The library goes on without credentials, which would end in a puzzling 403 of "anonymous".
-    with pytest.raises(NotConfigured, match=r"^the credential plugin .*/plugin gave nothing$"):
+    with pytest.raises(
+        NotConfigured, match=r"^the credential plugin .*/plugin returned no credentials$"
+    ):
         find_access(kubeconfig(tmp_path, URL, plugin(tmp_path, "exit 1")))
 
 

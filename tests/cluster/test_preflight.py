@@ -44,7 +44,10 @@ def test_an_object_that_happens_to_have_that_name_is_as_good(
         ),
         (
             [f"{POLICIES}/rotationpolicies"],
-            "rotationpolicies of noderotation.io/v1alpha1: apply the CRD in crds/",
+            (
+                "rotationpolicies of noderotation.io/v1alpha1: install the RotationPolicy CRD from the"
+                " crds/ directory"
+            ),
         ),
     ],
 )
@@ -65,14 +68,14 @@ def test_a_missing_right(server: StandIn, connection: Connection, plural: str) -
 
     server.rules.append(forbid)
     assert preflight(connection) == (
-        f"may not read {plural}: {plural} is forbidden: User x cannot get; "
-        "grant it by the ClusterRole in manifests/"
+        f"the hook server has no permission to get {plural}: {plural} is forbidden: User x cannot get."
+        " Apply the ClusterRole in manifests/hooks/rbac.yaml to grant the permission."
     )
 
 
 def test_a_wrong_token_is_said_as_such(server: StandIn, connection: Connection) -> None:
     server.rules.append(lambda _: status_of(401, "Unauthorized", message="Unauthorized"))
-    assert preflight(connection) == "the API server refused it (401): Unauthorized"
+    assert preflight(connection) == "the API server refused the request (401): Unauthorized"
 
 
 def test_an_unreachable_cluster(connection: Connection) -> None:

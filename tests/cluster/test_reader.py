@@ -119,12 +119,12 @@ def test_an_object_of_another_shape_is_named(server: StandIn, reader: Reader) ->
         (reader.node, "Node x"),
         (reader.placeholder, "Pod x"),
     ):
-        with pytest.raises(MalformedObject, match=f"^{what} can't be read: metadata"):
+        with pytest.raises(MalformedObject, match=f"^{what} cannot be parsed: metadata"):
             read("x")
     server.rules[:] = [lambda _: Reply(200, {"items": [{"metadata": {"name": 7}}]})]
-    with pytest.raises(MalformedObject, match=r"^a Pod on Node n1 can't be read: metadata"):
+    with pytest.raises(MalformedObject, match=r"^a Pod on Node n1 cannot be parsed: metadata"):
         reader.pods_on("n1")
-    with pytest.raises(MalformedObject, match=r"^a PodDisruptionBudget can't be read: metadata"):
+    with pytest.raises(MalformedObject, match=r"^a PodDisruptionBudget cannot be parsed: metadata"):
         reader.budgets("x")
 
 
@@ -139,7 +139,7 @@ def test_a_cluster_of_too_many_nodes_isnt_read_whole(server: StandIn, reader: Re
         server.put(NODES, thing(f"n{number}"))
     assert len(reader.all_nodes()) == LIST_LIMIT - 1
     server.put(NODES, thing("last"))
-    with pytest.raises(ReadError, match="500 nodes or more"):
+    with pytest.raises(ReadError, match=r"too many nodes to list \(500 or more\)"):
         reader.all_nodes()
 
 
@@ -237,7 +237,7 @@ def test_match_expressions_are_sent_as_a_label_selector(
 
 def test_no_more_active_pods_are_requested_than_the_limit(server: StandIn, reader: Reader) -> None:
     server.put(PODS, *(labelled_pod(f"x/web-{number}", app="web") for number in range(10)))
-    with pytest.raises(ListTooLongError, match="3 pods or more"):
+    with pytest.raises(ListTooLongError, match=r"too many pods to list \(3 or more\)"):
         reader.active_pods("x", WEB, 3)
     assert [seen.query["limit"] for seen in server.seen] == ["3"]
     assert len(reader.active_pods("x", WEB, 11)) == 10

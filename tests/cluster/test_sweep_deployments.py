@@ -39,7 +39,7 @@ FROM_LIVE = Change(
     (DRAIN + "last-pod-uid", DRAIN + "restarted-at", DRAIN + "rolled-for"),
 )
 FROM_DONE = Change("Deployment", "web", "lab", (DRAIN + "last-pod-uid",))
-NO = "the API server refused it (403): no"
+NO = "the API server refused the request (403): no"
 
 
 @pytest.fixture

@@ -206,7 +206,7 @@ def test_one_failure_stops_nothing(cluster: StandIn, connection: Connection) -> 
         forbidding("PATCH", f"{NODES}/stale"),
     ]
     swept = sweep_stale(connection, NAMESPACE, NOW)
-    no = "the API server refused it (403): no"
+    no = "the API server refused the request (403): no"
     assert swept.failures == (
         Failure("Pod", "*", no),
         Failure("Node", "stale", no),

@@ -20,7 +20,10 @@ ROLLING = replace(ROLLED, total=2, unavailable=1)
 LATER = NOW + timedelta(seconds=70)
 AT_THE_END = NOW + TIMEOUT
 MICRO = timedelta(microseconds=1)
-BEGINS = "a rollout begins, so that a successor comes before the only Pod goes"
+BEGINS = (
+    "A rolling restart has begun, to create a replacement Pod before the Deployment's only Pod is"
+    " evicted."
+)
 
 
 def at(deployment: Deployment, moment: datetime = NOW) -> Step:
@@ -120,7 +123,7 @@ def test_the_timeout_is_an_edge_of_its_own(left: timedelta, look_again: timedelt
 
 
 def test_a_complete_rollout_is_cleared_and_told_with_what_it_took() -> None:
-    note = f"the rollout that was requested at {STAMP} is complete after 1m10s"
+    note = f"The rollout requested at {STAMP} completed after 1m10s."
     event = build_event(ROLLED, "GracefulDrainCompleted", STAMP, note, LATER)
     expected = ended(Stage.COMPLETED, Outcome.COMPLETED, event, timedelta(seconds=70))
     assert at(ROLLED, LATER) == expected
@@ -143,8 +146,8 @@ def test_complete_without_the_marker_is_not_begun() -> None:
 @pytest.mark.parametrize("deployment", [TRACKED, ROLLING, replace(TRACKED, paused=True)])
 def test_the_timeout_clears_and_warns(deployment: Deployment) -> None:
     note = (
-        f"the rollout that was requested at {STAMP} wasn't complete within 10m0s:"
-        " evictions aren't denied any longer"
+        f"The rollout requested at {STAMP} did not complete within 10m0s, so the old Pod can now be"
+        " evicted. Check why the replacement Pod is not available."
     )
     event = build_event(deployment, "GracefulDrainTimeout", STAMP, note, AT_THE_END)
     expected = ended(Stage.TIMED_OUT, Outcome.TIMEOUT, event, TIMEOUT)
@@ -155,8 +158,8 @@ def test_the_timeout_clears_and_warns(deployment: Deployment) -> None:
 def test_a_rollout_that_cannot_bring_a_successor_first_is_given_up(deployment: Deployment) -> None:
     stuck = replace(deployment, strategy=Strategy(max_surge=0, max_unavailable=1))
     note = (
-        "Deployment shop/web can't get a ready successor first;"
-        " spec.strategy.rollingUpdate.maxSurge stands against it: set it to 1 or more"
+        "Deployment shop/web cannot start a replacement Pod before its only Pod is evicted because of"
+        " spec.strategy.rollingUpdate.maxSurge. Set the field to 1 or more."
     )
     event = build_event(stuck, "GracefulDrainImpossible", STAMP, note, LATER)
     # The webhook may have told the same Event, so that one doesn't count.

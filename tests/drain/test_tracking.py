@@ -85,8 +85,8 @@ def test_an_invalid_timeout_is_told(own: Span, text: str) -> None:
     assert validate_annotations(replace(DEPLOYMENT, rollout_timeout=own), TERMS) == (
         Finding(
             Code.TIMEOUT_INVALID,
-            f"annotation graceful-drain.stonal.com/rollout-timeout ({text}) is no positive"
-            " duration such as 15m: 10m0s counts",
+            f"The annotation graceful-drain.stonal.com/rollout-timeout ({text}) is not a positive"
+            " duration such as 15m. A timeout of 10m0s is used instead.",
         ),
     )
 
@@ -97,8 +97,8 @@ def test_a_timeout_that_is_too_long_is_cut_and_told() -> None:
     ) == (
         Finding(
             Code.TIMEOUT_INVALID,
-            "annotation graceful-drain.stonal.com/rollout-timeout ('25h0m0s') is longer than 24h:"
-            " 24h0m0s counts",
+            "The annotation graceful-drain.stonal.com/rollout-timeout ('25h0m0s') is longer than 24h."
+            " A timeout of 24h0m0s is used instead.",
         ),
     )
 
@@ -126,15 +126,16 @@ def test_a_tracking_value_that_is_no_good_is_told() -> None:
     assert validate_annotations(replace(DEPLOYMENT, restarted_at=Malformed("now")), TERMS) == (
         Finding(
             Code.TRACKING_UNREADABLE,
-            "annotation graceful-drain.stonal.com/restarted-at ('now') is no time: it is removed",
+            "The annotation graceful-drain.stonal.com/restarted-at ('now') is not a valid time and"
+            " will be removed.",
         ),
     )
     ahead = replace(DEPLOYMENT, restarted_at=NOW + timedelta(hours=1))
     assert validate_annotations(ahead, TERMS) == (
         Finding(
             Code.TRACKING_AHEAD,
-            "annotation graceful-drain.stonal.com/restarted-at (2026-11-29T21:00:49Z) lies too far"
-            " ahead of 2026-11-29T20:00:49Z: it is removed",
+            "The annotation graceful-drain.stonal.com/restarted-at (2026-11-29T21:00:49Z) is too far"
+            " ahead of the current time (2026-11-29T20:00:49Z) and will be removed.",
         ),
     )
 

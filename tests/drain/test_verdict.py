@@ -82,7 +82,8 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
         0,
         allowed(
             Reason.NOT_AN_EVICTION,
-            f"{WHO}asked about something else than the eviction of a Pod; not protected",
+            f"{WHO}The request is allowed unchecked because it is not a Pod eviction. Check the rules"
+            " of the ValidatingWebhookConfiguration graceful-drain.",
         ),
     ),
     ("a dry run", review(dry_run=True), 0, allowed(Reason.DRY_RUN)),
@@ -93,7 +94,8 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.POD_NOT_READ,
-            message=f"{WHO}Pod shop/web-1-a can't be read (no answer within 1 s); try again",
+            message=f"{WHO}The webhook failed to get Pod shop/web-1-a (no answer within 1 s). Retry the"
+            " eviction.",
             counts=True,
         ),
     ),
@@ -101,7 +103,11 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
         "the Pod can't be read for long",
         replace(CASE, pod=SILENCE, remembered=DenialHistory(NOW - TIMEOUT)),
         1,
-        allowed(Reason.POD_NOT_READ, f"{WHO}no answer within 1 s, for too long; not protected"),
+        allowed(
+            Reason.POD_NOT_READ,
+            f"{WHO}The webhook has failed to get the Pod for the whole rollout timeout (no answer"
+            " within 1 s). The eviction is allowed without waiting for a replacement Pod.",
+        ),
     ),
     ("the Pod is gone", replace(CASE, pod=None), 1, allowed(Reason.POD_GONE)),
     ("a namesake of the Pod", review(precondition_uid="pod-0"), 1, allowed(Reason.ANOTHER_POD)),
@@ -117,7 +123,8 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
         2,
         allowed(
             Reason.OWNER_NOT_READ,
-            f"{WHO}the owner of the Pod can't be read (no answer within 1 s); not protected",
+            f"{WHO}The webhook failed to get the Pod's ReplicaSet or Deployment (no answer within 1"
+            " s). The eviction is allowed without waiting for a replacement Pod.",
         ),
     ),
     ("the ReplicaSet is gone", replace(CASE, replica_set=None), 2, allowed(Reason.OWNER_GONE)),
@@ -130,7 +137,8 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
         3,
         allowed(
             Reason.OWNER_NOT_READ,
-            f"{WHO}the owner of the Pod can't be read (no answer within 1 s); not protected",
+            f"{WHO}The webhook failed to get the Pod's ReplicaSet or Deployment (no answer within 1"
+            " s). The eviction is allowed without waiting for a replacement Pod.",
         ),
     ),
     ("the Deployment is gone", replace(CASE, deployment=None), 3, allowed(Reason.OWNER_GONE)),
@@ -138,17 +146,19 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
 
 WEB = "shop/web"
 RECREATE = (
-    "Deployment shop/web can't get a ready successor first; spec.strategy.type stands against"
-    " it: set it to RollingUpdate"
+    "Deployment shop/web cannot start a replacement Pod before its only Pod is evicted because of"
+    " spec.strategy.type. Set the field to RollingUpdate."
 )
-REQUESTED = "the eviction of Pod web-1-a asked for a rollout, so that a successor comes first"
-ADOPTED = "the eviction of Pod web-1-a waits for the rollout that is under way"
+REQUESTED = (
+    "The eviction of Pod web-1-a is delayed while a rolling restart creates a replacement Pod."
+)
+ADOPTED = "The eviction of Pod web-1-a is delayed because a rollout is already replacing the Pod."
 UNNUMBERED = deployment(generation=3, template={"spec": "new"})
 """A rollout whose ReplicaSet may be there, and whose revision isn't yet."""
 ADOPTS = Verdict(
     Answer.DENY,
     Reason.ROLLOUT_ADOPTED,
-    message=f"{WHO}{ADOPTED} (Deployment shop/web, since {STAMP}, until {UNTIL} at most)",
+    message=f"{WHO}{ADOPTED} The wait for Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
     patch=PatchDeployment(
         "shop",
         "web",
@@ -185,8 +195,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         replace(CASE, deployment=OVER),
         allowed(
             Reason.ROLLOUT_TIMED_OUT,
-            f"{WHO}the rollout of Deployment shop/web that was requested at"
-            " 2026-11-29T19:50:49Z wasn't ready within 10m0s; not protected",
+            f"{WHO}The rollout of Deployment shop/web, requested at 2026-11-29T19:50:49Z, did not"
+            " complete within 10m0s. The eviction is allowed without waiting for a replacement Pod.",
             about=WEB,
         ),
     ),
@@ -196,8 +206,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.IS_SUCCESSOR,
-            message=f"{WHO}this Pod is the successor of one that goes first"
-            f" (Deployment shop/web, since {STAMP}, until {UNTIL} at most)",
+            message=f"{WHO}This Pod replaces an old Pod and cannot be evicted until the old Pod is removed."
+            f" The wait for Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,
         ),
@@ -213,8 +223,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         deployment(last_pod_uid="pod-a"),
         allowed(
             Reason.ALREADY_ROLLED,
-            f"{WHO}a rollout of Deployment shop/web was requested for this Pod before, and is"
-            " over; not protected again",
+            f"{WHO}An earlier rollout of Deployment shop/web did not replace this Pod, and a Pod gets"
+            " only one rollout. The eviction is allowed without waiting for a replacement Pod.",
             about=WEB,
         ),
     ),
@@ -239,8 +249,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         replace(CASE, remembered=DenialHistory(NOW, recorded=True)),
         allowed(
             Reason.ALREADY_ROLLED,
-            f"{WHO}a rollout of Deployment shop/web was requested for this Pod before, and is"
-            " over; not protected again",
+            f"{WHO}An earlier rollout of Deployment shop/web did not replace this Pod, and a Pod gets"
+            " only one rollout. The eviction is allowed without waiting for a replacement Pod.",
             about=WEB,
         ),
     ),
@@ -250,7 +260,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         allowed(
             Reason.ROLLOUT_TIMED_OUT,
             f"{WHO}Pod shop/web-1-a has waited for a rollout of Deployment shop/web since"
-            " 2026-11-29T19:50:49Z, longer than 10m0s; not protected",
+            " 2026-11-29T19:50:49Z, which exceeds the timeout of 10m0s. The eviction is allowed"
+            " without waiting for a replacement Pod.",
             about=WEB,
         ),
     ),
@@ -260,8 +271,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.ROLLOUT_IN_PROGRESS,
-            message=f"{WHO}its successor isn't ready yet"
-            f" (Deployment shop/web, since {STAMP}, until {UNTIL} at most)",
+            message=f"{WHO}The replacement Pod is not Ready yet."
+            f" The wait for Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,
         ),
@@ -282,7 +293,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.ROLLOUT_REQUESTED,
-            message=f"{WHO}{REQUESTED} (Deployment shop/web, since {STAMP}, until {UNTIL} at most)",
+            message=f"{WHO}{REQUESTED} The wait for Deployment shop/web began at {STAMP} and times out at"
+            f" {UNTIL}.",
             patch=PatchDeployment(
                 "shop",
                 "web",
@@ -356,7 +368,10 @@ def test_each_reason_of_the_table_has_a_case_here() -> None:
     ],
 )
 def test_a_fault_of_ours_is_allowed_and_said(reason: Reason) -> None:
-    warning = f"{WHO}the tracking annotation wasn't written; not protected"
+    warning = (
+        f"{WHO}the tracking annotation wasn't written. The eviction is allowed without waiting for a"
+        " replacement Pod."
+    )
     assert allow_after_failure(reason, "the tracking annotation wasn't written") == allowed(
         reason, warning
     )
@@ -379,9 +394,9 @@ def test_only_these_rows_deny() -> None:
 
 def test_a_row_that_asks_too_early_is_a_fault_of_the_table() -> None:
     facts = Facts(EvictionCase(REVIEW, TERMS))
-    with pytest.raises(LookupError, match="no row before it has made sure of"):
+    with pytest.raises(LookupError, match="an object that no earlier row has checked"):
         _ = facts.pod
-    with pytest.raises(LookupError, match="no row before it has made sure of"):
+    with pytest.raises(LookupError, match="an object that no earlier row has checked"):
         _ = Facts(replace(CASE, deployment=SILENCE)).deployment
 
 
@@ -413,8 +428,8 @@ def test_tracking_begins_on_a_whole_second() -> None:
 
 def test_a_timeout_of_its_own_is_what_the_evictor_is_told() -> None:
     own = timedelta(minutes=2)
-    assert "until 2026-11-29T20:02:49Z" in decided(deployment(rollout_timeout=own)).message
-    assert "until 2026-11-29T20:02:49Z" in decided(tracked(rollout_timeout=own)).message
+    assert "times out at 2026-11-29T20:02:49Z" in decided(deployment(rollout_timeout=own)).message
+    assert "times out at 2026-11-29T20:02:49Z" in decided(tracked(rollout_timeout=own)).message
 
 
 def test_an_invalid_timeout_is_told_and_the_default_counts() -> None:
@@ -507,4 +522,4 @@ def test_two_trackings_within_a_second_differ() -> None:
     verdict = decided(deployment(rolled_for=NOW, last_pod_uid="pod-0"))
     assert verdict.patch is not None
     assert verdict.patch.annotations[0][1] == "2026-11-29T20:00:50Z"
-    assert "since 2026-11-29T20:00:50Z, until 2026-11-29T20:10:50Z at most" in verdict.message
+    assert "began at 2026-11-29T20:00:50Z and times out at 2026-11-29T20:10:50Z." in verdict.message

@@ -119,7 +119,9 @@ def test_a_successor_that_may_stay_is_told_of_before(
 def test_so_is_one_that_names_its_node() -> None:
     drain = Drain(deployment(spec__template__spec__nodeName=HOST), evicted())
     assert not drain.allows()
-    assert list(drain.live.events.values())[-1]["note"].endswith("spec.nodeName out")
+    assert list(drain.live.events.values())[-1]["note"].endswith(
+        "spec.nodeName from the Deployment."
+    )
 
 
 @pytest.mark.parametrize(

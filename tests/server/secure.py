@@ -55,7 +55,7 @@ class Server:
     def has_started(self) -> bool:
         """Its ports take connections before that; a signal would be lost on the way to the worker."""
         assert self.process.poll() is None, self.log.read_text()
-        return bool(self.told("the first address of those speaks TLS only"))
+        return bool(self.told("The server uses TLS on the first address"))
 
     def refuses(self) -> bool:
         return is_refused(self.connect_plain)

@@ -72,7 +72,7 @@ def test_so_many_may_wait_and_those_beyond_are_dropped_aloud(
     assert begun.wait(10)
     for number in range(3):
         tasks(partial(ran.put, number))
-    assert "dropped" in capsys.readouterr().err
+    assert "Dropped a background job" in capsys.readouterr().err
     goes_on.set()
     assert [ran.get(timeout=10), ran.get(timeout=10)] == [0, 1]
     tasks(partial(ran.put, 3))

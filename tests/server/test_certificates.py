@@ -61,19 +61,20 @@ def shown(server: ssl.SSLContext, by: ssl.SSLContext | None = None) -> bytes | N
 
 
 NO_CERT = (
-    "NODEROTATION_TLS_CERT_FILE: {cert} holds no certificate that can be read; "
-    "it must be PEM, the server's own certificate first"
+    "NODEROTATION_TLS_CERT_FILE: {cert} contains no valid certificate. The file must be in PEM"
+    " format, with the server's own certificate first."
 )
 NO_KEY = (
-    "NODEROTATION_TLS_KEY_FILE: {key} holds no key that can be read; "
-    "it must be PEM, and without a password"
+    "NODEROTATION_TLS_KEY_FILE: {key} contains no usable private key. The key must be in PEM format"
+    " and must not have a password."
 )
 NOT_ITS_KEY = (
     "NODEROTATION_TLS_KEY_FILE: {key} is not the key of the certificate in {cert} "
-    "(NODEROTATION_TLS_CERT_FILE); give the two that were made together"
+    "(NODEROTATION_TLS_CERT_FILE). Use a certificate and a key that belong together."
 )
 NO_CA = (
-    "NODEROTATION_CLIENT_CA_FILE: {client_ca} holds no certificate that can be read; it must be PEM"
+    "NODEROTATION_CLIENT_CA_FILE: {client_ca} contains no valid certificate."
+    " The file must be in PEM format."
 )
 
 
@@ -114,8 +115,8 @@ def test_a_certificate_that_is_too_weak_is_told_by_what_is_weak(tmp_path: Path) 
     with pytest.raises(CertificateError) as caught:
         made.load()
     assert str(caught.value) == (
-        f"NODEROTATION_TLS_CERT_FILE: {made.cert} and its key can't be used (ee key too small); "
-        "make them anew"
+        f"NODEROTATION_TLS_CERT_FILE: {made.cert} and its key were rejected by OpenSSL (ee key too"
+        " small). Create a new certificate and key."
     )
 
 
@@ -136,7 +137,7 @@ def test_a_file_that_cannot_be_read_is_told(tmp_path: Path, name: str, variable:
     with pytest.raises(CertificateError) as folder:
         Certificates(made)
     assert [str(missing.value), str(folder.value)] == [
-        f"{variable}: {tmp_path / name} can't be read ({why}); name a file that can"
+        f"{variable}: {tmp_path / name} cannot be opened ({why}). Check the path and the file's permissions."
         for why in ("No such file or directory", "Is a directory")
     ]
 
@@ -167,7 +168,7 @@ def test_a_new_pair_counts_for_the_next_connection(tmp_path: Path, log: Log) -> 
         # In place, within one tick of the clock: only the contents tell.
         put(tmp_path, pair)
         assert shown(certificates.context(log.logger)) == pair.der
-    assert log.lines == [f"INFO read the certificate anew: {tmp_path / 'tls.crt'}"] * 3
+    assert log.lines == [f"INFO Reloaded the TLS certificate from {tmp_path / 'tls.crt'}"] * 3
 
 
 def test_a_link_that_is_swapped_counts_for_the_next_connection(tmp_path: Path, log: Log) -> None:
@@ -182,8 +183,8 @@ def test_a_link_that_is_swapped_counts_for_the_next_connection(tmp_path: Path, l
 
 
 AWAY = (
-    "NODEROTATION_TLS_KEY_FILE: {key} can't be read (No such file or directory); "
-    "name a file that can"
+    "NODEROTATION_TLS_KEY_FILE: {key} cannot be opened (No such file or directory). Check the path"
+    " and the file's permissions."
 )
 HALVES: dict[str, tuple[Callable[[Path], Any], str]] = {
     "certificate first": (lambda folder: (folder / "tls.crt").write_bytes(NEW.cert), NOT_ITS_KEY),
@@ -210,8 +211,9 @@ def test_half_a_pair_leaves_the_old_one_and_is_told_once(
     assert shown(certificates.context(log.logger)) == NEW.der
     half(tmp_path)
     assert log.lines[:2] == [
-        "WARNING goes on with the certificate it has: " + told.format(cert=made.cert, key=made.key),
-        f"INFO read the certificate anew: {made.cert}",
+        "WARNING The server keeps its current TLS certificate because the changed files failed to"
+        " load: " + told.format(cert=made.cert, key=made.key),
+        f"INFO Reloaded the TLS certificate from {made.cert}",
     ]
 
 

@@ -101,10 +101,10 @@ def test_the_end_of_what_is_no_server_s_certificate_is_not_told(tmp_path: Path, 
 
 
 ENDS = (
-    "WARNING the certificate in {cert} ends at 2026-11-30T12:00:00Z; renew it, or the API server goes on "
-    "without asking us"
+    "WARNING The TLS certificate in {cert} expires at 2026-11-30T12:00:00Z. Renew the certificate."
+    " With an expired certificate, evictions bypass the graceful drain."
 )
-ENDED = ENDS.replace("WARNING", "ERROR").replace("ends at", "ended at")
+ENDED = ENDS.replace("WARNING", "ERROR").replace("expires at", "expired at")
 
 
 def test_the_end_is_told_when_it_is_near_when_it_is_there_and_once_a_day(

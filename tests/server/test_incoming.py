@@ -144,7 +144,7 @@ def test_a_thread_reads_what_is_there_and_waits_for_nothing() -> None:
     seen = [(len(next(request)), request.unread, request.rest()) for _ in range(2)]
     assert seen == [(PARSER_READ_BYTES, 1, b"y"), (1, 0, b"")]
     for _ in range(2):
-        with pytest.raises(ConnectionResetError, match="isn't waited for"):
+        with pytest.raises(ConnectionResetError, match="does not wait for the rest"):
             next(request)
     assert request.arrival == 12.5
 
@@ -163,5 +163,6 @@ def test_a_defect_tells_nothing() -> None:
     head, _, body = build_error_response(KeyError("secret detail")).partition(b"\r\n\r\n")
     assert head.startswith(b"HTTP/1.1 500 Internal Server Error\r\n")
     assert body == (
-        b'{"error": {"code": "Internal", "field": "", "message": "a defect; the log tells more"}}'
+        b'{"error": {"code": "Internal", "field": "",'
+        b' "message": "An internal error occurred. See the server log for details."}}'
     )

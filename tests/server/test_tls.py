@@ -136,7 +136,7 @@ def test_plain_http_is_told_so_at_once(server: Server) -> None:
                 "error": {
                     "code": "BadRequest",
                     "field": "",
-                    "message": "this port speaks HTTP over TLS only",
+                    "message": "This port accepts only HTTPS requests.",
                 }
             },
         )
@@ -148,5 +148,5 @@ def test_a_client_that_does_not_trust_us_is_told_in_one_line(server: Server) -> 
         server.connect(client(trustme.CA()))
     wait_until("it is told", lambda: server.told("unknown ca"))
     assert server.told("unknown ca")[0] == (
-        f"refused a connection from {HOST}: [SSL: TLSV1_ALERT_UNKNOWN_CA] tlsv1 alert unknown ca"
+        f"Refused a TLS connection from {HOST}: [SSL: TLSV1_ALERT_UNKNOWN_CA] tlsv1 alert unknown ca"
     )

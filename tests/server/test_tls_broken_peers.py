@@ -65,4 +65,4 @@ def test_a_peer_that_does_not_take_its_answer_is_given_up(server: Server) -> Non
             assert received(peer, 1)
         assert server.ask()["scheme"] == "https"
         assert time.monotonic() - before > WRITE_TIME
-        wait_until("it is told", lambda: len(server.told("did not take its answer")) == THREADS)
+        wait_until("it is told", lambda: len(server.told("did not read its response")) == THREADS)

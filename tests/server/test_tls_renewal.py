@@ -45,7 +45,7 @@ def test_new_connections_see_new_certificates_and_old_ones_go_on(tmp_path: Path)
 
 
 @pytest.mark.parametrize(
-    ("days", "level", "word"), [(3, "warning", "ends"), (-1, "error", "ended")]
+    ("days", "level", "word"), [(3, "warning", "expires"), (-1, "error", "expired")]
 )
 def test_a_certificate_that_ends_is_served_and_told_once(
     tmp_path: Path, days: int, level: str, word: str
@@ -54,15 +54,15 @@ def test_a_certificate_that_ends_is_served_and_told_once(
     ending = issued(AUTHORITY, end)
     with serving(tmp_path, pair=ending) as server:
         for _ in range(3):
-            if word == "ends":
+            if word == "expires":
                 assert server.shows() == ending.der
-            wait_until("it is told", lambda: server.told("the certificate in"))
+            wait_until("it is told", lambda: server.told("The TLS certificate in"))
             time.sleep(0.5)
-        told = [line for line in server.lines() if "the certificate in" in line["event"]]
-    assert [(line["level"], line["event"].partition(";")[0]) for line in told] == [
+        told = [line for line in server.lines() if "The TLS certificate in" in line["event"]]
+    assert [(line["level"], line["event"].partition(". Renew")[0]) for line in told] == [
         (
             level,
-            f"the certificate in {tmp_path}/tls/tls.crt {word} at {end:%Y-%m-%dT%H:%M:%SZ}",
+            f"The TLS certificate in {tmp_path}/tls/tls.crt {word} at {end:%Y-%m-%dT%H:%M:%SZ}",
         )
     ]
 

@@ -132,7 +132,7 @@ def test_when_too_much_is_held_the_largest_goes_and_all_others_are_served(server
 
         def is_told_of_each() -> bool:
             ended.update(peer for peer in largest if peer not in ended and has_ended(peer))
-            told = server.told("cut off the largest unfinished request")
+            told = server.told("Dropped the largest incomplete request")
             return 5 <= len(ended) == len(told)
 
         wait_until("the largest are cut off", is_told_of_each)
@@ -177,7 +177,7 @@ def test_when_too_much_waits_for_a_thread_only_what_is_little_joins_it(
                 "error": {
                     "code": "Busy",
                     "field": "",
-                    "message": "too much waits for its turn already",
+                    "message": "The server has too many queued requests. Retry later.",
                 }
             },
         )
