@@ -1,65 +1,67 @@
-# Everything is made inside the checkout: the environment in .venv, the wheel in dist.
-# Needs python3 (3.11 or later, with venv), make and git; `make e2e` and `make bench` need Go as well.
+# All output stays inside the checkout. The virtual environment is in .venv, and the wheel is in dist.
+# You need python3 (3.11 or later, with venv), make and git. `make e2e` and `make bench` also need Go.
 
 PYTHON ?= python3
 VENV := .venv
 RUN := $(VENV)/bin/python -P -m
 PINS := requirements/runtime.txt requirements/dev.txt
-# Folders are listed beside the files, so that a removed module is noticed too.
+# The list includes directories, so that make also notices a deleted module.
 SOURCES := $(shell find hooks forecast simulator -not -name '__pycache__' -not -name '*.pyc') noderotation.py pyproject.toml README.md
-# What `make coverage` runs. Not what walks through thousands of cases: tracing it is slow.
+# `make coverage` runs the tests below, except for WALKS. Those tests have thousands of cases, and tracing
+# them is slow.
 WALKS := %/test_transitions.py %/test_promises.py %/test_crash_points.py %/drain/test_priorities.py
 CALLS := tests/test_fixtures.py::test_a_call
 OF_ROTATION := $(sort $(filter-out $(WALKS),$(shell find tests/rotation tests/sync -name 'test_*.py')))
 OF_DRAIN := $(sort $(filter-out $(WALKS),$(shell find tests/drain -name 'test_*.py')))
 
-# What runs must be the wheel: neither the current folder nor the caller's path may come first.
+# The tests must import the installed wheel, so neither the current directory nor the caller's PYTHONPATH may
+# take precedence.
 export PYTHONSAFEPATH := 1
 unexport PYTHONPATH PYTHONHOME
-# Or each of many processes compiles the tests anew.
+# Without cached bytecode, every test process would compile the tests again.
 unexport PYTHONDONTWRITEBYTECODE
 
 .DELETE_ON_ERROR:
-# Benchmarks would measure each other.
+# Targets run one at a time, because parallel benchmarks would distort each other's results.
 .NOTPARALLEL:
 .PHONY: help demo test test-rest check fix coverage search soak e2e e2e-long rules bench web picture lock clean
 
-help: ## show this list
+help: ## show this list of targets
 	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 15
 
-demo: $(VENV)/.wheel ## rotate a whole pool on an embedded cluster, in about a minute
+demo: $(VENV)/.wheel ## rotate the nodes of a NodePool in a simulated cluster (takes about a minute)
 	$(VENV)/bin/noderotation demo $(ARGS)
 
-test: $(VENV)/.wheel ## build the wheel and test it; needs nothing but Python
+test: $(VENV)/.wheel ## build the wheel and run the tests against it (needs only Python)
 	$(RUN) pytest -nauto --dist=loadfile $(ARGS)
 
-test-rest: $(VENV)/.wheel ## the same, without the tests that `make coverage` runs
+test-rest: $(VENV)/.wheel ## like `make test`, but skip the tests that `make coverage` runs
 	@$(RUN) pytest -nauto --dist=loadfile $(ARGS) \
 		--deselect=$(CALLS) $(addprefix --ignore=,$(OF_ROTATION) $(OF_DRAIN))
 
-check: $(VENV)/.pins ## style, format, types and layers
+check: $(VENV)/.pins ## check code style, formatting, types and import layers
 	$(RUN) ruff check .
 	$(RUN) ruff format --check .
 	$(RUN) mypy
 	$(VENV)/bin/python -P $(VENV)/bin/lint-imports
 
-fix: $(VENV)/.pins ## let ruff repair what it can
+fix: $(VENV)/.pins ## apply automatic lint fixes and format the code
 	$(RUN) ruff check --fix .
 	$(RUN) ruff format .
 
-e2e: $(VENV)/.wheel ## rotate nodes on a real control plane; needs Go, builds its programs once
+e2e: $(VENV)/.wheel ## run the end-to-end tests on a real control plane (needs Go; the first run builds the control plane)
 	$(RUN) pytest tests/e2e $(ARGS)
 
-e2e-long: $(VENV)/.wheel ## the same with more repetition, and an idle pool watched for ten minutes
+e2e-long: $(VENV)/.wheel ## like `make e2e`, but repeat the tests more often and watch an idle NodePool for ten minutes
 	NODEROTATION_LONG=1 $(RUN) pytest tests/e2e $(ARGS)
 
-search: $(VENV)/.wheel ## search 100,000 states of a tiny world for a broken promise
+search: $(VENV)/.wheel ## search 100,000 states of a small simulated cluster for a violated guarantee
 	PYTHONHASHSEED=0 $(RUN) pytest tests/search -s $(ARGS)
 
-soak: $(VENV)/.wheel ## rotate 1,000 random worlds on the embedded cluster (SEEDS=17, SEEDS=1-50: those)
+soak: $(VENV)/.wheel ## run rotations in 1,000 random simulated clusters (SEEDS=17 or SEEDS=1-50 selects clusters)
 	NODEROTATION_SEEDS=$(or $(SEEDS),1-1000) $(RUN) pytest tests/soak -nauto -v $(ARGS)
 
-coverage: $(VENV)/.wheel ## every branch of the pass table by fixtures alone, and of both cores
+coverage: $(VENV)/.wheel ## require 100% branch coverage of hooks/rotation and hooks/drain, and of the sync steps by fixtures alone
 	$(RUN) pytest $(CALLS) -k nodepool/ -q -nauto --cov --cov-config=tests/sync/table.coveragerc
 	$(RUN) pytest $(CALLS) -k 'not nodepool/' -q --cov --cov-append --cov-report=
 	@$(RUN) pytest $(OF_ROTATION) -q -nauto --cov --cov-append --cov-report=
@@ -67,66 +69,67 @@ coverage: $(VENV)/.wheel ## every branch of the pass table by fixtures alone, an
 	@$(RUN) pytest $(OF_DRAIN) -q --cov --cov-report=
 	$(RUN) coverage report --include='*/hooks/drain/*' --fail-under=100
 
-rules: $(VENV)/.wheel ## hold manifests, alerts and dashboard against kubectl and promtool
+rules: $(VENV)/.wheel ## validate the manifests, alerts and dashboard with kubectl and promtool
 	$(RUN) pytest tests/rules $(ARGS)
 
-bench: bench-cpu bench-plane ## measure against the bounds of benchmarks/; needs Go, builds its programs once
+bench: bench-cpu bench-plane ## check the performance limits in benchmarks/ (needs Go; the first run builds the control plane)
 
-# Each in a process of its own: what one leaves in memory changes what json.loads costs in the other.
-bench-cpu: $(VENV)/.wheel ## part of bench: processor time of a pass and of a plan
+# Each benchmark runs in its own process, because objects left in memory by one change the cost of json.loads
+# in the other.
+bench-cpu: $(VENV)/.wheel ## measure the CPU time of a NodePool sync and of a plan (part of bench)
 	$(RUN) pytest benchmarks/test_pass.py -s $(ARGS)
 	$(RUN) pytest benchmarks/test_plan.py -s $(ARGS)
 
-bench-plane: bench-webhook bench-share ## part of bench: latencies on a real control plane; needs an idle machine
+bench-plane: bench-webhook bench-share ## measure latencies on a real control plane (part of bench; needs an idle machine)
 
-bench-webhook: $(VENV)/.wheel ## part of bench-plane: how long an eviction waits for the webhook
+bench-webhook: $(VENV)/.wheel ## measure how long an eviction waits for the webhook (part of bench-plane)
 	$(RUN) pytest benchmarks/test_eviction.py -s $(ARGS)
 
-bench-share: $(VENV)/.wheel ## part of bench-plane: our share of the time of a rotation
+bench-share: $(VENV)/.wheel ## measure how much of a rotation's duration is due to noderotation (part of bench-plane)
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
 .PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-fleet soak-lanes soak-safety
-bench-lanes: $(VENV)/.wheel ## six rotations at once against one, on a real control plane
+bench-lanes: $(VENV)/.wheel ## compare six parallel rotations with one rotation at a time, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
 
-bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes; takes an hour (ARGS=--runs=1: a third)
+bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes (takes an hour, or 20 minutes with ARGS=--runs=1)
 	$(RUN) pytest benchmarks/fleet/test_observer.py -q
 	$(RUN) pytest benchmarks/fleet/test_fleet.py -s $(ARGS)
 
 soak: $(if $(SEEDS),,soak-lanes soak-safety)
-soak-lanes: $(VENV)/.wheel ## part of soak: 200 nodes in a night, ten mutants, 10,000 rotations under faults
+soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, ten injected bugs and 10,000 rotations under faults (part of soak)
 	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto -v
 	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
 
-soak-safety: $(VENV)/.wheel ## part of soak: 10,000 rotations with bad images, degraded workloads, Jobs and deadlines
+soak-safety: $(VENV)/.wheel ## simulate 10,000 rotations with bad images, degraded workloads, Jobs and deadlines (part of soak)
 	PYTHONPATH=. $(RUN) tests.soak.safety $(if $(SEED),--seed=$(SEED)) $(if $(ROTATIONS),--rotations=$(ROTATIONS))
 
-web: $(VENV)/.wheel ## try the page in a browser; needs Chromium (on PATH, or CHROMIUM=file)
+web: $(VENV)/.wheel ## test the plan's web page in a browser (needs Chromium on PATH, or CHROMIUM=file)
 	$(RUN) pytest tests/web $(ARGS)
 
-picture: $(VENV)/.wheel ## draw docs/plan.svg anew from examples/fleet
-# Nodes of the example miss their deadline, which is exit status 1.
+picture: $(VENV)/.wheel ## regenerate docs/plan.svg from examples/fleet
+# The command exits with status 1, because some nodes of the example miss their deadline.
 	$(VENV)/bin/noderotation plan examples/fleet --for 8d --output svg >docs/plan.svg || test -s docs/plan.svg
 
 .PHONY: cli image push shipped version
-cli: ## the command alone, in a small environment: build/cli/bin/noderotation
+cli: ## install only the noderotation command, as build/cli/bin/noderotation
 	rm -rf build/cli
 	PYTHON=$(PYTHON) release/install build/cli
 
-image: ## build the image and its SBOM (IMAGE, TAG, ARCH, BASE, BUILDER: docs/image.md)
+image: ## build the image and its SBOM (docs/image.md explains IMAGE, TAG, ARCH, BASE and BUILDER)
 	release/image build $(ARGS)
 
-push: ## push what `make image` has built to IMAGE
+push: ## push the image that `make image` built to the repository IMAGE
 	release/image push $(ARGS)
 
-shipped: $(VENV)/.wheel ## install image, chart and wheel as the docs tell; needs root, Go and .ci/tools
+shipped: $(VENV)/.wheel ## test the documented installation of the image, chart and wheel (needs root, Go and .ci/tools)
 	$(RUN) pytest tests/shipped $(ARGS)
 
-version: ## carry the version of pyproject.toml into chart and manifests
+version: ## copy the version from pyproject.toml to the chart and the manifests
 	release/version --write
 
-lock: ## pin what is new in the requirements, with hashes (ARGS=--upgrade: everything anew)
+lock: ## pin new requirements with their hashes (ARGS=--upgrade also upgrades the existing pins)
 	$(PYTHON) -m venv $(VENV)/lock
 	$(VENV)/lock/bin/python -m pip install --quiet --no-deps --require-hashes -r requirements/lock.txt
 	$(call pin,runtime.txt,pyproject.toml)
@@ -134,11 +137,12 @@ lock: ## pin what is new in the requirements, with hashes (ARGS=--upgrade: every
 	$(call pin,build.txt,requirements/build.in)
 	$(call pin,lock.txt,requirements/lock.in)
 
-clean: ## remove all that make has made
+clean: ## remove the virtual environment, build output and caches
 	rm -rf $(VENV) build dist .mypy_cache .ruff_cache .pytest_cache .import_linter_cache .hypothesis .coverage
 
-# Run by the oldest Python that is supported: what only that one needs is pinned too.
-# An index's address in a pin would bind every user to it: none of the options may write one.
+# Run `make lock` with the oldest supported Python, so that packages that only this version needs are pinned
+# too. The options keep index URLs out of the pin files, because a URL there would force every user to use
+# that index.
 define pin
 CUSTOM_COMPILE_COMMAND='make lock' $(VENV)/lock/bin/python -m piptools compile --quiet --generate-hashes \
 	--allow-unsafe --strip-extras --no-emit-index-url --no-emit-trusted-host --no-emit-find-links \
@@ -148,7 +152,8 @@ endef
 $(VENV)/.pins: $(PINS)
 	$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11) and "Python 3.11 or later is needed")'
 	$(PYTHON) -m venv $(VENV)
-# The pins are whole: a pip that looks for dependencies of its own stumbles over each newer release.
+# The pin files list every dependency. --no-deps keeps pip from resolving dependencies itself, which fails
+# when newer releases appear.
 	$(VENV)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes \
 		$(PINS:%=-r %)
 	touch $@

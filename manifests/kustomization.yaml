@@ -1,5 +1,6 @@
-# Everything but the token Secret, which must exist first (docs/install.md), and what stands beside it
-# in overlays/. No `namespace:` here: it would also move the Events role out of `default`.
+# This kustomization installs noderotation without the optional parts in overlays/. Create the Secret with the
+# hook token first (docs/install.md). Do not set `namespace:` here, because the Role for Events must stay in
+# the namespace `default`.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: noderotation
-description: Renews Karpenter's nodes in maintenance windows, the successor first
+description: Rotates Karpenter nodes in maintenance windows, and provisions each new node before draining the old one
 type: application
 version: 0.3.0 # make version
 appVersion: 0.3.0 # make version

@@ -1,68 +1,76 @@
 image:
-  # Where `make image push` has put it.
+  # The repository to which `make image push` pushed the image.
   repository: noderotation-hooks
-  # Empty: the chart's appVersion.
+  # The image tag. If empty, the chart's appVersion is used.
   tag: ""
-  # sha256:...; wins over the tag.
+  # The image digest (sha256:...). If set, the digest is used instead of the tag.
   digest: ""
   pullPolicy: IfNotPresent
-# For both servers: [{name: my-registry}].
+# The image pull Secrets of the hook server and the eviction webhook, for example [{name: my-registry}].
 imagePullSecrets: []
-# Of the Pod that holds room on the new node. Any image that does nothing, if all rotated nodes can pull it.
+# The image of the placeholder Pod, which reserves capacity on the new node during a rotation. Any image that
+# only sleeps will work, provided that every rotated node can pull it.
 placeholderImage: registry.k8s.io/pause:3.10
 
-# true: no rotation starts anywhere. Those in flight go on.
+# If true, no new rotation starts in the cluster. Rotations in progress continue.
 suspend: false
 
-# RotationPolicies, name: spec. Not on the very first `helm install`, which brings their kind.
+# The RotationPolicies to create, as a map from each policy's name to its spec. Leave this empty for the first
+# `helm install`, because Helm cannot create a CRD and its objects in one step.
 policies: {}
 
 crd:
-  # The RotationPolicy CRD: upgraded with the chart, and left by `helm uninstall`.
+  # If true, the chart installs and upgrades the RotationPolicy CRD. `helm uninstall` does not delete the CRD.
   install: true
 
 token:
-  # The Secret noderotation-hook-token: random at first, then kept. false: you bring it. Set false wherever
-  # the chart is rendered without a cluster (Argo CD, `helm template`), or each rendering has a new token.
+  # If true, the chart creates the Secret noderotation-hook-token with a random token, and keeps that token on
+  # upgrades. If false, you must create the Secret yourself. Use false if the chart is rendered without access
+  # to the cluster (Argo CD, `helm template`), because every rendering would generate a new token.
   create: true
 
 metacontroller:
-  # Whom the network policy lets call the hooks.
+  # The namespace in which Metacontroller runs. The NetworkPolicy allows only this namespace to call the
+  # hooks.
   namespace: metacontroller
 
-# The hook server, which rotates.
+# The replicas and resources of the hook server, which performs the rotations.
 replicas: 2
 resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 1Gi}
-# More settings: {NODEROTATION_LOG_LEVEL: debug}.
+# Additional environment variables for the hook server, for example {NODEROTATION_LOG_LEVEL: debug}.
 env: {}
 
-# For both servers.
+# The following Pod settings apply to both the hook server and the eviction webhook.
 priorityClassName: noderotation-server
 nodeSelector:
   kubernetes.io/os: linux
 tolerations: []
-# Merged with the preference for different nodes.
+# The chart merges this affinity with its default, which prefers a different node for each replica.
 affinity: {}
 podAnnotations: {}
 
 networkPolicy:
-  # false: you bring your own.
+  # If false, the chart creates no NetworkPolicies, so that you can provide your own.
   enabled: true
 
-# The graceful drain: a Deployment's only Pod gets its successor before it is evicted.
+# The graceful drain starts a replacement Pod before the only Pod of a Deployment is evicted (docs/drain.md).
 drain:
   enabled: false
-  # cert-manager, or own: you bring the Secret noderotation-eviction-tls, and its authority as caBundle.
+  # The source of the webhook's TLS certificate: "cert-manager" or "own". With "own", you must create the
+  # Secret noderotation-eviction-tls and set caBundle.
   certificate: cert-manager
-  # PEM: --set-file drain.caBundle=ca.crt
+  # The PEM certificate of the CA that signed your own certificate. Set it with --set-file
+  # drain.caBundle=ca.crt.
   caBundle: ""
-  # How long an eviction waits for the successor.
+  # The longest time for which the webhook delays an eviction while the replacement Pod starts.
   rolloutTimeout: 10m
-  # Only Deployments with this annotation; empty: all that have one replica.
+  # If you set this to an annotation key, the graceful drain protects only the Deployments that have that
+  # annotation with a value other than "false". If empty, all single-replica Deployments are protected.
   enabledAnnotation: ""
-  # Seats of its own in a busy API server.
+  # If true, the webhook's API calls get their own API Priority and Fairness level, so that they do not queue
+  # behind other requests on a busy API server.
   flowSchema: false
   replicas: 2
   resources:
@@ -70,12 +78,15 @@ drain:
     limits: {memory: 512Mi}
   env: {}
 
-# ServiceMonitor, alerts and dashboard, for the Prometheus operator.
+# If enabled, the chart creates a ServiceMonitor and alert rules for the Prometheus Operator, and a Grafana
+# dashboard.
 monitoring:
   enabled: false
-  # By which your Prometheus selects them: {release: kube-prometheus-stack}.
+  # The labels by which your Prometheus selects ServiceMonitors and PrometheusRules, for example {release:
+  # kube-prometheus-stack}.
   labels: {}
-  # Whom the network policy lets scrape: the Pods' namespace, and their app.kubernetes.io/name.
+  # The namespace and the app.kubernetes.io/name label of your Prometheus Pods. The NetworkPolicy allows these
+  # Pods to scrape the metrics.
   prometheus:
     namespace: monitoring
     name: prometheus

@@ -1,6 +1,6 @@
-# The settings that the webhook and the hook server must agree on: the webhook denies for as long as the
-# hook server takes a rollout for unfinished. Read when a Pod starts, so restart both after a change
-# (docs/drain.md).
+# The settings of the graceful drain. The eviction webhook and the hook server must use the same values, so
+# that both give up on a rollout at the same time. Both servers read this ConfigMap only at startup, so
+# restart both after a change (docs/drain.md#settings).
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -11,8 +11,11 @@ metadata:
     app.kubernetes.io/component: eviction
     app.kubernetes.io/part-of: noderotation
 data:
-  # How long an eviction is denied for a rollout. Well below the evictor's own limit: Karpenter's
-  # terminationGracePeriod, Cluster Autoscaler's --max-graceful-termination-sec.
+  # The longest time for which the webhook delays an eviction while a replacement Pod starts. Keep this
+  # timeout well below the time limit of the tool that drains the node. Karpenter's limit is the NodePool's
+  # terminationGracePeriod. Cluster Autoscaler's limits are --max-pod-eviction-time (default 2m) and
+  # --max-graceful-termination-sec (default 10m).
   rolloutTimeout: 10m
-  # Only Deployments with this annotation; empty: all that have one replica.
+  # If you set this to an annotation key, the graceful drain protects only the Deployments that have that
+  # annotation with a value other than "false". If empty, all single-replica Deployments are protected.
   enabledAnnotation: ""

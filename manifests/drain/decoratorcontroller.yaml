@@ -1,6 +1,6 @@
-# Rolls out the Deployments that the webhook tracks, and looks after them until the rollout is done. As
-# for node-rotation, the Secret must be there before, and for a new token this object is made anew
-# (docs/install.md).
+# This controller restarts a Deployment when the eviction webhook asks for a rollout, and follows the rollout
+# until it ends. The Secret with the hook token must exist before you create this object. After you change the
+# token, recreate this object (docs/install.md).
 apiVersion: metacontroller.k8s.io/v1alpha1
 kind: DecoratorController
 metadata:
@@ -10,12 +10,13 @@ metadata:
     app.kubernetes.io/component: graceful-drain
     app.kubernetes.io/part-of: noderotation
 spec:
-  # The backstop: each change of a tracked Deployment comes at once, and each answer names when to look
-  # again.
+  # The periodic resync is only a fallback. Every change to a selected Deployment triggers a sync immediately,
+  # and each hook response specifies when to sync next.
   resyncPeriodSeconds: 60
   resources:
-    # Only while an eviction waits: at rest no Deployment has it, and the hook is never called. Status
-    # changes aren't ignored: they are the rollout's progress.
+    # A Deployment has this annotation only while the eviction of its Pod is delayed, so Metacontroller calls
+    # the hook for no other Deployment. Status changes must trigger a sync, because the status shows the
+    # progress of the rollout.
     - apiVersion: apps/v1
       resource: deployments
       annotationSelector:
@@ -23,8 +24,8 @@ spec:
           - key: graceful-drain.stonal.com/restarted-at
             operator: Exists
   hooks:
-    # No customize hook, since nothing is related to a Deployment; no finalize hook, since one that is being
-    # deleted is let go.
+    # There is no customize hook, because the sync needs no related objects. There is no finalize hook,
+    # because a deleted Deployment needs no cleanup.
     sync:
       version: v2
       webhook:

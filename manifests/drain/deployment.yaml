@@ -1,4 +1,5 @@
-# Its own Deployment, of the hook server's image: a pass over a large pool can't delay an eviction.
+# The eviction webhook uses the same image as the hook server. The webhook runs in a separate Deployment, so
+# that a slow sync of a large NodePool cannot delay an eviction.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -9,8 +10,8 @@ metadata:
     app.kubernetes.io/component: eviction
     app.kubernetes.io/part-of: noderotation
 spec:
-  # Any replica answers any review: the state is on the Deployments. While none answers, evictions are
-  # let through as if there were no webhook.
+  # Any replica can handle any eviction, because the state is stored on the protected Deployments. If no
+  # replica responds, the API server allows evictions as if the webhook were not installed.
   replicas: 2
   strategy:
     type: RollingUpdate
@@ -30,14 +31,15 @@ spec:
     spec:
       serviceAccountName: noderotation-eviction
       priorityClassName: noderotation-server
-      # It is a client of the API server.
+      # The server needs the ServiceAccount token to call the Kubernetes API.
       automountServiceAccountToken: true
       enableServiceLinks: false
-      # preStop, then the webhook's timeout for the reviews in flight, then room.
+      # The grace period covers the preStop sleep, the webhook timeout for requests in progress, and a margin.
       terminationGracePeriodSeconds: 20
       nodeSelector:
         kubernetes.io/os: linux
-      # Both soft: on a cluster of one node, two replicas there are better than one.
+      # The anti-affinity and the zone spread are only preferences, so that both replicas can run in a
+      # single-node cluster.
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -52,7 +54,7 @@ spec:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
-          # Spreads the new replicas of a rollout among themselves, whatever the old ones hold.
+          # During a rollout, the scheduler spreads the new Pods without counting the old Pods.
           matchLabelKeys:
             - pod-template-hash
           labelSelector:
@@ -76,7 +78,7 @@ spec:
             - --only
             - eviction
           env:
-            # The webhook, by TLS. On a cluster with IPv6 only: "[::]:8443".
+            # The address on which the webhook serves TLS. In an IPv6-only cluster, use "[::]:8443".
             - name: NODEROTATION_BIND
               value: 0.0.0.0:8443
             - name: NODEROTATION_ENABLED_ANNOTATION
@@ -89,11 +91,12 @@ spec:
                 configMapKeyRef:
                   name: noderotation-drain
                   key: rolloutTimeout
-            # They wait for the API server, mostly. A node's Pods are evicted all at once: of 50 reviews with
-            # 300 ms for each of their reads, 8 threads get half done within the webhook's 3 s, 32 all.
+            # A drain evicts all Pods of a node at once, and the threads spend most of their time waiting for
+            # the API server. With 50 simultaneous evictions and 300 ms for each API read, 32 threads handle
+            # all evictions within the webhook's limit of 3 seconds. 8 threads handle only half.
             - name: NODEROTATION_THREADS
               value: "32"
-            # Read anew when they change; nothing has to be restarted.
+            # The server reloads the certificate and the key when the files change. No restart is needed.
             - name: NODEROTATION_TLS_CERT_FILE
               value: /var/run/secrets/noderotation-tls/tls.crt
             - name: NODEROTATION_TLS_KEY_FILE
@@ -112,8 +115,9 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 60
-          # Not /readyz: without an answer of the API server no replica is ready by that. All would leave
-          # the Service, and the API server would let evictions through where this server denies them.
+          # This probe uses /healthz on purpose. /readyz fails on all replicas at once when the API server
+          # does not respond to them. The Service would then have no endpoints, and the API server would allow
+          # evictions that the webhook would have denied.
           readinessProbe:
             httpGet:
               path: /healthz
@@ -121,8 +125,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 3
-          # Patient: while the API server is slow, all threads may be waiting for it, and a restart
-          # would help nobody.
+          # The liveness probe tolerates a minute of failures. While the API server is slow, all threads may
+          # be waiting for responses, and a restart would not help.
           livenessProbe:
             httpGet:
               path: /healthz
@@ -131,7 +135,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
-            # For some seconds after a Pod starts to end, the Service still sends reviews to it.
+            # The Service keeps sending requests to a Pod for a few seconds after the Pod begins to terminate.
             preStop:
               sleep:
                 seconds: 5
@@ -139,8 +143,8 @@ spec:
             requests:
               cpu: 100m
               memory: 128Mi
-            # No CPU limit: a review that is throttled is one that times out, and lets its eviction
-            # through.
+            # There is no CPU limit, because a throttled request can time out. The API server then allows the
+            # eviction without a replacement Pod.
             limits:
               memory: 512Mi
           securityContext:
@@ -150,11 +154,12 @@ spec:
               drop:
                 - ALL
           volumeMounts:
-            # A directory, not a subPath: those never see a new certificate.
+            # The Secret is mounted as a directory, because a subPath mount never receives a renewed
+            # certificate.
             - name: tls
               mountPath: /var/run/secrets/noderotation-tls
               readOnly: true
-            # The server's heartbeat files; the root file system is read-only.
+            # The server writes its heartbeat files to /tmp, because the root file system is read-only.
             - name: tmp
               mountPath: /tmp
       volumes:

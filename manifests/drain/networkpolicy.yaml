@@ -1,4 +1,4 @@
-# Beside `default-deny` of ../hooks.
+# This policy allows the webhook's traffic, which the `default-deny` policy in ../hooks would otherwise block.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -17,14 +17,16 @@ spec:
     - Ingress
     - Egress
   ingress:
-    # The API server, which calls the webhook. It is no Pod that a label could select, and on most hosted
-    # clusters it isn't even inside: no `from` on purpose. Whoever else calls gets nothing done that
-    # isn't read live from the API server (docs/drain.md); a client certificate can be asked for.
+    # The API server calls the webhook on this port. The rule has no `from`, because no label selects the API
+    # server, and managed clusters usually run the API server outside the cluster. The webhook verifies every
+    # request against the live objects. To restrict callers, you can require a client certificate
+    # (docs/drain.md#certificates-and-who-may-call).
     - ports:
         - port: 8443
           protocol: TCP
   egress:
-    # The API server and DNS, as for the hook server: why there is no `to`, ../hooks/networkpolicy.yaml says.
+    # The webhook needs to reach the API server and DNS. ../hooks/networkpolicy.yaml explains why these rules
+    # have no `to`.
     - ports:
         - port: 443
           protocol: TCP

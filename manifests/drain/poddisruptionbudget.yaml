@@ -1,5 +1,5 @@
-# maxUnavailable, not minAvailable: scaled down to one replica, the latter would block the drain of
-# a node for ever, and draining nodes is what this software does.
+# This PodDisruptionBudget uses maxUnavailable on purpose. With minAvailable, scaling the Deployment down to
+# one replica would block the drain of that replica's node forever.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/part-of: noderotation
 spec:
   maxUnavailable: 1
-  # A replica that can't serve protects nothing, and must not hold a node.
+  # An unhealthy replica serves no requests, so it must not block the drain of its node.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

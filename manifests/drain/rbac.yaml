@@ -1,6 +1,6 @@
-# What the graceful drain may do, and which of its parts asks for it. tests/test_manifests_drain.py holds
-# the same table as a literal: a new grant is a reviewed change of both.
-# Nothing is ever watched by either.
+# The permissions of the graceful drain. The comment above each rule explains why the rule is needed. Neither
+# the webhook nor the hook server watches any resource. If you change a rule, also change the list in
+# tests/test_manifests_drain.py.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -10,7 +10,8 @@ metadata:
     app.kubernetes.io/name: noderotation
     app.kubernetes.io/component: eviction
     app.kubernetes.io/part-of: noderotation
-# The Deployment asks for the token; nothing else that may run as this account gets one.
+# Pods that use this ServiceAccount get no API token by default. The server's Deployment requests the token
+# explicitly.
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -22,25 +23,27 @@ metadata:
     app.kubernetes.io/component: eviction
     app.kubernetes.io/part-of: noderotation
 rules:
-  # get: the Pod that is to be evicted.
+  # The webhook reads the Pod that is being evicted.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get]
-  # get: the Node of a singleton: is it interrupted, and could the successor come up there?
+  # The webhook reads the Pod's Node to detect a spot interruption, and to check whether the replacement Pod
+  # could be scheduled on the same Node.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]
-  # get: the Pod's owner, on the way to the Deployment, and that one's revision.
+  # The webhook reads the Pod's ReplicaSet to find the Deployment and the Pod's revision.
   - apiGroups: [apps]
     resources: [replicasets]
     verbs: [get]
-  # get: the Deployment, and again after a lost patch. patch: the tracking annotations, nothing else; it
-  # is bound to the resourceVersion that was read.
+  # The webhook reads the Pod's Deployment, and patches only the graceful-drain annotations. A patch applies
+  # only if the Deployment has not changed since the read. After a conflict, the webhook reads the Deployment
+  # again.
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [get, patch]
-  # create: what is told of an eviction, in the Deployment's namespace. Never
-  # patched: a repeat is an AlreadyExists.
+  # The webhook creates Events about an eviction in the Deployment's namespace. The webhook never patches an
+  # Event.
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]
@@ -72,7 +75,8 @@ metadata:
     app.kubernetes.io/component: eviction
     app.kubernetes.io/part-of: noderotation
 rules:
-  # list: Karpenter's SpotInterrupted about a spot Node that is drained. Events of Nodes live here.
+  # The webhook looks for Karpenter's SpotInterrupted Event when a spot Node is drained. Kubernetes stores
+  # Events about Nodes in the namespace `default`.
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
@@ -95,7 +99,7 @@ subjects:
     name: noderotation-eviction
     namespace: node-rotation-system
 ---
-# What the hook server needs beside its other rights, to roll out what the webhook has tracked.
+# The additional permissions that the hook server needs to restart Deployments for the graceful drain.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -105,22 +109,22 @@ metadata:
     app.kubernetes.io/component: hooks
     app.kubernetes.io/part-of: noderotation
 rules:
-  # list: which Pod a complete rollout has left.
+  # The hook server lists a Deployment's Pods to find the Pod that remains after a rollout.
   - apiGroups: [""]
     resources: [pods]
     verbs: [list]
-  # get: whether that one's Node is being drained.
+  # The hook server checks whether the remaining Pod runs on a Node that is being drained.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]
-  # get: the Deployment, before a rollout and before a drain that only a rollout can end.
-  # patch: the one rollout of /sync/deployment,
-  # restartedAt and its marker together. The tracking annotation is removed by Metacontroller.
+  # The hook server reads a Deployment before restarting it, and before a drain that depends on such a
+  # restart. One patch starts the rollout, by setting the restartedAt and rolled-for annotations.
+  # Metacontroller removes the restarted-at annotation afterwards.
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [get, patch]
-  # create: how a rollout ended, and
-  # GracefulDrainTriggered should the webhook have told none, in the Deployment's namespace.
+  # The hook server creates an Event in the Deployment's namespace when a rollout ends. The hook server also
+  # creates the GracefulDrainTriggered Event if the webhook failed to create it.
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]

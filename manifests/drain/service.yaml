@@ -1,5 +1,5 @@
-# What webhook.yaml names. Ports and container ports are the same numbers, because some network policy
-# engines judge a call by either.
+# The API server calls the eviction webhook through this Service (see webhook.yaml). Each Service port equals
+# its container port, because network plugins differ in which of the two they match against a NetworkPolicy.
 apiVersion: v1
 kind: Service
 metadata:
@@ -18,7 +18,7 @@ spec:
       port: 8443
       targetPort: webhook
       protocol: TCP
-    # Metrics and health.
+    # This port serves the metrics and the health checks.
     - name: http
       port: 8080
       targetPort: http

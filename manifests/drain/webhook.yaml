@@ -1,5 +1,6 @@
-# Asks before each eviction. Without a certificate authority (caBundle, which the overlays or you add) the
-# API server trusts only public ones, can't call the webhook, and lets every eviction through.
+# This configuration makes the API server call the webhook before each eviction. The webhook's CA must be in
+# caBundle, where either cert-manager or you put it. Without caBundle, the API server does not trust the
+# webhook's certificate and allows every eviction.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
@@ -22,16 +23,17 @@ webhooks:
         resources: [pods/eviction]
         operations: [CREATE]
         scope: Namespaced
-    # An eviction by policy/v1beta1 comes as policy/v1.
+    # The API server converts a policy/v1beta1 Eviction to policy/v1 before calling the webhook.
     matchPolicy: Equivalent
     admissionReviewVersions: [v1]
-    # A dry run writes nothing.
+    # The webhook changes nothing for a dry-run eviction.
     sideEffects: NoneOnDryRun
-    # Never block a drain because we are away. Two replicas, not Fail, make that rare.
+    # An unavailable webhook must never block a drain. The webhook runs two replicas to make outages rare.
     failurePolicy: Ignore
-    # The webhook gives up after 3 s; the rest is the way there and back.
+    # The webhook responds within 3 seconds. The other 2 seconds allow for network delays.
     timeoutSeconds: 5
-    # Not our own Pods, or nobody could drain their node while we are broken; nor the system's.
+    # Evictions in kube-system bypass the webhook. So do evictions of noderotation's own Pods, so that a
+    # broken webhook cannot block the drain of its own node.
     namespaceSelector:
       matchExpressions:
         - key: kubernetes.io/metadata.name

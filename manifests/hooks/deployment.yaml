@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: hooks
     app.kubernetes.io/part-of: noderotation
 spec:
-  # Any replica answers any call: the state is on the cluster's objects.
+  # Any replica can handle any hook call, because all state is stored on objects in the cluster.
   replicas: 2
   strategy:
     type: RollingUpdate
@@ -28,14 +28,15 @@ spec:
     spec:
       serviceAccountName: noderotation-hooks
       priorityClassName: noderotation-server
-      # It is a client of the API server.
+      # The server needs the ServiceAccount token to call the Kubernetes API.
       automountServiceAccountToken: true
       enableServiceLinks: false
-      # preStop, then one hook timeout for the calls in flight, then room.
+      # The grace period covers the preStop sleep, the hook timeout for calls in progress, and a margin.
       terminationGracePeriodSeconds: 30
       nodeSelector:
         kubernetes.io/os: linux
-      # Both soft: on a cluster of one node, two replicas there are better than one.
+      # The anti-affinity and the zone spread are only preferences, so that both replicas can run in a
+      # single-node cluster.
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -50,7 +51,7 @@ spec:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
-          # Spreads the new replicas of a rollout among themselves, whatever the old ones hold.
+          # During a rollout, the scheduler spreads the new Pods without counting the old Pods.
           matchLabelKeys:
             - pod-template-hash
           labelSelector:
@@ -72,14 +73,15 @@ spec:
             - noderotation
             - serve
           env:
-            # On a cluster with IPv6 only: "[::]:8080".
+            # In an IPv6-only cluster, use "[::]:8080".
             - name: NODEROTATION_BIND
               value: 0.0.0.0:8080
-            # The timeout of the webhooks in ../metacontroller; no write is sent later than 2 s
-            # before it.
+            # This value must equal the webhook timeouts in ../metacontroller. The hook server sends no write
+            # to the API server during the last 2 seconds of this timeout.
             - name: NODEROTATION_HOOK_TIMEOUT
               value: 10s
-            # Where the graceful drain is installed (../drain): the webhook reads the same two.
+            # The next two settings apply only if the graceful drain (../drain) is installed. The eviction
+            # webhook reads the same ConfigMap.
             - name: NODEROTATION_ENABLED_ANNOTATION
               valueFrom:
                 configMapKeyRef:
@@ -104,7 +106,8 @@ spec:
             - name: http
               containerPort: 8080
               protocol: TCP
-          # Preflight and the start-up sweep come before the first answer.
+          # The server responds only after it has checked the cluster and removed leftovers of earlier
+          # rotations.
           startupProbe:
             httpGet:
               path: /healthz
@@ -119,8 +122,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 3
-          # Patient: while the API server is slow, all threads may be waiting for it, and a restart
-          # would help nobody.
+          # The liveness probe tolerates a minute of failures. While the API server is slow, all threads may
+          # be waiting for responses, and a restart would not help.
           livenessProbe:
             httpGet:
               path: /healthz
@@ -129,7 +132,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
-            # For some seconds after a Pod starts to end, the Service still sends calls to it.
+            # The Service keeps sending requests to a Pod for a few seconds after the Pod begins to terminate.
             preStop:
               sleep:
                 seconds: 5
@@ -137,8 +140,9 @@ spec:
             requests:
               cpu: 100m
               memory: 256Mi
-            # A request holds a pool's NodeClaims (about 5 MB for 1,000); several are parsed at once.
-            # No CPU limit: being throttled in the middle of a pass only brings time-outs.
+            # A sync request contains all NodeClaims of a NodePool (about 5 MB for 1,000 NodeClaims), and the
+            # server parses several requests at once. There is no CPU limit, because throttling makes syncs
+            # time out.
             limits:
               memory: 1Gi
           securityContext:
@@ -148,11 +152,11 @@ spec:
               drop:
                 - ALL
           volumeMounts:
-            # A directory, not a subPath: those never see a new token.
+            # The Secret is mounted as a directory, because a subPath mount never receives a new token.
             - name: token
               mountPath: /var/run/secrets/noderotation
               readOnly: true
-            # The server's heartbeat files; the root file system is read-only.
+            # The server writes its heartbeat files to /tmp, because the root file system is read-only.
             - name: tmp
               mountPath: /tmp
       volumes:

@@ -1,4 +1,5 @@
-# Holds the hook server and the placeholder Pods; both fit Pod Security "restricted".
+# The hook server and the placeholder Pods run in this namespace. Both comply with the "restricted" Pod
+# Security Standard.
 apiVersion: v1
 kind: Namespace
 metadata:

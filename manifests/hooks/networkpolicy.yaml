@@ -1,4 +1,4 @@
-# Nobody talks to a placeholder, and it talks to nobody.
+# This policy denies all traffic in the namespace by default. Placeholder Pods need no network access.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -31,8 +31,8 @@ spec:
     - Ingress
     - Egress
   ingress:
-    # The hooks: Metacontroller, in the namespace of its own manifests (docs/install.md: another one).
-    # Probes come from the kubelet, which network policies let through.
+    # Only Metacontroller may call the hooks. If Metacontroller runs in another namespace, change the name
+    # below (docs/install.md). The kubelet's probes need no rule, because NetworkPolicies do not block them.
     - from:
         - namespaceSelector:
             matchLabels:
@@ -41,9 +41,9 @@ spec:
         - port: 8080
           protocol: TCP
   egress:
-    # The API server. It is no Pod that a label could select, and its address differs from cluster to
-    # cluster, so only the usual ports are named: 443 (most hosted ones), 6443, 8443. No `to` on
-    # purpose: an ipBlock, even 0.0.0.0/0, doesn't match the API server for every engine.
+    # The hook server calls the API server, which usually listens on port 443, 6443 or 8443. The rule has no
+    # `to`, because no label selects the API server and its address differs between clusters. With some
+    # network plugins, even an ipBlock of 0.0.0.0/0 does not match the API server.
     - ports:
         - port: 443
           protocol: TCP
@@ -51,8 +51,8 @@ spec:
           protocol: TCP
         - port: 8443
           protocol: TCP
-    # DNS, for clusters that give the API server's address as a name. No `to` either: a node-local
-    # cache is no Pod.
+    # DNS is needed if the API server's address is a host name. This rule has no `to` either, because a Pod
+    # selector does not match a node-local DNS cache.
     - ports:
         - port: 53
           protocol: UDP

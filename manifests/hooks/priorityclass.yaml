@@ -1,4 +1,5 @@
-# A placeholder is a victim by design: any workload preempts it, and it preempts nothing.
+# A placeholder Pod only reserves capacity on a new node. Its negative priority lets any ordinary workload
+# preempt it, and a placeholder Pod never preempts another Pod.
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata:
@@ -7,6 +8,6 @@ metadata:
     app.kubernetes.io/name: noderotation
     app.kubernetes.io/component: placeholder
     app.kubernetes.io/part-of: noderotation
-description: Pods that hold room for the successor of a node in rotation. Preempted by everything.
+description: For placeholder Pods, which reserve capacity on a new node. Any workload can preempt them.
 value: -10
 preemptionPolicy: Never

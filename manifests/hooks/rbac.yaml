@@ -1,6 +1,6 @@
-# What the hook server may do, and which of its parts asks for it. tests/test_manifests.py holds the
-# same table as a literal: a new grant is a reviewed change of both.
-# Pods are created by Metacontroller alone, and Secrets can't be read at all.
+# The permissions of the hook server. The comment above each rule explains why the rule is needed. The hook
+# server cannot read Secrets, and cannot create Pods: Metacontroller creates the placeholder Pods. If you
+# change a rule, also change the list in tests/test_manifests.py.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -10,7 +10,8 @@ metadata:
     app.kubernetes.io/name: noderotation
     app.kubernetes.io/component: hooks
     app.kubernetes.io/part-of: noderotation
-# The Deployment asks for the token; nothing else that may run as this account gets one.
+# Pods that use this ServiceAccount get no API token by default. The server's Deployment requests the token
+# explicitly.
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -22,69 +23,75 @@ metadata:
     app.kubernetes.io/component: hooks
     app.kubernetes.io/part-of: noderotation
 rules:
-  # get: preflight, and the live anchor for the delete, claim, create, outcome and reap guards.
-  # list: the anchors, for the start-up sweep and for the workloads that other pools hold. No patch:
-  # passes answer annotations, and Metacontroller writes them.
+  # The hook server gets a NodePool during its startup check, and to confirm that a rotation is still active
+  # before acting on it. The hook server lists NodePools for the cleanup at startup, and to see which
+  # workloads the rotations of other NodePools are moving. No patch is needed, because Metacontroller writes
+  # the NodePool annotations.
   - apiGroups: [karpenter.sh]
     resources: [nodepools]
     verbs: [get, list]
-  # get: preflight, guards, "is the claim gone?", and a patch that met a conflict. patch: state and
-  # marks. delete: the candidate and the reaped surge claim, both with
-  # preconditions. list: the start-up sweep.
+  # The hook server gets a NodeClaim during its startup check, and to confirm the NodeClaim's current state.
+  # The hook server patches NodeClaims to record the state of a rotation, and lists NodeClaims for the cleanup
+  # at startup. The hook server deletes the old NodeClaim of a rotation, or the unused new NodeClaim after a
+  # rollback. Every delete has preconditions.
   - apiGroups: [karpenter.sh]
     resources: [nodeclaims]
     verbs: [get, list, patch, delete]
-  # get: the candidate's Node and the placeholder's host. patch: freeze, cordon, and their undoing.
-  # list: the start-up sweep looks for marks that no anchor names; the zones that Pods are spread over.
+  # The hook server gets the old and the new Node of a rotation. It patches Nodes to add and remove the
+  # do-not-disrupt annotation and the cordon. It lists Nodes to find leftover annotations at startup, and to
+  # learn which zones Pods are spread over.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, patch]
-  # list: the Pods of ONE Node, by field selector: what moves, what a successor runs, before a reap;
-  # pending Pods before a node goes without a successor; the start-up sweep's placeholders; those of one
-  # namespace, where a Pod that moves minds others by zone; the Pods of one workload, by label selector,
-  # to count how many are Ready.
-  # Cluster-wide, since RBAC knows no field selectors.
+  # The hook server lists the Pods of a Node to learn which Pods must move, which Pods run on the new node,
+  # and whether an unused new node is empty. It lists the Pods of a workload to count the Ready ones, and the
+  # Pods of a namespace to evaluate zone constraints between Pods. It also lists pending Pods before it
+  # deletes a node that has no successor node, and placeholder Pods at startup. The rule is cluster-wide,
+  # because RBAC cannot restrict a list to a field selector.
   - apiGroups: [""]
     resources: [pods]
     verbs: [list]
-  # list: which PodDisruptionBudgets two nodes share, and which allow no disruption. Each list covers
-  # one namespace, but any namespace may have Pods on the Node.
+  # The hook server checks which PodDisruptionBudgets cover Pods on two nodes, and which allow no disruption.
+  # Each list covers one namespace, but a Node can run Pods of any namespace.
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
-  # list: what a new node has to run beside the Pods that move. get: whether a DaemonSet belongs on it.
+  # The hook server lists DaemonSets to estimate the capacity that they need on a new node. It gets a
+  # DaemonSet to check whether the DaemonSet should run on the new node.
   - apiGroups: [apps]
     resources: [daemonsets]
     verbs: [get, list]
-  # get: how many Pods a Deployment wants, before and after a drain moves its Pods.
+  # The hook server reads a Deployment's desired replicas before and after a drain moves its Pods.
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [get]
-  # get: the same for a ReplicaSet that does not belong to a Deployment.
+  # The hook server reads the desired replicas of a ReplicaSet that does not belong to a Deployment.
   - apiGroups: [apps]
     resources: [replicasets]
     verbs: [get]
-  # get: the same for a StatefulSet.
+  # The hook server reads the desired replicas of a StatefulSet.
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [get]
-  # get: how many Pods a Job still has to run. A Job that has finished does not need to recover.
+  # The hook server reads how many Pods a Job still has to run. A finished Job does not need to recover after
+  # a drain.
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [get]
-  # get: which volumes the Pods that move have.
+  # The hook server finds the volumes of the Pods that must move.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get]
-  # get: where those can be used.
+  # The hook server checks on which nodes those volumes can be attached.
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]
-  # get: how many volumes the successor can attach.
+  # The hook server checks how many volumes the new node can attach.
   - apiGroups: [storage.k8s.io]
     resources: [csinodes]
     verbs: [get]
-  # get: whether the graceful drain is installed, which moves a Pod that its budget never lets go.
+  # The hook server checks whether the graceful drain is installed. The graceful drain can move a Deployment's
+  # only Pod even if a PodDisruptionBudget never allows its eviction.
   - apiGroups: [metacontroller.k8s.io]
     resources: [decoratorcontrollers]
     resourceNames: [graceful-drain]
@@ -117,8 +124,8 @@ metadata:
     app.kubernetes.io/component: hooks
     app.kubernetes.io/part-of: noderotation
 rules:
-  # get: surge_ready reads one placeholder live. delete: the start-up sweep removes placeholders
-  # that no anchor names (their list comes with the cluster-wide rule).
+  # The hook server gets a placeholder Pod to confirm that the new node is ready. At startup, the hook server
+  # deletes placeholder Pods that belong to no active rotation. The ClusterRole above allows listing them.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, delete]
@@ -141,8 +148,8 @@ subjects:
     name: noderotation-hooks
     namespace: node-rotation-system
 ---
-# Events about cluster-scoped objects (NodePools, NodeClaims) live in `default`; the API server
-# refuses them elsewhere. So no right to write Events in any other namespace is needed.
+# Kubernetes stores Events about cluster-scoped objects, such as NodePools and NodeClaims, in the namespace
+# `default`. Rotations therefore need no permission to create Events in other namespaces.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -153,7 +160,8 @@ metadata:
     app.kubernetes.io/component: hooks
     app.kubernetes.io/part-of: noderotation
 rules:
-  # create: the terminal and failure Events. Never patched: a repeat is an AlreadyExists.
+  # The hook server creates Events that report the results and failures of rotations. It never patches an
+  # Event.
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]

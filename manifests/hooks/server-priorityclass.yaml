@@ -1,4 +1,5 @@
-# Not system-cluster-critical: some clusters admit that outside kube-system only with a quota.
+# The servers do not use system-cluster-critical, because some clusters require a ResourceQuota for that
+# PriorityClass outside kube-system.
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata:
@@ -7,6 +8,6 @@ metadata:
     app.kubernetes.io/name: noderotation
     app.kubernetes.io/component: hooks
     app.kubernetes.io/part-of: noderotation
-description: The servers of noderotation. Scheduled before ordinary workloads, without preempting any.
+description: For noderotation's servers, which are scheduled before ordinary workloads but never preempt them.
 value: 1000000
 preemptionPolicy: Never

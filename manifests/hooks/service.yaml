@@ -1,5 +1,6 @@
-# The host in the URLs of ../metacontroller. Port and container port are the same number, because
-# some network policy engines judge a call by either.
+# Metacontroller calls the hooks through this Service (see the URLs in ../metacontroller). The Service port
+# equals the container port, because network plugins differ in which of the two they match against a
+# NetworkPolicy.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,6 +1,6 @@
-# Lets `images:` reach the placeholder's image as well, which no container of ours runs: the hook
-# server is told its name by an environment variable. Other values stay as they are, because only
-# a value that is an image named under `images:` is rewritten.
+# This configuration lets kustomize's `images:` also set the image of the placeholder Pods, which the hook
+# server reads from an environment variable. kustomize rewrites only the values that match an entry under
+# `images:`, so other environment variables do not change.
 images:
   - kind: Deployment
     group: apps

@@ -1,14 +1,14 @@
-# The one place for images: `manifests` and the drain overlays both take them from here.
+# Set all images in this file. Both `manifests` and the graceful drain overlays use this component.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 configurations:
   - image-fields.yaml
 images:
-  # The image built from the Dockerfile: hook server and eviction webhook. `name` is what the manifests
-  # call it, and stays; where you pushed it to is a line `newName: registry.example.com/...`.
+  # The hook server and the eviction webhook use this image, which is built from the Dockerfile. Do not change
+  # `name`. To use your own registry, add the line `newName: registry.example.com/...`.
   - name: noderotation-hooks
     newTag: 0.3.0 # make version
-  # The placeholder's container. It has to be on a registry that the rotated nodes can pull from.
+  # The placeholder Pods use this image. Every rotated node must be able to pull it.
   - name: registry.k8s.io/pause
     newTag: "3.10"
 patches:

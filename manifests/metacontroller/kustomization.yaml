@@ -1,4 +1,5 @@
-# On its own a root, because uninstalling starts here (docs/install.md).
+# The controllers have their own kustomization, because you delete them first when you uninstall noderotation
+# (docs/install.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,6 @@
-# Metacontroller reads the token when this object is created, or its spec changes: the Secret must be
-# there before, and for a new token this object is made anew (docs/install.md).
+# This controller rotates the nodes of NodePools. Metacontroller reads the hook token only when this object is
+# created or its spec changes, so the token's Secret must exist first. After you change the token, recreate
+# this object (docs/install.md).
 apiVersion: metacontroller.k8s.io/v1alpha1
 kind: DecoratorController
 metadata:
@@ -9,15 +10,15 @@ metadata:
     app.kubernetes.io/component: node-rotation
     app.kubernetes.io/part-of: noderotation
 spec:
-  # The backstop. Changes of a NodePool, its NodeClaims, placeholder or marked Nodes come at once,
-  # and each answer names the next edge that matters.
+  # The periodic resync is only a fallback. A change to a NodePool, or to its NodeClaims, placeholder Pods or
+  # Nodes in rotation, triggers a sync immediately. Each hook response also specifies when to sync next.
   resyncPeriodSeconds: 60
   resources:
     - apiVersion: karpenter.sh/v1
       resource: nodepools
   attachments:
-    # The placeholder. Most fields of a Pod can't change, and a dead one is replaced on purpose, by
-    # an answer without it.
+    # The only attachments are placeholder Pods. Metacontroller never updates them, because most Pod fields
+    # are immutable. To replace a failed placeholder Pod, the hook omits the Pod from one response.
     - apiVersion: v1
       resource: pods
       updateStrategy:
@@ -34,8 +35,8 @@ spec:
             namespace: node-rotation-system
             name: noderotation-hook-token
             key: token
-    # No finalize hook: of a NodePool that is being deleted, the owner reference lets the garbage
-    # collector take the placeholder.
+    # There is no finalize hook. When a NodePool is deleted, the garbage collector deletes its placeholder
+    # Pods through their owner references.
     sync:
       version: v2
       webhook:

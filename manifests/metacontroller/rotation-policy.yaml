@@ -1,5 +1,6 @@
-# Keeps the status of RotationPolicies; nothing is ever decided on it. As for node-rotation, the Secret
-# must be there before, and for a new token this object is made anew (docs/install.md).
+# This controller updates the status of RotationPolicies. The status is only informational, and no rotation
+# depends on it. The Secret with the hook token must exist before you create this object. After you change the
+# token, recreate this object (docs/install.md).
 apiVersion: metacontroller.k8s.io/v1alpha1
 kind: CompositeController
 metadata:
@@ -9,12 +10,14 @@ metadata:
     app.kubernetes.io/component: rotation-policy
     app.kubernetes.io/part-of: noderotation
 spec:
-  # The backstop: changes of policies and of the NodePools that they select come at once, and each
-  # answer names the next edge of a window or an exclusion.
+  # The periodic resync is only a fallback. A change to a policy, or to a NodePool that the policy selects,
+  # triggers a sync immediately. Each hook response also requests a sync for the next time that a window or an
+  # exclusion begins or ends.
   resyncPeriodSeconds: 300
-  # There are no children; without this, each policy would need a selector for them.
+  # A RotationPolicy has no child objects. Without generateSelector, Metacontroller would still require a
+  # child selector in each policy.
   generateSelector: true
-  # Status changes aren't ignored: that would ignore the resync period as well.
+  # Do not set ignoreStatusChanges, because Metacontroller would then skip the periodic resync too.
   parentResource:
     apiVersion: noderotation.io/v1alpha1
     resource: rotationpolicies

@@ -1,5 +1,6 @@
-# Metacontroller for a cluster that has none: its own manifests, with the least rights in place of all.
-# The namespace node-rotation-system has to be there first (docs/install.md).
+# This kustomization installs Metacontroller in a cluster that does not run it yet. It uses the upstream
+# manifests, but replaces their unrestricted ClusterRole with the minimum permissions that noderotation needs.
+# Create the namespace node-rotation-system first (docs/install.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -18,7 +19,8 @@ patches:
       kind: ClusterRole
       metadata:
         name: metacontroller
-  # With more than a handful of NodePools its default limits hold it back.
+  # These flags raise Metacontroller's API rate limits. The default limits delay syncs in a cluster with more
+  # than a few NodePools.
   - target:
       kind: StatefulSet
       name: metacontroller

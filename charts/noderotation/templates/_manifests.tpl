@@ -1,6 +1,6 @@
 {{/*
-files/ links to the kustomize manifests, so that each object is written once. This adds the objects of
-.path, a file or the folder of a kustomization, to .found.objects.
+files/ contains symbolic links to the kustomize manifests, so that each object is defined only once. This template
+appends the objects in .path to .found.objects. .path is a YAML file or a directory with a kustomization.
 */}}
 {{- define "noderotation.read" }}
   {{- if hasSuffix ".yaml" .path }}
@@ -24,5 +24,5 @@ files/ links to the kustomize manifests, so that each object is written once. Th
 {{- end }}
 
 {{- define "noderotation.file" }}
-  {{- .files.Get (print "files/" .path) | required (printf "files/%s is missing: use the chart in its checkout, or copy it by `helm package`" .path) }}
+  {{- .files.Get (print "files/" .path) | required (printf "The chart file files/%s is missing. The chart uses symbolic links, so install it from the repository checkout, or copy it with `helm package`." .path) }}
 {{- end }}

@@ -1,4 +1,5 @@
-{{/* Writes the values into .object, a server's Deployment. .own has its replicas and resources, .env its variables. */}}
+{{/* Applies the chart's values to .object, which is a server's Deployment. .own contains the server's replicas and
+resources, and .env contains its environment variables. */}}
 {{- define "noderotation.server" }}
   {{- $values := .root.Values }}
   {{- $pod := .object.spec.template }}
@@ -10,7 +11,7 @@
 
   {{- $annotations := deepCopy ($values.podAnnotations | default dict) }}
   {{- if $values.drain.enabled }}
-    {{- /* Both servers read the ConfigMap only when they start. */}}
+    {{- /* Both servers read the ConfigMap only at startup, so a changed checksum restarts them. */}}
     {{- $_ = set $annotations "checksum/drain" (pick $values.drain "rolloutTimeout" "enabledAnnotation" | toJson | sha256sum) }}
   {{- end }}
   {{- with $annotations }}

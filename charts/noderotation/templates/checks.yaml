@@ -1,24 +1,24 @@
-{{- /* What can't work is refused before anything is changed. */}}
+{{- /* These checks reject a configuration that cannot work, before Helm changes anything. */}}
 {{- $drain := .Values.drain }}
 {{- if and $drain.enabled (eq $drain.certificate "own") (not (contains "BEGIN CERTIFICATE" $drain.caBundle)) }}
-  {{- fail "drain.certificate is own, but drain.caBundle holds no PEM certificate: add --set-file drain.caBundle=ca.crt" }}
+  {{- fail "drain.certificate is set to 'own', but drain.caBundle contains no PEM certificate. Pass your CA certificate with --set-file drain.caBundle=ca.crt" }}
 {{- end }}
 {{- if hasKey (.Values.env | default dict) "NODEROTATION_PLACEHOLDER_IMAGE" }}
-  {{- fail "env.NODEROTATION_PLACEHOLDER_IMAGE has a value of its own: write placeholderImage" }}
+  {{- fail "Do not set env.NODEROTATION_PLACEHOLDER_IMAGE. Set the value placeholderImage instead." }}
 {{- end }}
 
-{{- /* Only where there is a cluster to ask. */}}
+{{- /* The remaining checks run only if Helm is connected to a cluster. */}}
 {{- if lookup "v1" "Namespace" "" "default" }}
   {{- $served := .Capabilities.APIVersions }}
   {{- if not ($served.Has "karpenter.sh/v1") }}
-    {{- fail "the cluster doesn't serve karpenter.sh/v1: install Karpenter 1.0 or later first" }}
+    {{- fail "The cluster does not serve the API karpenter.sh/v1. Install Karpenter 1.0 or later first." }}
   {{- else if not ($served.Has "metacontroller.k8s.io/v1alpha1") }}
-    {{- fail "the cluster has no Metacontroller: install it first (docs/install.md)" }}
+    {{- fail "Metacontroller is not installed in the cluster. Install Metacontroller first (see docs/install.md)." }}
   {{- else if and $drain.enabled (ne $drain.certificate "own") (not ($served.Has "cert-manager.io/v1")) }}
-    {{- fail "the cluster has no cert-manager: install it first, or set drain.certificate=own" }}
+    {{- fail "The graceful drain needs a certificate, but cert-manager is not installed. Install cert-manager first, or set drain.certificate=own." }}
   {{- else if and .Values.monitoring.enabled (not ($served.Has "monitoring.coreos.com/v1")) }}
-    {{- fail "the cluster has no Prometheus operator: install it first, or set monitoring.enabled=false" }}
+    {{- fail "The Prometheus Operator is not installed in the cluster. Install the operator first, or set monitoring.enabled=false." }}
   {{- else if and .Values.policies (not ($served.Has "noderotation.io/v1alpha1")) }}
-    {{- fail "Helm can't create policies together with their kind: install with --set policies=null, then upgrade without it" }}
+    {{- fail "Helm cannot create RotationPolicies in the same step as their CRD. Install with --set policies=null first, then run helm upgrade without that flag." }}
   {{- end }}
 {{- end }}

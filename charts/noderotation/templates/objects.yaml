@@ -19,7 +19,7 @@
   {{- $wanted := or (ne .kind "NetworkPolicy") $values.networkPolicy.enabled }}
 
   {{- if eq .kind "Namespace" }}
-    {{- /* Helm can own neither the namespace of the release, nor one that somebody else has made. */}}
+    {{- /* Helm cannot manage the release's own namespace, or a namespace that was created outside this release. */}}
     {{- $live := lookup "v1" "Namespace" "" .metadata.name }}
     {{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $live }}
     {{- $wanted = and (ne $.Release.Namespace .metadata.name) (or (empty $live) (eq $owner $.Release.Name)) }}

@@ -1,5 +1,5 @@
-# An authority of our own below the certificate: the API server trusts the authority, which stays, so
-# that a renewed certificate is trusted from its first moment.
+# cert-manager creates a private CA and signs the webhook's certificate with it. The API server trusts the
+# long-lived CA, so a renewed webhook certificate is trusted immediately.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -25,7 +25,8 @@ spec:
   isCA: true
   commonName: noderotation-eviction-ca
   secretName: noderotation-eviction-ca
-  # Ten years. Renewed with the same key: what it has signed before stays trusted.
+  # The CA is valid for ten years. cert-manager renews the CA with the same key, so certificates that the CA
+  # signed earlier stay trusted.
   duration: 87600h
   renewBefore: 8760h
   privateKey:
@@ -61,7 +62,7 @@ metadata:
     app.kubernetes.io/part-of: noderotation
 spec:
   secretName: noderotation-eviction-tls
-  # The name by which the API server calls a Service.
+  # The API server uses this DNS name to call the webhook's Service.
   dnsNames:
     - noderotation-eviction.node-rotation-system.svc
   duration: 2160h

@@ -1,5 +1,5 @@
-# The graceful drain, with a certificate that cert-manager makes, renews and names to the API server.
-# Stands beside `manifests`, as the other overlays do; apply it after that.
+# This overlay installs the graceful drain. cert-manager issues and renews the webhook's certificate, and adds
+# the CA to the webhook configuration. The overlay does not include `manifests`, so apply `manifests` first.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,6 @@
-# An eviction keeps its seat in the API server while the webhook is asked. In the same priority level
-# the webhook's calls would queue behind the very evictions that wait for them.
+# This API Priority and Fairness level is reserved for the eviction webhook's API calls. An eviction request
+# occupies a seat in its own priority level while the API server waits for the webhook. In a shared level, the
+# webhook's calls would queue behind the evictions that are waiting for those calls.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:
@@ -12,7 +13,8 @@ spec:
   type: Limited
   limited:
     nominalConcurrencyShares: 10
-    # Seats that were lent come back too late for an answer within 3 s.
+    # This level lends no seats to other levels, because the seats would return too late for the webhook's
+    # limit of 3 seconds.
     lendablePercent: 0
     limitResponse:
       type: Queue
@@ -30,7 +32,8 @@ metadata:
     app.kubernetes.io/component: eviction
     app.kubernetes.io/part-of: noderotation
 spec:
-  # After those of the control plane, before that of all service accounts (9000).
+  # This FlowSchema matches after the control plane's FlowSchemas, and before the general FlowSchema for
+  # service accounts (precedence 9000).
   matchingPrecedence: 1000
   priorityLevelConfiguration:
     name: noderotation-eviction

@@ -1,6 +1,6 @@
-# The graceful drain, with a certificate that you bring: the Secret `noderotation-eviction-tls`, and its
-# authority in the webhook's caBundle (docs/install.md has both commands). Stands beside `manifests`, as
-# the other overlays do; apply it after that.
+# This overlay installs the graceful drain with a certificate that you provide. Create the Secret
+# `noderotation-eviction-tls`, and put your CA in the webhook's caBundle. docs/install.md shows both commands.
+# The overlay does not include `manifests`, so apply `manifests` first.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

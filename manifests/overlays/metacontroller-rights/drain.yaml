@@ -1,4 +1,4 @@
-# Needed for the graceful drain alone.
+# Metacontroller needs these permissions only if the graceful drain is installed.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: metacontroller
     app.kubernetes.io/part-of: noderotation
 rules:
-  # The annotations that track a rollout.
+  # Metacontroller watches Deployments, and updates the graceful-drain annotations when a rollout ends.
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [get, list, watch, update]

@@ -1,4 +1,5 @@
-# All that Metacontroller needs for this software. The end-to-end tests give it this and nothing else.
+# This overlay grants Metacontroller the minimum permissions that noderotation needs. The end-to-end tests run
+# Metacontroller with only these permissions.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -7,43 +7,46 @@ metadata:
     app.kubernetes.io/component: metacontroller
     app.kubernetes.io/part-of: noderotation
 rules:
-  # Its own kinds.
+  # Metacontroller watches its own custom resources.
   - apiGroups: [metacontroller.k8s.io]
     resources: [compositecontrollers, controllerrevisions, decoratorcontrollers]
     verbs: [get, list, watch]
-  # Whether RotationPolicies have a status.
+  # Metacontroller checks whether the RotationPolicy CRD has a status subresource.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [get, list, watch]
-  # It finds the token by watching all Secrets, and watches namespaces for each controller. With less it waits for ever.
+  # Metacontroller finds the hook token by watching all Secrets, and it watches namespaces for each
+  # controller. Without these permissions, Metacontroller waits forever.
   - apiGroups: [""]
     resources: [namespaces, secrets]
     verbs: [get, list, watch]
-  # The state of a rotation is in their annotations.
+  # Metacontroller writes the state of a rotation to the NodePool's annotations.
   - apiGroups: [karpenter.sh]
     resources: [nodepools]
     verbs: [get, list, watch, update]
-  # The placeholder's owner reference, where OwnerReferencesPermissionEnforcement is on.
+  # If the OwnerReferencesPermissionEnforcement admission plugin is enabled, Metacontroller needs this
+  # permission to make a NodePool the owner of a placeholder Pod.
   - apiGroups: [karpenter.sh]
     resources: [nodepools/finalizers]
     verbs: [update]
-  # Shown to the hooks.
+  # Metacontroller sends NodeClaims to the hooks.
   - apiGroups: [karpenter.sh]
     resources: [nodeclaims]
     verbs: [get, list, watch]
-  # Shown to the hooks. It finds placeholders by watching all Pods.
+  # Metacontroller sends Nodes and placeholder Pods to the hooks. It finds the placeholder Pods by watching
+  # all Pods.
   - apiGroups: [""]
     resources: [nodes, pods]
     verbs: [get, list, watch]
-  # Shown to the hooks, and read anew before their status is written.
+  # Metacontroller sends RotationPolicies to the hooks, and reads a policy again before writing its status.
   - apiGroups: [noderotation.io]
     resources: [rotationpolicies]
     verbs: [get, list, watch]
-  # What `kubectl get rotpol` shows.
+  # Metacontroller writes the policy status that `kubectl get rotpol` shows.
   - apiGroups: [noderotation.io]
     resources: [rotationpolicies/status]
     verbs: [update]
-  # SyncError and the like.
+  # Metacontroller reports failures in Events such as SyncError.
   - apiGroups: [""]
     resources: [events]
     verbs: [create, update, patch]
@@ -75,7 +78,8 @@ metadata:
     app.kubernetes.io/component: metacontroller
     app.kubernetes.io/part-of: noderotation
 rules:
-  # The placeholder, and only here. patch: with its --apply-strategy=server-side-apply.
+  # Metacontroller creates and deletes placeholder Pods, in this namespace only. It needs patch if it runs
+  # with --apply-strategy=server-side-apply.
   - apiGroups: [""]
     resources: [pods]
     verbs: [create, patch, delete]
