@@ -354,8 +354,8 @@ def test_a_nodepool_in_days() -> None:
     (row,) = found["findings"]
     assert row["code"] == "NodePoolInvalid"
     assert row["message"] == (
-        "spec.template.spec.expireAfter must be Never, or a duration such as 336h, not '14d': "
-        "write 336h"
+        "spec.template.spec.expireAfter must be Never or a duration such as 336h, but is '14d'. "
+        "Write 336h."
     )
     assert found["pools"] == [WORKED | {"ageThresholdSeconds": None, "chances": None}]
 

@@ -119,15 +119,19 @@ def test_strict_fails_for_warnings_and_for_nothing_else() -> None:
 @pytest.mark.parametrize(
     ("old", "new", "said"),
     [
-        ("nodePoolSelector: {}", "nodePoolSelector: {matchLabels: {spot: yes}}", "not true: put"),
-        ("02:00", "2:00", "not '2:00': write \"02:00\""),
-        ("02:00", "\u201c02:00\u201d", "use straight quotes"),
-        ("Europe/Berlin", '"{{ .Values.tz }}"', "fill in the template first"),
-        ("Europe/Berlin", "Berlin", "not 'Berlin': write Europe/Berlin"),
-        ("[Mon, Wed, Fri]", "Tue", "not 'Tue': write [Tue]"),
-        ("[Mon, Wed, Fri]", "[Tuesday]", "not 'Tuesday': write Tue"),
-        ("metadata: {", "metadata: {labels: {revision: 12e5}, ", "not 1200000: put"),
-        ("spec:", "spec:\n  readyTimeout: 15m", "it belongs to spec.surge.readyTimeout"),
+        (
+            "nodePoolSelector: {}",
+            "nodePoolSelector: {matchLabels: {spot: yes}}",
+            "but is true. Put",
+        ),
+        ("02:00", "2:00", "but is '2:00'. Write \"02:00\""),
+        ("02:00", "\u201c02:00\u201d", "Use straight quotes"),
+        ("Europe/Berlin", '"{{ .Values.tz }}"', "Render the template first"),
+        ("Europe/Berlin", "Berlin", "but is 'Berlin'. Write Europe/Berlin"),
+        ("[Mon, Wed, Fri]", "Tue", "but is 'Tue'. Write [Tue]"),
+        ("[Mon, Wed, Fri]", "[Tuesday]", "but is 'Tuesday'. Write Tue"),
+        ("metadata: {", "metadata: {labels: {revision: 12e5}, ", "but is 1200000. Put"),
+        ("spec:", "spec:\n  readyTimeout: 15m", "Move the field to spec.surge.readyTimeout"),
     ],
 )
 def test_a_message_shows_what_was_found_and_says_what_to_write(
@@ -180,11 +184,17 @@ def test_a_freeze_is_told() -> None:
         for when in ("2026-12-01T00:00:00Z", "2026-11-01T00:00:00Z", "soon")
     ]
     assert notes == [
-        ["No rotation starts in NodePool shop, because it is frozen until 2026-12-01T00:00:00Z."],
+        [
+            (
+                "No rotation starts in NodePool shop, because the NodePool is frozen until "
+                "2026-12-01T00:00:00Z (annotation noderotation.io/freeze)."
+            )
+        ],
         [],
         [
             (
-                "No rotation starts in NodePool shop, because its freeze 'soon' can't be read (write a time such as "
+                "No rotation starts in NodePool shop, because the NodePool's annotation "
+                "noderotation.io/freeze has the invalid value 'soon' (write a time such as "
                 "2030-01-31T09:00:00Z, or remove the annotation)."
             )
         ],
@@ -204,7 +214,7 @@ def test_folders(tmp_path: Path) -> None:
 def test_an_exclusion_may_last_for_ever(start: str, end: str) -> None:
     found = checked(f"{POLICY}  exclusions: [{{start: '{start}', end: '{end}'}}]", POOL)
     assert [row["code"] for row in found["findings"]] == ["ExclusionShortensLead"]
-    assert "an exclusion until 9999-12-31T23:59:59Z" in found["notes"][0]
+    assert "an exclusion (spec.exclusions) until 9999-12-31T23:59:59Z" in found["notes"][0]
 
 
 @pytest.mark.parametrize(
@@ -229,7 +239,7 @@ def test_a_folder_of_folders_says_how_to_enter_them(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("more", "code", "words"),
     [
-        ("requirements: [{key: a, operator: in, values: [x]}]", "NodePoolInvalid", "write In"),
+        ("requirements: [{key: a, operator: in, values: [x]}]", "NodePoolInvalid", "Write In"),
         ("requirements: [{key: a, operator: In, values: [“x”]}]", "NodePoolInvalid", "values[0]"),
         ("nodeClassRef: {name: a, taints: []}", "UnknownField", "nodeClassRef.taints"),
         (

@@ -106,3 +106,8 @@ def test_an_output_that_is_closed_hears_nothing(monkeypatch: pytest.MonkeyPatch)
     with pytest.raises(SystemExit) as left:
         main()
     assert left.value.code == 0
+
+
+def test_the_docs_have_a_heading_for_each_subcommand() -> None:
+    page = (CLI.parents[1] / "docs" / "commands.md").read_text()
+    assert [name for name in COMMANDS if f"\n## `{name}`\n" not in page] == []

@@ -13,7 +13,7 @@ SIZING = (ROOT / "docs" / "sizing.md").read_text()
 
 
 def checked(files: str) -> str:
-    """What ``noderotation check`` says of these objects."""
+    """Return what ``noderotation check`` prints for these manifests."""
     done = CliRunner().invoke(check, ["-f", "-", "--at", "2026-12-17T00:00:00Z"], input=files)
     return done.stdout
 
@@ -34,6 +34,13 @@ def test_the_ages_that_its_changes_lead_to_are_what_check_says() -> None:
         ("Period: 24h", "Period: 1h"),
         ("spec:\n  nodePool", "spec:\n  minRotationChances: 1\n  nodePool"),
     )
-    said = [re.findall(r" A (\w+),", checked(files.replace(*change))) for change in changes]
+    said = [
+        re.findall(
+            r"^  A node becomes due .*? age of (\w+),",
+            checked(files.replace(*change)),
+            re.MULTILINE,
+        )
+        for change in changes
+    ]
     told = re.findall(r"^\| .+? \| (\d+d\w+) \|", SIZING, re.MULTILINE)
     assert said == [[age] for age in told]
