@@ -48,6 +48,7 @@ _VERSIONS: Final = {
     _POOL: ("karpenter.sh", "v1"),
     _CLAIM: ("karpenter.sh", "v1"),
 }
+_WITHOUT_KIND: Final = "without a kind in"
 _VALID_YEARS: Final = range(1970, 3000)
 
 
@@ -243,7 +244,8 @@ def _ignored_kind_note(kind: str, count: int) -> str:
     )
     objects = "1 object" if count == 1 else f"{count} objects"
     advice = f" Did you mean kind: {suggestion}?" if suggestion else ""
-    return f"Ignored {objects} of kind {kind}.{advice}"
+    description = kind if kind.startswith(_WITHOUT_KIND) else f"of kind {kind}"
+    return f"Ignored {objects} {description}.{advice}"
 
 
 def _null_label_notes(policy: Json) -> Iterator[str]:
@@ -304,7 +306,7 @@ def _checked_kind(document: Document) -> str:
         # The user named the folder rather than this file. Return a description, which matches no
         # supported kind, so that the caller ignores the object.
         if document.listed:
-            return f"(none) in {document.source}"
+            return f"{_WITHOUT_KIND} {document.source}"
         raise InputError(f"{document.source}: The input contains an object without a kind.")
     if kind not in _VERSIONS:
         return kind

@@ -78,7 +78,7 @@ def test_what_is_left_aside_is_said(tmp_path: Path) -> None:
         "Ignored 2 objects of kind Deployment.",
         "Ignored 1 object of kind NodePool of hypershift.openshift.io/v1beta1.",
         "Ignored 1 object of kind Secret.",
-        f"Ignored 1 object of kind (none) in {values}.",
+        f"Ignored 1 object without a kind in {values}.",
         f"The subfolder {tmp_path / 'base'} was not read. Add -R to read it.",
     )
 

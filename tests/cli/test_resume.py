@@ -57,6 +57,17 @@ def _world(server: StandIn) -> None:
     server.put(POLICIES, policy())
 
 
+def test_a_halt_is_a_note_for_check_and_fatal_for_plan(server: StandIn, run: Run) -> None:
+    annotations_of(server, POOL).update(FAILED)
+    checked = run("check", "--output", "json")
+    notes = json.loads(checked.stdout)["notes"]
+    assert (checked.exit_code, sum("is halted" in note for note in notes)) == (0, 1)
+    planned = run("plan", "--output", "json")
+    findings = json.loads(planned.stdout)["findings"]
+    assert planned.exit_code == 1
+    assert [row["code"] for row in findings if row["severity"] == "fatal"] == ["Halted"]
+
+
 def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
     server: StandIn, run: Run
 ) -> None:

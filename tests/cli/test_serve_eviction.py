@@ -59,9 +59,9 @@ def serve(environ: dict[str, str], *flags: str) -> Result:
 def test_it_wants_a_certificate_and_a_key() -> None:
     result = serve({})
     told = result.stderr.splitlines()[-2:]
-    assert (result.exit_code, [line.partition(":")[0] for line in told]) == (
+    assert (result.exit_code, [line.partition(". ")[0] for line in told]) == (
         2,
-        ["Error", f"{KEY} is missing"],
+        [f"Error: {CERT} is required but not set", f"{KEY} is required but not set"],
     )
     assert told[0].startswith(
         f"Error: {CERT} is required but not set. The file with the eviction webhook's certificate "
