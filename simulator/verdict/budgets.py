@@ -32,15 +32,15 @@ def budgets_kept(case: Case) -> list[str]:
             if left < wanted:
                 metadata = budget["metadata"]
                 name = f"{metadata.get('namespace', '')}/{metadata['name']}"
-                asked = f"budget {name} wants {wanted} available, and {left} were left"
-                found.append(f"{moment.change.name} was sent away although {asked}")
+                asked = f"PodDisruptionBudget {name} needs {wanted} available, and {left} were left"
+                found.append(f"{moment.change.name} was evicted although {asked}")
     return found
 
 
 def budgets_there(case: Case) -> list[str]:
     """At each delete, Pods of the node are under a budget: otherwise none could be broken."""
     return [
-        f"no Pod on the node of {moment.change.name} was under a budget"
+        f"no Pod on the node of {moment.change.name} was covered by a PodDisruptionBudget"
         for moment in case.deletes()
         if not any(
             covers(budget, pod)

@@ -26,7 +26,7 @@ def calls_answered(case: Case) -> list[str]:
             known = failed[f"{about.get('kind', 'object')} {about.get('name', '')}".rstrip()]
             known[change.name] = max(known.get(change.name, 0), event.get("count", 1))
     return [
-        f"{count} calls of the hooks failed for {about}"
+        f"{count} hook calls failed for {about}"
         for about, events in failed.items()
         if (count := sum(events.values())) > FORGIVEN
     ]

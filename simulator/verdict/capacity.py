@@ -29,7 +29,7 @@ def parse_amount(text: int | str) -> Fraction:
     """An amount of a resource; raises ValueError for what is none."""
     found = _AMOUNT.fullmatch(str(text))
     if found is None:
-        raise ValueError(f"{text!r:.40} is no amount")
+        raise ValueError(f"{text!r:.40} is not a valid quantity")
     number, suffix = Fraction(found[1].rstrip(".")), found[2] or ""
     if suffix in _TWOS:
         return number * (1 << _TWOS[suffix])
@@ -55,7 +55,7 @@ def room_held(case: Case) -> list[str]:
         for resource, wanted in _wanted(there, claim).items():
             if holders and held[resource] < wanted:
                 found.append(
-                    f"{name} was deleted although its placeholder holds {resource} "
+                    f"{name} was deleted although its placeholder reserves {resource} "
                     f"{float(held[resource]):.12g}, and its Pods need {float(wanted):.12g}"
                 )
     return found

@@ -31,7 +31,7 @@ def deadline_of(claim: Object) -> datetime | None:
 def before_the_deadline(case: Case) -> list[str]:
     """Each claim goes because its turn has come, and is gone before its deadline."""
     found = [
-        f"{moment.change.name} went without an anchor that names it{_expired(case, moment)}"
+        f"{moment.change.name} was removed although the NodePool recorded no rotation for it{_expired(case, moment)}"
         for moment in case.deletes()
         if not _is_ours(case, moment)
     ]
@@ -52,7 +52,7 @@ def before_the_deadline(case: Case) -> list[str]:
             left.pop(change.name, None)
             if deadline is not None and clock.of(change) > deadline + SLACK:
                 late = f"at {_at(clock.of(change))}, its deadline was {_at(deadline)}"
-                found.append(f"{change.name} was gone only {late}")
+                found.append(f"{change.name} was removed too late, {late}")
     found += [
         f"{name} was still there at {_at(latest)}, its deadline was {_at(deadline)}"
         for name, deadline in left.items()

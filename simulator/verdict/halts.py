@@ -47,7 +47,9 @@ def bad_image_is_contained(case: Case) -> list[str]:
                 costs[ended.claim] = ended
         costs = {name: drain for name, drain in costs.items() if recoveries.lagging(world, drain)}
         if costs and len(costs) > (allowed := _failure_threshold(world, case.pool)):
-            return [f"a bad image cost {', '.join(costs)}, although failureThreshold is {allowed}"]
+            return [
+                f"a bad image was rolled out by draining {', '.join(costs)}, although failureThreshold is {allowed}"
+            ]
     return []
 
 
@@ -78,6 +80,6 @@ def never_halted(case: Case) -> list[str]:
         failures = record_in(annotation(moment.change.object, VERIFICATION_FAILED))
         if failures.get("count", 0) >= _failure_threshold(moment.world, case.pool):
             return [
-                f"the pool was halted after the rotation of {failures.get('move', {}).get('claim')}"
+                f"the NodePool was halted after the rotation of {failures.get('move', {}).get('claim')}"
             ]
     return []

@@ -59,7 +59,7 @@ def cordoned_first(case: Case) -> list[str]:
             claim = change.name.removeprefix("noderotation-surge-")
             ours = claim in nodes and claim != change.name
             if ours and not _is_cordoned(case, moment.world, nodes[claim], claim, change.revision):
-                found.append(f"the placeholder of {claim} came before the cordon")
+                found.append(f"the placeholder of {claim} was created before the node was cordoned")
         elif case.is_delete(moment) and not is_recreated(moment.world, case.pool, change.name):
             node = node_of(change.object)
             if not _is_cordoned(case, moment.world, node, change.name, change.revision):
@@ -76,9 +76,13 @@ def one_at_a_time(case: Case) -> list[str]:
             named = sorted(after.values())
             for lane, claim in sorted(after.items() - before.items()):
                 if lane in before:
-                    found.append(f"the anchor went from {before[lane]} straight to {claim}")
+                    found.append(
+                        f"the active-rotation annotation changed from {before[lane]} straight to {claim}"
+                    )
                 if named.count(claim) > 1 or len(named) > parallelism(moment.world, case.pool):
-                    found.append(f"{', '.join(named)} are anchored at once")
+                    found.append(
+                        f"{', '.join(named)} are recorded as being rotated at the same time"
+                    )
         if case.is_delete(moment):
             claims = of_pool(moment.world, "NodeClaim", case.pool)
             leaving = sorted(c["metadata"]["name"] for c in claims if is_leaving(c))
@@ -103,7 +107,9 @@ def one_new_node_each(case: Case) -> list[str]:
             and start < one.revision < end
         ]
         if len(made) > len(rotated):
-            found.append(f"the rotation of {', '.join(rotated)} brought {', '.join(made)}")
+            found.append(
+                f"the rotation of {', '.join(rotated)} created too many nodes: {', '.join(made)}"
+            )
     return found
 
 
@@ -119,7 +125,7 @@ def placeholder_leaves_with_the_delete(case: Case) -> list[str]:
         stayed = (left.at if left else latest) - rotation.deleted.at
         outlived = rotation.gone and (left is None or left.revision > rotation.gone.revision)
         if stayed > PLACEHOLDER_LEAVES_WITHIN or outlived:
-            found.append(f"that of {rotation.claim} stayed for {stayed:.1f} s")
+            found.append(f"the placeholder of {rotation.claim} stayed for {stayed:.1f} s")
     return found
 
 
@@ -179,7 +185,7 @@ def all_replaced(case: Case) -> list[str]:
     }
     found = [f"{', '.join(sorted(those))}: {what}" for what, those in wrong.items() if those]
     if len(now) > len(originals):
-        found.append(f"the pool grew from {len(originals)} to {len(now)} nodes")
+        found.append(f"the NodePool grew from {len(originals)} to {len(now)} nodes")
     return found
 
 

@@ -31,13 +31,13 @@ def operators_marks_kept(case: Case) -> list[str]:
             continue
         unseen.pop(change.revision, None)
         found += [
-            f"the operator's {mark} was {wrong} at revision {change.revision}"
+            f"the user's {mark} was {wrong} at revision {change.revision}"
             for mark in case.operator
             if mark.node == change.name
             and mark.stands_at(change.revision)
             and (wrong := _wrong(mark, change.object)) is not None
         ]
-    return found + [f"the operator's {mark} never was there" for mark in unseen.values()]
+    return found + [f"the user's {mark} never appeared in the history" for mark in unseen.values()]
 
 
 def forbidden_stay(case: Case) -> list[str]:
@@ -53,7 +53,7 @@ def forbidden_stay(case: Case) -> list[str]:
         node = moment.world["Node"].get(("", node_of(claim)))
         in_rotation = name in named or annotation(claim, STATE) == "draining"
         if in_rotation and node is not None and is_forbidden(node):
-            found.append(f"{name} was deleted although an operator forbids to disrupt its Node")
+            found.append(f"{name} was deleted although a user had set do-not-disrupt on its Node")
     return found
 
 

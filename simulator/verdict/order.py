@@ -45,8 +45,8 @@ def cooldown_kept(case: Case) -> list[str]:
             continue
         waited = timedelta(seconds=later.anchored.at - earlier.cleared.at)
         if waited < pause - SLACK:
-            took = f"{waited.total_seconds():.0f} s after that of {earlier.claim} was over"
-            found.append(f"the rotation of {later.claim} began {took}, not {pause}")
+            took = f"{waited.total_seconds():.0f} s after the rotation of {earlier.claim} ended"
+            found.append(f"the rotation of {later.claim} began {took}, instead of waiting {pause}")
     return found
 
 
@@ -99,8 +99,8 @@ def _passed_over(
         if its & held:
             held = held | its
         else:
-            first = f"{other:%a %H:%M:%S}, {name} only {deadline:%a %H:%M:%S}"
-            yield f"{one} was passed over: its deadline was {first}"
+            first = f"{other:%a %H:%M:%S}, while that of {name} was {deadline:%a %H:%M:%S}"
+            yield f"{one} was skipped although it expires first: its deadline was {first}"
 
 
 def _pauses(case: Case) -> Iterator[tuple[int, timedelta]]:

@@ -145,19 +145,19 @@ def missing_successor(world: World, pool: str, claim: str, node: str) -> str | N
     if not pods:
         return "there is no placeholder"
     if pods[0].get("status", {}).get("phase") != "Running":
-        return "the placeholder isn't Running"
+        return "the placeholder is not Running"
     host = host_of(world, claim)
     if host is None or host["metadata"]["name"] == node or label(host, POOL_LABEL) != pool:
-        return "the placeholder is on no other node of the pool"
+        return "the placeholder does not run on another node of the NodePool"
     if not is_ready(host):
-        return "the placeholder's host isn't Ready"
+        return "the placeholder's node is not Ready"
     spec = host.get("spec", {})
     disrupted = any(taint["key"] == "karpenter.sh/disrupted" for taint in spec.get("taints", ()))
     owners = [
         c for c in of_pool(world, "NodeClaim", pool) if node_of(c) == host["metadata"]["name"]
     ]
     if spec.get("unschedulable") or disrupted or any(map(is_leaving, owners)):
-        return "the placeholder's host is cordoned or on its way out"
+        return "the placeholder's node is cordoned or is being removed"
     return None
 
 

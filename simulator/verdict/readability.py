@@ -27,7 +27,7 @@ def readable(changes: Sequence[Change]) -> tuple[list[Change], list[str]]:
         if problem is None:
             understood.append(change)
         else:
-            problems.append(f"a change can't be read: {problem}")
+            problems.append(f"a recorded change is invalid: {problem}")
     return understood, problems + _holes(understood)
 
 
@@ -60,9 +60,9 @@ def _holes(changes: Sequence[Change]) -> list[str]:
         key = (change.kind, metadata.get("namespace", ""), metadata["name"])
         if (change.type == "ADDED") == (key in there):
             what = f"{change.kind} {change.name} is {change.type}"
-            known = "it was there already" if key in there else "it wasn't there"
+            known = "the object already existed" if key in there else "the object did not exist"
             problems.append(
-                f"something is missing before revision {change.revision}: {what}, though {known}"
+                f"the history has a gap before revision {change.revision}: {what}, though {known}"
             )
         if change.type == "DELETED":
             there.discard(key)

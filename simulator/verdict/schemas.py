@@ -35,7 +35,7 @@ def _clock(text: str) -> str:
 
 def _day(text: str) -> str:
     if text not in DAYS:
-        raise ValueError(f"{text!r} is no day")
+        raise ValueError(f"{text!r} is not a valid weekday")
     return text
 
 
@@ -43,7 +43,7 @@ def _zone(text: str) -> str:
     try:
         ZoneInfo(text)
     except (OSError, LookupError, ValueError) as error:
-        raise ValueError(f"{text!r} is no time zone") from error
+        raise ValueError(f"{text!r} is not a valid time zone") from error
     return text
 
 

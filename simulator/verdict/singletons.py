@@ -33,7 +33,7 @@ def ready_pod_remains(case: Case) -> list[str]:
         name = watch.promised_to(moment, pod)
         if name and is_sent_away(moment) and not ready_pods(moment.world, name):
             what = f"the only Ready Pod of Deployment {'/'.join(name)}"
-            found.append(f"{moment.change.name} was sent away although it was {what}")
+            found.append(f"{moment.change.name} was evicted although it was {what}")
     return found
 
 
@@ -49,7 +49,7 @@ def ready_endpoint_remains(case: Case) -> list[str]:
         names = [name for one in lost if (name := watch.promised_to(moment, one))]
         if names:
             service = label(moment.change.object, SERVICE_NAME)
-            gone = f"Pod {lost[0]['metadata']['name']} went before a successor was Ready"
+            gone = f"Pod {lost[0]['metadata']['name']} was removed before its replacement was Ready"
             found.append(f"Service {names[0][0]}/{service} had no ready endpoint: {gone}")
     return found
 

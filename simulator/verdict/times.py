@@ -19,7 +19,7 @@ EARLIEST, LATEST = datetime(1970, 1, 1, tzinfo=UTC), datetime(2200, 1, 1, tzinfo
 """Outside of these a time is a mistake, and sums of several could not be written down."""
 LONGEST = timedelta(days=200 * 365)
 NEVER = "Never"
-UNTIMED = "nothing in the history tells what time it was"
+UNTIMED = "the history contains no timestamp that gives the time of day"
 _UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
 _PART = re.compile(r"([0-9]{1,12}(?:\.[0-9]{1,12})?)(h|ms|m|s|us|µs|ns)")
 
@@ -28,7 +28,7 @@ def parse_time(text: str) -> datetime:
     """An RFC 3339 time; raises ValueError for anything else, and for times out of all bounds."""
     found = datetime.fromisoformat(text)
     if found.tzinfo is None or not EARLIEST <= found <= LATEST:
-        raise ValueError(f"{text!r} is no time from 1970 to 2200 with its zone")
+        raise ValueError(f"{text!r} is not a time between 1970 and 2200 with a time zone")
     return found
 
 
@@ -38,7 +38,7 @@ def parse_duration(text: str) -> timedelta | None:
         return None
     parts = list(_PART.finditer(text))
     if not parts or "".join(part[0] for part in parts) != text:
-        raise ValueError(f"{text!r} is no duration")
+        raise ValueError(f"{text!r} is not a valid duration")
     seconds = sum(float(part[1]) * _UNITS[part[2]] for part in parts)
     if seconds > LONGEST.total_seconds():
         raise ValueError(f"{text!r} is longer than two hundred years")

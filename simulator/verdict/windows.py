@@ -23,7 +23,7 @@ _CLOCK = re.compile(r"(?:[01][0-9]|2[0-3]):[0-5][0-9]|24:00")
 def parse_clock(text: str) -> timedelta:
     """A time of day as the time since midnight; raises ValueError for anything else."""
     if not _CLOCK.fullmatch(text):
-        raise ValueError(f"{text!r} is no time of day")
+        raise ValueError(f"{text!r} is not a valid time of day")
     hours, minutes = text.split(":")
     return timedelta(hours=int(hours), minutes=int(minutes))
 
@@ -42,9 +42,11 @@ def inside_the_windows(case: Case) -> list[str]:
         policies = policies_of(moment.world, change.object)
         at = case.clock.of(change)
         if not policies:
-            found.append(f"the rotation of {anchor} began though no policy selects the pool")
+            found.append(f"the rotation of {anchor} began although no policy selects the NodePool")
         elif not any(is_open(policy, at) for policy in policies):
-            found.append(f"the rotation of {anchor} began at {at:%a %Y-%m-%d %H:%M:%S} UTC")
+            found.append(
+                f"the rotation of {anchor} began at {at:%a %Y-%m-%d %H:%M:%S} UTC, outside every window"
+            )
     return found
 
 

@@ -68,7 +68,7 @@ def one_rotation_per_workload(case: Case) -> list[str]:
             pool = label(change.object, POOL_LABEL) or ""
             own = workloads_on(world, node_of(change.object))
             found += [
-                f"{change.name} and {name} took from {min(own & other.workloads)} "
+                f"{change.name} and {name} both evicted Pods of {min(own & other.workloads)} "
                 + ("at once" if other.gone == inf else f"within {change.at - other.gone:.0f} s")
                 for name, other in drains.items()
                 if pool == case.pool
@@ -99,7 +99,7 @@ def replacement_first(case: Case) -> list[str]:
             made_anew.add(change.name)
         elif case.is_delete(moment) and is_recreated(world, case.pool, change.name):
             found += [
-                f"{change.name} was deleted although Pod {name} didn't run yet"
+                f"{change.name} was deleted although Pod {name} was not running yet"
                 for (_, name), pod in world["Pod"].items()
                 if name in made_anew
                 and pod.get("status", {}).get("phase") == "Pending"

@@ -186,7 +186,7 @@ class RotationDriver(Steps):
         by_hand = [
             f"{claim} {what}"
             for claim in self._dismissed
-            for what in ("was deleted", "went without")
+            for what in ("was deleted", "was removed although the NodePool recorded no")
         ]
         found: list[str] = []
         for check in EVERYTHING:

@@ -142,7 +142,7 @@ def the_api_server_restarts(stage: Stage) -> None:
 
     # While everybody finds their way back, Karpenter may see old news, and Metacontroller be late.
     late = (one_new_node_each, placeholder_leaves_with_the_delete)
-    assert driver.complaints(without=late, excused=["the pool grew"]) == []
+    assert driver.complaints(without=late, excused=["the NodePool grew"]) == []
     assert sorted(driver.reports()) == [("RotationCompleted", one) for one in driver.originals]
 
 

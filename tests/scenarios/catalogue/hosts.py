@@ -95,7 +95,9 @@ def the_cordon_waits_for_the_successor(stage: Stage) -> None:
     assert failed.cordoned is None
     assert done.cordoned is not None
     assert driver.placeholder("Running").revision < done.cordoned.revision
-    assert driver.complaints(excused=[f"{reaped} was deleted", "came before the cordon"]) == []
+    assert (
+        driver.complaints(excused=[f"{reaped} was deleted", "before the node was cordoned"]) == []
+    )
 
 
 @scenario(takes=55, long=True)
@@ -115,7 +117,7 @@ def a_pod_lands_before_the_cordon(stage: Stage) -> None:
 
     assert late["spec"]["nodeName"] == driver.rotations()[0].node
     assert driver.successor_label(CPU) == "4"
-    assert driver.complaints(without=COUNTING, excused=["came before the cordon"]) == []
+    assert driver.complaints(without=COUNTING, excused=["before the node was cordoned"]) == []
 
 
 @scenario(takes=70, long=True)

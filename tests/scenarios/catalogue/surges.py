@@ -136,7 +136,7 @@ def a_host_leaves(stage: Stage) -> None:
     driver.finish()
 
     assert host not in driver.world.ready_nodes()
-    by_hand = [f"{brought} was deleted", f"{brought} went without an anchor"]
+    by_hand = [f"{brought} was deleted", f"{brought} was removed although the NodePool recorded no"]
     assert driver.complaints(without=[one_new_node_each], excused=by_hand) == []
     assert driver.reports() == [("RotationCompleted", claim)]
 

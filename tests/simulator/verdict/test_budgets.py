@@ -55,8 +55,8 @@ def test_one_more_goes(kind: str, budget: Object, wanted: int | None) -> None:
     history = four_of_five(budget, kind)
     history.leave("Pod", "web-4")
     history.gone("Pod", "web-4")
-    asked = f"budget shop/mine wants {wanted} available, and 3 were left"
-    expected = [f"web-4 was sent away although {asked}"] if wanted else []
+    asked = f"PodDisruptionBudget shop/mine needs {wanted} available, and 3 were left"
+    expected = [f"web-4 was evicted although {asked}"] if wanted else []
     assert complaints(history) == expected
 
 

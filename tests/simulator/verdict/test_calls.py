@@ -29,7 +29,7 @@ def test_a_hook_that_goes_on_failing_is_a_breach_whatever_becomes_of_the_nodes()
     changes = history_of(*GOOD, failing(FORGIVEN + 1))
     assert judge(changes, POOL).is_pass
     assert [str(one) for one in judge(changes, POOL, also=ANSWERS).violations] == [
-        "calls_answered: 4 calls of the hooks failed for RotationPolicy weekend"
+        "calls_answered: 4 hook calls failed for RotationPolicy weekend"
     ]
 
 

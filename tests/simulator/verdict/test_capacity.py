@@ -95,7 +95,7 @@ def test_enough_room(around: tuple[Step, ...]) -> None:
     ],
 )
 def test_too_little_room(requests: Object, around: tuple[Step, ...], complaint: list[str]) -> None:
-    said = "old was deleted although its placeholder holds"
+    said = "old was deleted although its placeholder reserves"
     assert held(requests, *around) == [f"{said} {one}" for one in complaint]
 
 
@@ -130,10 +130,10 @@ def test_amounts(text: Any, amount: Any) -> None:
     "text", ["", ".", "m", "-1", "1Kib", "1K", "1e", "1 Gi", "9" * 21, "1e100"]
 )
 def test_no_amounts(text: str) -> None:
-    with pytest.raises(ValueError, match="is no amount"):
+    with pytest.raises(ValueError, match="is not a valid quantity"):
         parse_amount(text)
 
 
 def test_a_placeholder_without_an_amount_is_no_history() -> None:
     verdict = judge(history_of(*GOOD, placed("web", {"cpu": "much"})), POOL)
-    assert "'much' is no amount" in str(verdict.violations[0])
+    assert "'much' is not a valid quantity" in str(verdict.violations[0])

@@ -144,7 +144,7 @@ def test_a_violation_tells_what_happened() -> None:
     assert verdict.violations == (
         Violation(
             "before_the_deadline",
-            "old was gone only at Sat 2026-01-03 01:00:02, its deadline was Sat 2026-01-03 01:00:00",
+            "old was removed too late, at Sat 2026-01-03 01:00:02, its deadline was Sat 2026-01-03 01:00:00",
         ),
     )
 
@@ -175,7 +175,7 @@ def test_an_operators_cordon_serves_and_an_operators_mark_may_stay() -> None:
 @pytest.mark.parametrize(
     ("mark", "complaint"),
     [
-        (OperatorMark("old", CORDON, 3, until=4), ["never was there"]),
+        (OperatorMark("old", CORDON, 3, until=4), ["never appeared in the history"]),
         (OperatorMark("old", CORDON, 4, until=9), ["was taken away at revision 4"]),
         (OperatorMark("old", CORDON, 9), ["was taken over at revision 10"]),
         (OperatorMark("old", CORDON, 9, until=10), []),
@@ -186,7 +186,7 @@ def test_an_operators_mark_is_neither_taken_away_nor_taken_over(
     mark: OperatorMark, complaint: list[str]
 ) -> None:
     found = operators_marks_kept(Case(history_of(*GOOD), POOL, (mark,)))
-    assert found == [f"the operator's {mark} {one}" for one in complaint]
+    assert found == [f"the user's {mark} {one}" for one in complaint]
 
 
 def test_a_history_without_times_is_no_pass() -> None:
@@ -195,7 +195,7 @@ def test_a_history_without_times_is_no_pass() -> None:
         del change.object["metadata"]["creationTimestamp"]
     assert not judge(changes, POOL).is_pass
     anchored = [one for one in changes if one.kind != "NodeClaim"]
-    assert "inside_the_windows: nothing in the history tells what time it was" in [
+    assert "inside_the_windows: the history contains no timestamp that gives the time of day" in [
         str(one) for one in judge(anchored, POOL).violations
     ]
 
@@ -205,7 +205,7 @@ def test_a_hole_is_a_violation() -> None:
     (found,) = judge([one for one in changes if one.revision != 4], POOL).violations[:1]
     assert (found.check, readable.__name__) == ("readable", "readable")
     assert found.text == (
-        "something is missing before revision 9: Node old is MODIFIED, though it wasn't there"
+        "the history has a gap before revision 9: Node old is MODIFIED, though the object did not exist"
     )
 
 
@@ -242,7 +242,9 @@ def test_budgets_that_were_promised_have_to_be_there() -> None:
     covered = history_of(*also(bound, before=histories.anchored))
     assert judge(covered, POOL, also=SUPPOSED).violations == ()
     bare = [one for one in covered if one.kind != "PodDisruptionBudget"]
-    found = [Violation("budgets_there", "no Pod on the node of old was under a budget")]
+    found = [
+        Violation("budgets_there", "no Pod on the node of old was covered by a PodDisruptionBudget")
+    ]
     assert judge(bare, POOL).is_pass
     assert list(judge(bare, POOL, also=SUPPOSED).violations) == found
     assert list(judge(history_of(*GOOD), POOL, also=SUPPOSED).violations) == found

@@ -22,7 +22,15 @@ def after_one_bad_node(threshold: int) -> Story:
 
 @pytest.mark.parametrize(
     ("threshold", "expected"),
-    [(1, ["a bad image cost first, second, although failureThreshold is 1"]), (2, [])],
+    [
+        (
+            1,
+            [
+                "a bad image was rolled out by draining first, second, although failureThreshold is 1"
+            ],
+        ),
+        (2, []),
+    ],
 )
 def test_a_bad_image_may_cost_as_many_nodes_as_the_threshold(
     threshold: int, expected: list[str]
@@ -51,7 +59,7 @@ def test_a_node_is_a_cost_if_its_pod_is_not_replaced_because_another_pod_is_stuc
     story.gone("Pod", "web-3")
     story.complete("third", "bad")
     (breach,) = bad_image_is_contained(story.case())
-    assert breach.startswith("a bad image cost first, third,")
+    assert breach.startswith("a bad image was rolled out by draining first, third,")
 
 
 def test_a_node_stops_counting_when_its_workloads_have_recovered() -> None:
@@ -62,7 +70,7 @@ def test_a_node_stops_counting_when_its_workloads_have_recovered() -> None:
 
 
 @pytest.mark.parametrize(
-    ("failures", "expected"), [(1, []), (2, ["the pool was halted after the rotation of old"])]
+    ("failures", "expected"), [(1, []), (2, ["the NodePool was halted after the rotation of old"])]
 )
 def test_a_halt_is_found_even_if_it_has_ended(failures: int, expected: list[str]) -> None:
     story = Story(safety={"failureThreshold": 2})

@@ -86,7 +86,7 @@ def test_two_drains_share_no_workload(one: str, other: str, app: str, shared: li
     pool.drain(2, "b")
     assert pool.said(one_at_a_time) == []
     assert pool.said(one_rotation_per_workload) == [
-        f"b and a took from {name} at once" for name in shared
+        f"b and a both evicted Pods of {name} at once" for name in shared
     ]
 
 
@@ -96,7 +96,9 @@ def test_a_drain_of_another_pool_counts() -> None:
     for lane, node in enumerate("ab", 1):
         pool.pod(node, "Job x")
         pool.drain(lane, node)
-    assert pool.said(one_rotation_per_workload) == ["b and a took from Job default/x at once"]
+    assert pool.said(one_rotation_per_workload) == [
+        "b and a both evicted Pods of Job default/x at once"
+    ]
 
 
 def test_a_cooldown_is_for_its_lane_and_its_workloads() -> None:
@@ -105,11 +107,13 @@ def test_a_cooldown_is_for_its_lane_and_its_workloads() -> None:
         pool.pod(node, "Job x")
         pool.drain(lane, node)
         pool.end(lane, node)
-    assert pool.said(one_rotation_per_workload) == ["b and a took from Job default/x within 0 s"]
+    assert pool.said(one_rotation_per_workload) == [
+        "b and a both evicted Pods of Job default/x within 0 s"
+    ]
     assert pool.said(cooldown_kept) == []
     pool.lane(1, "c")
     assert pool.said(cooldown_kept) == [
-        "the rotation of c began 1 s after that of a was over, not 0:01:00"
+        "the rotation of c began 1 s after the rotation of a ended, instead of waiting 0:01:00"
     ]
 
 
@@ -120,7 +124,9 @@ def test_one_lane_too_many(strategy: str, claims: str) -> None:
     pool = Lanes(strategy=strategy)
     for lane, claim in enumerate(claims, 1):
         pool.lane(lane, claim)
-    assert pool.said(one_at_a_time) == [f"{', '.join(claims)} are anchored at once"]
+    assert pool.said(one_at_a_time) == [
+        f"{', '.join(claims)} are recorded as being rotated at the same time"
+    ]
     assert most_at_once(rotations(pool.changes, POOL)) == len(claims)
 
 
@@ -134,7 +140,7 @@ def test_each_lane_answers_for_its_marks_and_one_new_node() -> None:
         machine(pool, name)
     assert pool.said(one_new_node_each) == []
     machine(pool, "z")
-    assert pool.said(one_new_node_each) == ["the rotation of a, b brought x, y, z"]
+    assert pool.said(one_new_node_each) == ["the rotation of a, b created too many nodes: x, y, z"]
     pool.lane(2, None)
     assert pool.said(marks_go_with_the_anchor) == [
         "after b: lane-2.noderotation.io/active-rotation-state on NodePool alpha",
@@ -166,7 +172,7 @@ def test_the_next_is_recreated_when_the_last_ones_pods_run() -> None:
     pool.pod("", "Job other")
     pool.end(1, "a")
     pool.drain(1, "b")
-    assert pool.said(replacement_first) == ["b was deleted although Pod moved didn't run yet"]
+    assert pool.said(replacement_first) == ["b was deleted although Pod moved was not running yet"]
 
 
 @pytest.mark.parametrize(("owner", "breaches"), [("Job x", 0), ("Job y", 1)])

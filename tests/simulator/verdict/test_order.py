@@ -44,7 +44,12 @@ def second_policy(history: HistoryBuilder) -> None:
 @pytest.mark.parametrize(
     ("span", "found"),
     [
-        ("2m5s", ["the rotation of new began 120 s after that of old was over, not 0:02:05"]),
+        (
+            "2m5s",
+            [
+                "the rotation of new began 120 s after the rotation of old ended, instead of waiting 0:02:05"
+            ],
+        ),
         ("2m", []),
         ("2m1s", []),
         ("0s", []),
@@ -69,7 +74,7 @@ def test_one_of_several_policies_will_do() -> None:
 def test_a_node_with_an_earlier_deadline_is_not_passed_over() -> None:
     case = Case(history_of(histories.beginning, older, waits, histories.anchored), POOL)
     assert earliest_first(case) == [
-        "older was passed over: its deadline was Sat 13:00:00, old only Sun 01:00:00"
+        "older was skipped although it expires first: its deadline was Sat 13:00:00, while that of old was Sun 01:00:00"
     ]
 
 

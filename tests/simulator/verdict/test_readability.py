@@ -74,7 +74,7 @@ def test_nothing_but_garbage_is_no_pass(changes: list[Change]) -> None:
 def test_what_is_wrong_is_said(field: str, value: Any, problem: str) -> None:
     given = {name: getattr(GOOD_CHANGES[3], name) for name in Change.__slots__}
     understood, problems = readable([Change(**{**given, field: value})])
-    assert (understood, problems) == ([], [f"a change can't be read: {problem}"])
+    assert (understood, problems) == ([], [f"a recorded change is invalid: {problem}"])
 
 
 METADATA = {"name": "a", "creationTimestamp": "2026-01-03T01:00:00Z"}
@@ -82,7 +82,7 @@ METADATA = {"name": "a", "creationTimestamp": "2026-01-03T01:00:00Z"}
 
 def broken(kind: str, **parts: Any) -> str:
     (problem,) = readable([Change(0, 1, kind, "ADDED", {"metadata": METADATA, **parts})])[1]
-    return problem.removeprefix(f"a change can't be read: revision 1, {kind}: ")
+    return problem.removeprefix(f"a recorded change is invalid: revision 1, {kind}: ")
 
 
 @pytest.mark.parametrize(
@@ -91,13 +91,13 @@ def broken(kind: str, **parts: Any) -> str:
         (
             "NodeClaim",
             {"expireAfter": "soon"},
-            "spec.expireAfter: Value error, 'soon' is no duration",
+            "spec.expireAfter: Value error, 'soon' is not a valid duration",
         ),
         ("PodDisruptionBudget", {"minAvailable": "x"}, "spec.minAvailable."),
         (
             "RotationPolicy",
             {"surge": {"cooldownAfter": "soon"}},
-            "spec.surge.cooldownAfter: Value error, 'soon' is no duration",
+            "spec.surge.cooldownAfter: Value error, 'soon' is not a valid duration",
         ),
         ("Deployment", {"replicas": -1}, "spec.replicas: Input should be greater than"),
         (
@@ -114,10 +114,10 @@ def test_what_is_wrong_in_a_spec_is_said(kind: str, spec: Any, problem: str) -> 
 @pytest.mark.parametrize(
     ("key", "value", "problem"),
     [
-        ("timezone", "Atlantis", "'Atlantis' is no time zone"),
-        ("timezone", "../x", "'../x' is no time zone"),
-        ("start", "9", "'9' is no time of day"),
-        ("days", ["Someday"], "'Someday' is no day"),
+        ("timezone", "Atlantis", "'Atlantis' is not a valid time zone"),
+        ("timezone", "../x", "'../x' is not a valid time zone"),
+        ("start", "9", "'9' is not a valid time of day"),
+        ("days", ["Someday"], "'Someday' is not a valid weekday"),
     ],
 )
 def test_a_window_that_is_none_is_said(key: str, value: Any, problem: str) -> None:

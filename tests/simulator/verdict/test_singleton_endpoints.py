@@ -20,7 +20,7 @@ from tests.simulator.verdict.singletons import (
     singleton,
 )
 
-GAP = "Service shop/till had no ready endpoint: Pod till-1 went before a successor was Ready"
+GAP = "Service shop/till had no ready endpoint: Pod till-1 was removed before its replacement was Ready"
 
 
 def gaps(history: HistoryBuilder) -> list[str]:

@@ -22,7 +22,7 @@ from tests.simulator.verdict.singletons import (
 
 UID = "graceful-drain.stonal.com/last-pod-uid"
 TIMEOUT = "graceful-drain.stonal.com/rollout-timeout"
-ALONE = "till-1 was sent away although it was the only Ready Pod of Deployment shop/till"
+ALONE = "till-1 was evicted although it was the only Ready Pod of Deployment shop/till"
 
 
 def complaints(history: HistoryBuilder) -> list[str]:

@@ -25,7 +25,7 @@ def test_never_is_no_duration() -> None:
 
 @pytest.mark.parametrize("text", ["", "h", "10", "10d", "1h x", "-1h", "99999999999h", "never"])
 def test_what_is_no_duration(text: str) -> None:
-    with pytest.raises(ValueError, match=r"no duration|longer|no time|Invalid isoformat"):
+    with pytest.raises(ValueError, match=r"valid duration|longer|not a time|Invalid isoformat"):
         parse_duration(text)
 
 
@@ -33,7 +33,7 @@ def test_what_is_no_duration(text: str) -> None:
     "text", ["", "now", "2026-01-03", "2026-01-03T01:00:00", "0001-01-01T00:00:00Z", "٣"]
 )
 def test_what_is_no_time(text: str) -> None:
-    with pytest.raises(ValueError, match=r"no duration|longer|no time|Invalid isoformat"):
+    with pytest.raises(ValueError, match=r"valid duration|longer|not a time|Invalid isoformat"):
         parse_time(text)
 
 
@@ -76,5 +76,5 @@ def test_a_window_of_saturdays(
 
 @pytest.mark.parametrize("text", ["", "1:00", "24:01", "25:00", "01:60", "01:00:00"])
 def test_what_is_no_time_of_day(text: str) -> None:
-    with pytest.raises(ValueError, match="no time of day"):
+    with pytest.raises(ValueError, match="not a valid time of day"):
         parse_clock(text)

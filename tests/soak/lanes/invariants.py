@@ -103,6 +103,8 @@ def breaches(changes: Sequence[Change], pool: str, operators: Operators) -> list
     found += violations(_Ours(*known, reaps=True), (only_spare_nodes_are_reaped,))
     early = violations(_Ours(*known), (cooldown_kept,))
     found += [
-        one for one in early if not any(f"that of {c}" in one.text for c in operators.deleted)
+        one
+        for one in early
+        if not any(f"after the rotation of {c}" in one.text for c in operators.deleted)
     ]
     return [str(one) for one in found if _BESIDE not in one.text]

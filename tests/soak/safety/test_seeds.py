@@ -43,4 +43,6 @@ def test_the_same_world_breaks_a_promise_without_the_workload_checks(seed: int, 
 def test_a_stuck_pod_on_an_earlier_bad_revision_does_not_excuse_a_failure() -> None:
     """Pool a is contained. In pool b a second bad template ends the halt, which is a known limit."""
     (breach,) = judge_seed(1010).breaches
-    assert breach.startswith("bad_image_is_contained: a bad image cost safety-b-")
+    assert breach.startswith(
+        "bad_image_is_contained: a bad image was rolled out by draining safety-b-"
+    )
