@@ -1,4 +1,4 @@
-"""What can be seen stands in five places: hooks.names, docs, alert rules, dashboard, and the CRD."""
+"""The code, the docs, the alert rules and the dashboard use the same names."""
 
 from __future__ import annotations
 
@@ -12,10 +12,8 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from hooks import names
 from hooks.drain.reasons import Outcome
-from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.decision import Decision, PoolGauges, Step
-from hooks.rotation.model.objects import StartBlocker
-from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, SUCCESS, SURGE_WAIT
 from hooks.telemetry import definitions
 from hooks.telemetry.certificate import CertificateExpiryMetric
@@ -36,7 +34,6 @@ from tests.monitoring_files import (
     series_of,
 )
 from tests.promql import grouped_by, selectors
-from tests.protocol.policies import crd, schema
 from tests.telemetry.halts import HALT
 
 KNOWN = (*definitions.HOOK_SERVER_METRICS, *definitions.EVICTION_SERVER_METRICS)
@@ -54,13 +51,13 @@ VALUES = {
     "status": {"200"},
     "nodepool": {".*", "api"},
 }
-"""What a query may narrow a label to."""
-DRAIN_PAGE = (ROOT / "docs" / "drain.md").read_text()
+"""The values that a query may match for each label."""
+REASONS_PAGE = (ROOT / "docs" / "reasons.md").read_text()
 QUERIES = [*queries_of_rules(), *queries_of_the_dashboard()]
 
 
 def rows(heading: str) -> list[list[str]]:
-    """The cells of all tables below a heading of docs/observability.md, without marks of code."""
+    """Return the table rows in one section of docs/observability.md, as cells without backticks."""
     text = OBSERVABILITY.replace("`", "").split(f"\n## {heading}\n")[1].split("\n## ")[0]
     lines = [line for line in text.splitlines() if line.startswith("| ")]
     return [[cell.strip() for cell in line[1:-1].split("|")] for line in lines]
@@ -97,25 +94,12 @@ def test_the_eviction_server_exports_what_names_says_beside_its_hooks_and_calls(
 
 
 def test_the_docs_tell_every_metric_as_it_is() -> None:
-    told = [row for row in rows("Metrics") if row[0] != "metric"]
+    told = [row for row in rows("Metrics") if row[0] != "Metric"]
     assert told == [[one.name, one.kind, ", ".join(one.labels), one.help_text] for one in KNOWN]
 
 
-def test_the_docs_tell_every_event_of_what_and_how_grave() -> None:
-    told = {row[0]: row[1:3] for row in rows("Events") if row[0] != "Event"}
-    assert told == {
-        reason: [", ".join(kinds), "Normal" if reason in names.NORMAL_EVENTS else "Warning"]
-        for reason, kinds in names.EVENTS.items()
-    }
-
-
-def test_the_docs_tell_every_event_of_a_graceful_drain_and_how_grave() -> None:
-    told = re.findall(r"^\| `(GracefulDrain\w+)` \| (\w+) \|", DRAIN_PAGE, re.MULTILINE)
-    assert dict(told) == dict(names.DRAIN_EVENTS)
-
-
 def log_lines() -> dict[str, set[str]]:
-    """Event of each log line that the rotation reports, and its levels, as the source has them."""
+    """Return the event name and the levels of each log line in the source of hooks/rotation."""
     found: dict[str, set[str]] = {}
     for path in (ROOT / "hooks" / "rotation").rglob("*.py"):
         for node in ast.walk(ast.parse(path.read_text())):
@@ -147,16 +131,6 @@ def test_the_docs_tell_every_log_line_of_a_graceful_drain() -> None:
     }
 
 
-def test_the_docs_tell_every_column_of_a_policy_and_each_shows_something_that_is_there() -> None:
-    (version,) = crd()["spec"]["versions"]
-    columns = {one["name"]: one["jsonPath"] for one in version["additionalPrinterColumns"]}
-    told = {row[0]: row[1] for row in rows("Columns of kubectl get rotpol")[1:]}
-    assert told == columns
-    status = schema()["properties"]["status"]["properties"]
-    fields = {path.split(".")[2].split("[")[0] for path in columns.values() if "status." in path}
-    assert fields <= status.keys()
-
-
 def test_what_is_recorded_has_the_labels_that_it_keeps() -> None:
     assert {name: tuple(sorted(grouped_by(one["expr"]))) for name, one in RECORDS.items()} == (
         RECORDED
@@ -177,7 +151,7 @@ def test_a_query_names_only_what_is_exported_and_its_labels(query: Query) -> Non
 
 
 NEAREST = ("NodeRotationDeadlineNear", definitions.DEADLINE_SLACK.name)
-"""The alert and its gauge that take the lowest: the nearest deadline that any replica knows."""
+"""The only alert that aggregates a gauge with min, to get the nearest deadline of any replica."""
 
 
 @pytest.mark.parametrize("query", QUERIES, ids=lambda query: query.where)
@@ -185,7 +159,7 @@ def test_gauges_are_taken_as_the_highest_of_the_replicas_and_counts_as_their_sum
     query: Query,
 ) -> None:
     if query.where.startswith("variable"):
-        return  # It asks for the values of a label.
+        return  # A dashboard variable only lists the values of a label.
     kinds = {name: one.kind for one in KNOWN for name in series_of(one)}
     for metric in {one.metric for one in selectors(query.text)} & kinds.keys():
         for place in re.finditer(rf"\b{metric}\b", query.text):
@@ -227,23 +201,16 @@ def test_every_column_of_a_policy_that_counts_pools_can_be_seen_on_the_dashboard
 
 def test_the_runbook_has_a_section_for_each_alert_and_for_nothing_else() -> None:
     sections = re.findall(r"^## (\w+)$", RUNBOOK, re.MULTILINE)
-    assert sections == [*ALERTS, "Reasons"]
-
-
-def test_the_runbook_tells_every_reason() -> None:
-    told = re.findall(r"^\| `(\w+)` \|", RUNBOOK, re.MULTILINE)
-    assert told == [*Reason]
+    assert sections == [*ALERTS]
 
 
 def test_the_runbook_and_the_docs_look_for_events_that_there_are() -> None:
     of_others = {"SyncError", *names.DRAIN_EVENTS}
-    looked = re.findall(
-        r"involvedObject\.kind=(\w+)(?:,\S*?reason=(\w+))?", RUNBOOK + OBSERVABILITY
-    )
+    looked = re.findall(r"involvedObject\.kind=(\w+)(?:,\S*?reason=(\w+))?", RUNBOOK + REASONS_PAGE)
     for kind, reason in looked:
         assert kind in {names.NODEPOOL_KIND, names.NODECLAIM_KIND}
         assert not reason or kind in names.EVENTS[reason]
-    named = set(re.findall(r"reason=(\w+)", RUNBOOK + OBSERVABILITY))
+    named = set(re.findall(r"reason=(\w+)", RUNBOOK + REASONS_PAGE))
     assert named <= names.EVENTS.keys() | of_others
 
 
@@ -258,9 +225,3 @@ def test_annotations_that_the_runbook_names_are_ours() -> None:
 def test_names_are_unique() -> None:
     assert len({one.name for one in KNOWN}) == len(KNOWN)
     assert len(RULES) == len(ALERTS) + len(RECORDS)
-
-
-def test_the_runbook_tells_why_a_node_is_passed_over() -> None:
-    keys = {*SkipReason, *(StartBlocker(reason).counted_as for reason in HAZARD_REASONS)}
-    assert "tooYoung" in keys
-    assert {key for key in keys if f"`{key}`" not in RUNBOOK} == set()

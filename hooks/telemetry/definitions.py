@@ -25,44 +25,79 @@ def _gauge(name: str, meaning: str) -> Metric:
     return Metric(f"noderotation_{name}", "gauge", ("nodepool",), meaning)
 
 
-CANDIDATES: Final = _gauge("candidates", "NodeClaims that are due and may be rotated.")
-IN_PROGRESS: Final = _gauge("in_progress", "How many rotations are in flight.")
-WINDOW_ACTIVE: Final = _gauge("window_active", "1 while a maintenance window is open.")
+CANDIDATES: Final = _gauge(
+    "candidates", "Number of NodeClaims that are due for rotation and eligible for it."
+)
+IN_PROGRESS: Final = _gauge(
+    "in_progress", "Number of rotations that are in progress in the NodePool."
+)
+WINDOW_ACTIVE: Final = _gauge("window_active", "1 while a maintenance window is open, otherwise 0.")
 CONFLICT: Final = _gauge(
-    "policy_conflict", "1 while policies tie, or the governing one is invalid."
+    "policy_conflict",
+    "1 while several RotationPolicies conflict over the NodePool, or its policy is invalid.",
 )
 FREEZE_UNTIL: Final = _gauge(
-    "freeze_until_timestamp", "Until when a freeze holds (0: none; +Inf: it is unreadable)."
+    "freeze_until_timestamp",
+    "Unix time at which the NodePool's freeze ends. 0 if not frozen, +Inf if the time is invalid.",
 )
-AGE_THRESHOLD: Final = _gauge("age_threshold_seconds", "A: the age at which nodes come due.")
-CHANCES: Final = _gauge("rotation_chances", "G: windows that each node is sure to get.")
-CAPACITY: Final = _gauge("throughput_capacity", "C: rotations that fit into one window.")
+AGE_THRESHOLD: Final = _gauge(
+    "age_threshold_seconds", "Age at which a node becomes due for rotation."
+)
+CHANCES: Final = _gauge(
+    "rotation_chances",
+    "Number of maintenance windows that a node is guaranteed between becoming due and expiring.",
+)
+CAPACITY: Final = _gauge(
+    "throughput_capacity", "Number of rotations that can start in one maintenance window."
+)
 ROTATION_TIME_ESTIMATE: Final = _gauge(
-    "t_rot_estimate_seconds", "What one rotation is expected to take."
+    "t_rot_estimate_seconds", "Expected duration of one rotation."
 )
-ROTATION_TIME_BOUND: Final = _gauge("t_rot_bound_seconds", "What one rotation may take at most.")
-WINDOW_PERIOD: Final = _gauge("window_period_seconds", "P: longest time from opening to opening.")
-SHORT_LEAD: Final = _gauge("short_lead_nodes", "NodeClaims whose own expireAfter is too short.")
-DRAIN_STUCK: Final = _gauge("drain_stuck", "1 while a drain takes longer than it ever should.")
-RETRY_COUNT: Final = _gauge("retry_count", "Most failed attempts of any NodeClaim there is.")
-NEXT_WINDOW: Final = _gauge("next_window_timestamp", "When a window opens next (0: never).")
+ROTATION_TIME_BOUND: Final = _gauge(
+    "t_rot_bound_seconds", "Longest time that one rotation may take."
+)
+WINDOW_PERIOD: Final = _gauge(
+    "window_period_seconds",
+    "Longest time from the start of one maintenance window to the start of the next.",
+)
+SHORT_LEAD: Final = _gauge(
+    "short_lead_nodes",
+    "Number of NodeClaims that expire too soon to be guaranteed enough maintenance windows.",
+)
+DRAIN_STUCK: Final = _gauge(
+    "drain_stuck",
+    "1 while a drain has outlasted the node's terminationGracePeriod (1h if unset) by over 2m.",
+)
+RETRY_COUNT: Final = _gauge(
+    "retry_count",
+    "Highest number of failed rotation attempts among the NodePool's current NodeClaims.",
+)
+NEXT_WINDOW: Final = _gauge(
+    "next_window_timestamp",
+    "Unix time at which the next maintenance window opens, or 0 if none will open.",
+)
 DEADLINE_SLACK: Final = _gauge(
-    "deadline_slack_seconds", "Time left until the nearest deadline (negative: it is over)."
+    "deadline_slack_seconds",
+    "Time until the next NodeClaim of the NodePool expires. Negative if that time has passed.",
 )
 HALTED: Final = _gauge(
     "halted", "1 while the NodePool is halted because rotations failed verification."
 )
 VERIFYING: Final = _gauge(
-    "verifying", "Finished rotations whose workloads have not been verified yet."
+    "verifying",
+    "Number of finished rotations whose moved workloads have not been verified as recovered yet.",
 )
 VERIFICATIONS_OVERDUE: Final = _gauge(
-    "verifications_overdue", "Verifications that have outlasted recoveryTimeout and canarySoak."
+    "verifications_overdue",
+    "Number of workload verifications that have lasted longer than recoveryTimeout and canarySoak.",
 )
 CANARY: Final = _gauge(
-    "canary_active", "1 while a rotation onto an unproven revision runs or is being verified."
+    "canary_active",
+    "1 while a canary (a rotation onto an unproven image or template) is running or being verified.",
 )
 DRIFT_LOOP: Final = _gauge(
-    "drift_loop", "1 while the NodePool's new nodes are known to be Drifted from their creation."
+    "drift_loop",
+    "1 while Karpenter is known to mark the NodePool's new nodes as Drifted right after creation.",
 )
 HEALTH_UNKNOWN: Final = _gauge(
     "health_unknown", "1 while a rotation waits because a workload's health cannot be determined."
@@ -71,82 +106,85 @@ HALT_INFO: Final = Metric(
     "noderotation_halt_info",
     "gauge",
     ("nodepool", "workloads", "new_image", "last_good_image", "first_deadline"),
-    "1, with the details of the halt in the labels. Absent unless the NodePool is halted.",
+    "1 while the NodePool is halted, and absent otherwise. The labels describe the halt.",
 )
 REASON: Final = Metric(
     "noderotation_reason",
     "gauge",
     ("nodepool", "reason"),
-    "1 for the reason of what the last pass did, or did not do.",
+    "Always 1. The reason label says what the NodePool's last sync did, or why it did nothing.",
 )
 COMPLETED: Final = Metric(
     "noderotation_completed_total",
     "counter",
     ("nodepool", "outcome"),
-    "Rotations and attempts that ended, by outcome: success, failure or expired.",
+    "Number of rotation attempts that have ended, by outcome: success, failure or expired.",
 )
 FALLBACKS: Final = Metric(
     "noderotation_forceful_fallback_total",
     "counter",
     ("nodepool",),
-    "Nodes deleted without a successor, because a surge could no longer be in time.",
+    "Number of nodes deleted without a successor node because they were about to expire.",
 )
 FAILED_VERIFICATIONS: Final = Metric(
     "noderotation_verification_failed_total",
     "counter",
     ("nodepool",),
-    "Completed rotations whose workloads did not recover, or whose successor turned NotReady.",
+    "Number of rotations whose workloads did not recover, or whose successor node turned NotReady.",
 )
 LAST_CHANCE_DRAINS: Final = Metric(
     "noderotation_last_chance_total",
     "counter",
     ("nodepool",),
-    "Nodes that were drained on their last chance, although the drain could harm a Pod.",
+    "Number of nodes drained despite a risk to a Pod, because they would otherwise have expired.",
 )
 DURATION: Final = Metric(
     "noderotation_duration_seconds",
     "histogram",
     ("nodepool", "phase"),
-    "What the phases of completed rotations took: surge_wait, drain.",
+    "Time that completed rotations spent waiting for the new node (surge_wait) and draining (drain).",
 )
 HOOK_DURATION: Final = Metric(
     "noderotation_hook_duration_seconds",
     "histogram",
     ("hook", "status"),
-    "From the arrival of a hook's request to its answer, by HTTP status.",
+    "Time that the server took to respond to a hook request, by hook and HTTP status.",
 )
 HOOK_BYTES: Final = Metric(
-    "noderotation_hook_request_bytes", "histogram", ("hook",), "Size of a hook's requests."
+    "noderotation_hook_request_bytes",
+    "histogram",
+    ("hook",),
+    "Size of the hook requests that the server received.",
 )
 API_CALLS: Final = Metric(
     "noderotation_api_calls_total",
     "counter",
     ("verb", "resource", "result"),
-    "Calls to the API server: ok, notFound, conflict, alreadyExists, refused, unavailable, ...",
+    "Number of calls to the Kubernetes API server, by verb, resource and result.",
 )
 EVICTIONS: Final = Metric(
     "gracefuldrain_evictions_total",
     "counter",
     ("decision", "reason"),
-    "Answers to evictions: allow or deny, and why.",
+    "Number of eviction requests that the webhook allowed or denied, by decision and reason.",
 )
 ROLLOUTS: Final = Metric(
     "gracefuldrain_rollouts_total",
     "counter",
     ("outcome",),
-    "Tracked rollouts that ended, by outcome: completed, timeout, or why they were given up.",
+    "Number of Deployment rollouts that the graceful drain waited for, by how they ended.",
 )
 ROLLOUT_DURATION: Final = Metric(
     "gracefuldrain_rollout_duration_seconds",
     "histogram",
     (),
-    "From the eviction that began it to the end of a completed rollout.",
+    "Time from the first denied eviction until the Deployment's rollout completed.",
 )
 CERTIFICATE_NOT_AFTER: Final = Metric(
     "gracefuldrain_certificate_not_after_timestamp",
     "gauge",
     (),
-    "When the certificate ends that the webhook shows.",
+    "Unix time at which the eviction webhook's TLS certificate expires.",
 )
 
 POOL_GAUGES: Final = (

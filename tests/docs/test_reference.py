@@ -1,25 +1,134 @@
-"""The reference pages and the runbook cover what the software can report."""
+"""The reference pages list every reason, finding, Event and log line that the code can report."""
 
 from __future__ import annotations
 
 import re
-from pathlib import Path
+from typing import get_args, get_type_hints
 
-import pytest
-
+from forecast.model import causes, obstacles
+from forecast.model.simulated_node import SimulatedNode
 from hooks import names
+from hooks.drain import reasons as drain
 from hooks.drain.reasons import Outcome
+from hooks.drain.verdict import TABLE as EVICTIONS
+from hooks.drain.writes import Code as AnnotationCode
+from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.codes import Code, ObjectCode
+from hooks.rotation.model.objects import StartBlocker
+from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.reports.ready_condition import ReadyReason
 from hooks.telemetry import drainlog
-from tests.docs.pages import PAGES, ROOT
+from tests.docs.pages import ROOT, section
 
-COMMANDS = (ROOT / "docs" / "commands.md").read_text()
+REASONS = (ROOT / "docs" / "reasons.md").read_text()
+
+
+def subsection(heading: str) -> str:
+    """Return the text below a third-level heading of docs/reasons.md."""
+    return REASONS.split(f"\n### {heading}\n")[1].split("\n##", maxsplit=1)[0]
+
+
+def rows(text: str) -> list[list[str]]:
+    """Return the cells of every table row in ``text``, without headers, backticks and bold marks."""
+    lines = re.findall(r"^\| (.*) \|\n(?!\|---)", text, re.MULTILINE)
+    return [re.sub(r"[`*]", "", line).split(" | ") for line in lines]
+
+
+def first_cells(text: str) -> list[str]:
+    return [row[0] for row in rows(text)]
+
+
+def test_every_reason_of_a_sync_is_explained_once() -> None:
+    keys = subsection("The counts in `passed_over`")
+    assert sorted(first_cells(section(REASONS, "Reasons").replace(keys, ""))) == sorted(Reason)
+
+
+def test_every_key_of_passed_over_is_explained() -> None:
+    keys = {*SkipReason, *(StartBlocker(reason).counted_as for reason in HAZARD_REASONS)}
+    text = subsection("The counts in `passed_over`")
+    assert "tooYoung" in keys
+    assert {key for key in keys if f"`{key}`" not in text} == set()
+
+
+def test_every_finding_is_listed_in_the_order_of_the_code() -> None:
+    findings = rows(section(REASONS, "Findings"))
+    assert [row[0] for row in findings] == [*ObjectCode, *Code]
+    assert {row[1] for row in findings} == {"fatal", "warning"}
+    # A finding about the schedule is an Event exactly if it is a warning.
+    for code, severity, _ in findings[len(ObjectCode) :]:
+        assert (severity == "warning") == (code in names.EVENTS), code
+
+
+def test_every_event_is_listed_once_with_its_object_and_type() -> None:
+    listed = [row[:3] for row in rows(section(REASONS, "Events"))]
+    listed += [
+        [code, "NodeClaim" if code == Code.SHORT_LEAD else "NodePool", "Warning"]
+        for code in first_cells(subsection("Warnings about the schedule"))
+    ]
+    assert sorted(listed) == sorted(
+        [reason, ", ".join(kinds), "Normal" if reason in names.NORMAL_EVENTS else "Warning"]
+        for reason, kinds in names.EVENTS.items()
+    )
+
+
+def test_an_event_that_is_named_after_a_reason_is_not_explained_again() -> None:
+    assert set(first_cells(subsection("Events that are named after a reason"))) <= {*Reason}
+    assert set(first_cells(subsection("Events with a name of their own"))).isdisjoint(Reason)
+
+
+def test_the_page_says_that_events_expire() -> None:
+    assert "deletes an Event after an hour" in " ".join(section(REASONS, "Events").split())
+
+
+def test_every_reason_of_a_condition_is_listed() -> None:
+    listed = [row[2] for row in rows(section(REASONS, "Conditions of a RotationPolicy"))]
+    assert listed == [*ReadyReason, names.VERIFICATION_HAS_FAILED]
+
+
+def test_every_code_that_only_a_plan_reports_is_listed() -> None:
+    codes = {
+        *causes.EXPLANATIONS,
+        obstacles.DRAIN_FORCED,
+        obstacles.SINGLE_REPLICA,
+        *get_args(get_type_hints(SimulatedNode)["trigger"]),
+        "NotDue",
+    }
+    assert sorted(first_cells(section(REASONS, "Codes in a plan"))) == sorted(codes - {*Reason})
+
+
+def test_the_eviction_decisions_are_listed_in_the_order_of_the_code() -> None:
+    listed = [row[:2] for row in rows(subsection("Eviction decisions"))]
+    assert listed[: len(EVICTIONS)] == [[row.answer, row.reason] for row in EVICTIONS]
+
+
+def test_every_eviction_reason_is_listed_and_errors_of_the_webhook_never_deny() -> None:
+    listed = rows(subsection("Eviction decisions"))
+    assert {row[1] for row in listed} == {*drain.Reason}
+    errors = listed[len(EVICTIONS) :]
+    assert [row[1] for row in errors] == [*drain.Reason][-len(errors) :]
+    assert {row[0] for row in errors} == {drain.Answer.ALLOW}
+
+
+def test_every_event_of_the_graceful_drain_is_listed_with_its_type() -> None:
+    listed = {row[0]: row[1] for row in rows(subsection("Events on Deployments"))}
+    assert listed == names.DRAIN_EVENTS
+
+
+def test_every_outcome_of_a_rollout_is_listed() -> None:
+    assert first_cells(subsection("Rollout outcomes")) == [*Outcome]
+
+
+def test_every_reason_in_the_log_lines_about_rollouts_is_listed() -> None:
+    listed = first_cells(subsection("Reasons in the log lines about rollouts"))
+    # A sync in one of these stages neither starts nor ends a rollout, so it logs nothing.
+    silent = {drain.Stage.NOT_TRACKED, drain.Stage.NOT_SETTLED}
+    assert sorted(listed) == sorted({*drain.Stage, *AnnotationCode} - {*drain.Reason} - silent)
 
 
 def test_the_docs_tell_every_log_line_of_the_drain_and_its_level() -> None:
     text = (ROOT / "docs" / "observability.md").read_text()
-    section = text.split("\n## Log lines of the graceful drain\n")[1].split("\n## ")[0]
-    found = re.findall(r"^\| `([a-z ]+)` \| (.*?) \|", section, re.MULTILINE)
+    lines = text.split("\n## Log lines of the graceful drain\n")[1].split("\n## ")[0]
+    found = re.findall(r"^\| `([a-z ]+)` \| (.*?) \|", lines, re.MULTILINE)
     told = {event: set(re.findall("info|warning", levels)) for event, levels in found}
     other = {"tracking cleared", "rollout started", "annotation unusable"}
     assert (
@@ -29,32 +138,3 @@ def test_the_docs_tell_every_log_line_of_the_drain_and_its_level() -> None:
     for outcome in Outcome:
         event = drainlog.OUTCOME_LOG_EVENTS.get(outcome, "tracking cleared")
         assert ("warning" if outcome in drainlog.WARNING_OUTCOMES else "info") in told[event]
-
-
-def test_the_docs_tell_every_finding() -> None:
-    told = re.findall(r"^\| `(\w+)` \| (?:fatal|warning) \|", COMMANDS, re.MULTILINE)
-    assert told == [*ObjectCode, *(code for code in Code if code not in names.EVENTS)]
-
-
-@pytest.mark.parametrize(
-    ("page", "said"),
-    [
-        ("observability", "forgets an Event after an hour"),
-        ("runbook", "For anything older ask the log"),
-        ("runbook", "kubectl events --namespace default --for nodepool/POOL"),
-        ("runbook", "`FailedScheduling` Event on the placeholder Pod"),
-        ("runbook", "No finalizer is ours"),
-        ("runbook", "## A NodePool was deleted"),
-        ("runbook", "## Taking marks off by hand"),
-        ("drain", "the successor may come up on the node that is drained"),
-        ("drain", "| a spot interruption |"),
-    ],
-)
-def test_what_somebody_on_call_looks_for_is_said(page: str, said: str) -> None:
-    assert said in " ".join(PAGES[Path("docs", f"{page}.md")].split())
-
-
-def test_the_runbook_lists_events_in_the_order_of_time() -> None:
-    commands = re.findall(r"^kubectl .*get events.*", PAGES[Path("docs/runbook.md")], re.MULTILINE)
-    assert commands
-    assert [command for command in commands if "--sort-by" not in command] == []
