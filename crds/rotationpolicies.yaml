@@ -371,14 +371,16 @@ spec:
                       properties:
                         required:
                           description: >-
-                            The label keys for which the replacement node must have the old node's value,
-                            until an attempt fails for lack of capacity. After one such failure, the capacity
-                            type is only preferred, so an on-demand node can replace a spot node or the
-                            reverse. After two, all keys except kubernetes.io/arch and kubernetes.io/os are
-                            only preferred. That already happens after one failure if the NodePool allows a
-                            single capacity type, or if this list omits the capacity type. To enforce a value
-                            in every case, require it in the NodePool or in the Pods. If this list omits
-                            topology.kubernetes.io/zone, the replacement node may be in another zone.
+                            The label keys for which the replacement node must have the old node's value.
+                            noderotation relaxes this list for a node whose rotation attempts get no
+                            replacement. After one such attempt, the capacity type is only preferred, so an
+                            on-demand node can replace a spot node, or the reverse. After two such attempts,
+                            all keys except kubernetes.io/arch and kubernetes.io/os are only preferred. The
+                            second step comes after one attempt if the NodePool allows only one capacity type,
+                            or if this list omits the capacity type. To guarantee a zone or a capacity type,
+                            require it in the NodePool or in the Pods. If you set this list, include
+                            topology.kubernetes.io/zone so that the replacement stays in the zone of the Pods'
+                            volumes.
                           type: array
                           maxItems: 32
                           x-kubernetes-list-type: atomic
@@ -410,9 +412,11 @@ spec:
                       properties:
                         enabled:
                           description: >-
-                            If true, noderotation deletes such a node in a maintenance window without waiting
-                            for a replacement node. The drain still respects PodDisruptionBudgets. If false,
-                            the node is left to Karpenter's expiry. The default is false.
+                            If true, and a node is too close to its expiry for a normal rotation to be sure to
+                            finish, noderotation deletes the node in a maintenance window without waiting for
+                            a replacement node. The drain still respects PodDisruptionBudgets. If false,
+                            noderotation attempts a normal rotation, and Karpenter may expire the node first.
+                            The default is false.
                           type: boolean
                           default: false
                 safety:
