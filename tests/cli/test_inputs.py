@@ -213,7 +213,7 @@ def test_the_cluster_is_read_without_files(monkeypatch: pytest.MonkeyPatch) -> N
 def test_an_object_of_the_cluster_that_cannot_be_read(monkeypatch: pytest.MonkeyPatch) -> None:
     connected(monkeypatch, BrokenCluster())
     with pytest.raises(
-        MalformedObject, match=r"NodeClaim c can't be read: metadata\.uid: is missing"
+        MalformedObject, match=r"NodeClaim c cannot be parsed: metadata\.uid: is missing"
     ):
         read_inputs((), "config", "there")
 

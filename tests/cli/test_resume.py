@@ -61,7 +61,7 @@ def test_a_halt_is_a_note_for_check_and_fatal_for_plan(server: StandIn, run: Run
     annotations_of(server, POOL).update(FAILED)
     checked = run("check", "--output", "json")
     notes = json.loads(checked.stdout)["notes"]
-    assert (checked.exit_code, sum("is halted" in note for note in notes)) == (0, 1)
+    assert (checked.exit_code, sum("was halted" in note for note in notes)) == (0, 1)
     planned = run("plan", "--output", "json")
     findings = json.loads(planned.stdout)["findings"]
     assert planned.exit_code == 1
@@ -187,5 +187,5 @@ def test_an_unknown_nodepool_is_an_error(run: Run) -> None:
     assert (done.exit_code, done.stdout, done.stderr) == (
         1,
         "",
-        'Error: nodepools "nope" not found: kubectl get nodepools lists them\n',
+        "Error: nodepools \"nope\" not found. Run 'kubectl get nodepools' to list the valid names.\n",
     )

@@ -79,7 +79,10 @@ def test_a_file_that_is_not_there_is_told_in_one_line(
 ) -> None:
     missing = tmp_path / "missing"
     result = serve(environ, "--tls-cert-file", str(missing))
-    told = f"{CERT}: {missing} can't be read (No such file or directory); name a file that can"
+    told = (
+        f"{CERT}: {missing} cannot be opened (No such file or directory). Check the path and the "
+        "file's permissions."
+    )
     assert (result.exit_code, result.stderr) == (2, f"Error: {told}\n")
 
 
@@ -89,8 +92,8 @@ def test_a_key_of_another_certificate_is_told_in_one_line(
     (tmp_path / "tls.key").write_bytes(OTHER.key)
     result = serve(environ)
     told = (
-        f"{KEY}: {tmp_path / 'tls.key'} is not the key of the certificate in "
-        f"{tmp_path / 'tls.crt'} ({CERT}); give the two that were made together"
+        f"{KEY}: {tmp_path / 'tls.key'} is not the key of the certificate in {tmp_path / 'tls.crt'} "
+        f"({CERT}). Use a certificate and a key that belong together."
     )
     assert (result.exit_code, result.stderr) == (2, f"Error: {told}\n")
 

@@ -129,8 +129,8 @@ def test_it_refuses_while_the_controller_exists(installed: StandIn, run: Run) ->
     done = run("sweep")
     assert (done.exit_code, done.stdout) == (1, "")
     assert done.stderr == (
-        "Error: DecoratorController node-rotation still exists and would undo the sweep: "
-        "delete it first (kubectl delete decoratorcontroller node-rotation)\n"
+        "Error: DecoratorController node-rotation still exists and would undo the sweep. Delete "
+        "the DecoratorController first: kubectl delete decoratorcontroller node-rotation\n"
     )
     assert installed.writes() == []
 
@@ -140,7 +140,7 @@ def test_what_could_not_be_removed_is_said(installed: StandIn, run: Run) -> None
     done = run("sweep", "--output", "json")
     assert done.exit_code == 1
     assert json.loads(done.stdout) == {"removed": [*REMOVED[:2], REMOVED[3]]}
-    assert done.stderr == "Node old: the API server refused it (403): no\n"
+    assert done.stderr == "Node old: the API server refused the request (403): no\n"
 
 
 @pytest.mark.parametrize(
@@ -157,7 +157,7 @@ def test_deployments_that_could_not_be_swept_are_said(
     done = run("sweep", "--output", "json")
     assert done.exit_code == 1
     assert json.loads(done.stdout) == {"removed": REMOVED[:3]}
-    assert done.stderr == f"{told}: the API server refused it (403): no\n"
+    assert done.stderr == f"{told}: the API server refused the request (403): no\n"
 
 
 def test_the_help_says_what_becomes_of_a_rollout_under_way(run: Run) -> None:
