@@ -1,5 +1,5 @@
-"""An independent judge of what happened on a cluster, from the history of its objects alone.
+"""Judges what happened in a cluster, using only the recorded history of the cluster's objects.
 
-Knows nothing of the software that it judges: it imports nothing of ``hooks``, and spells out the few
-names that it reads. ``checks`` lists what must hold, ``history`` is what it is held against.
+The package is independent of the code that it judges. It imports nothing from ``hooks``, and defines its own
+copies of the few names that it reads. ``checks`` lists the checks, and ``history`` defines their input.
 """

@@ -1,10 +1,9 @@
-"""Whether PodDisruptionBudgets were kept, all of them.
+"""Checks that no PodDisruptionBudget (PDB) was violated.
 
-Owns what a budget asks for, computed anew from the workloads and not read off its status. Budgets
-speak of what somebody does to a Pod: one that fails by itself breaks none, and a NoExecute taint
-(a Node that registers or fails) asks none. Seen on the real control plane, and in: pkg/controller/
-disruption of kubernetes v1.36.3 (expected Pods come from the scale of the workload; percentages are
-rounded up).
+What a PDB requires is computed from the workloads, not read from the PDB's status. A Pod that fails by itself
+violates no PDB, and neither does an eviction by a NoExecute taint. The rules follow pkg/controller/disruption
+of Kubernetes v1.36.3: the expected number of Pods comes from the workload's scale, and percentages are
+rounded up.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ WORKLOADS = ("Deployment", "StatefulSet")
 
 
 def budgets_kept(case: Case) -> list[str]:
-    """No Ready Pod is sent away while fewer would stay available than one of its budgets wants."""
+    """Check that no Ready Pod is evicted if that leaves fewer available Pods than its PDBs require."""
     found: list[str] = []
     for moment in case.moments():
         pod = moment.change.object
@@ -38,7 +37,7 @@ def budgets_kept(case: Case) -> list[str]:
 
 
 def budgets_there(case: Case) -> list[str]:
-    """At each delete, Pods of the node are under a budget: otherwise none could be broken."""
+    """Check that each deleted node had a Pod under a PDB. Otherwise the check of the PDBs proves nothing."""
     return [
         f"no Pod on the node of {moment.change.name} was covered by a PodDisruptionBudget"
         for moment in case.deletes()
@@ -52,7 +51,7 @@ def budgets_there(case: Case) -> list[str]:
 
 
 def covers(budget: Object, pod: Object) -> bool:
-    """Whether the Pod is under the PodDisruptionBudget."""
+    """Return whether the PodDisruptionBudget selects the Pod."""
     if budget["metadata"].get("namespace") != pod["metadata"].get("namespace"):
         return False
     selector = budget.get("spec", {}).get("selector")
@@ -60,12 +59,12 @@ def covers(budget: Object, pod: Object) -> bool:
 
 
 def available(world: World, budget: Object) -> int:
-    """How many Pods under the budget are Ready."""
+    """Return how many of the PDB's Pods are Ready."""
     return sum(covers(budget, pod) and is_ready(pod) for pod in world["Pod"].values())
 
 
 def wanted_by(world: World, budget: Object) -> int:
-    """How many Pods must stay available."""
+    """Return how many Pods the PDB requires to stay available."""
     spec = budget.get("spec", {})
     expected = _expected(world, budget)
     if "maxUnavailable" in spec:
@@ -74,7 +73,7 @@ def wanted_by(world: World, budget: Object) -> int:
 
 
 def _expected(world: World, budget: Object) -> int:
-    """How many Pods there should be: what the workloads want, or, without any, what is there."""
+    """Return how many Pods the workloads want, or how many exist if the Pods have no workload."""
     workloads = [
         workload
         for kind in WORKLOADS
@@ -93,14 +92,14 @@ def _first_pod_of(workload: Object) -> Object:
 
 
 def _scaled(amount: int | str, whole: int) -> int:
-    """A number of Pods, or a percentage of them rounded up."""
+    """Return a number of Pods, given either as a number or as a percentage, which is rounded up."""
     if isinstance(amount, str):
         return ceil(int(amount.removesuffix("%")) * whole / 100)
     return amount
 
 
 def is_sent_away(moment: Moment) -> bool:
-    """Whether somebody does away with a Pod that is Ready, but for a taint of its Node."""
+    """Return whether this change deletes a Ready Pod for a reason other than a taint of its Node."""
     change = moment.change
     if change.kind != "Pod" or moment.before is None or not is_ready(moment.before):
         return False
@@ -109,7 +108,7 @@ def is_sent_away(moment: Moment) -> bool:
 
 
 def _is_driven_out(pod: Object) -> bool:
-    """Whether it has to leave for a NoExecute taint of its Node, which asks no budget."""
+    """Return whether a NoExecute taint of its Node evicts the Pod. Such an eviction ignores PDBs."""
     conditions = pod.get("status", {}).get("conditions") or ()
     return any(
         one.get("type") == "DisruptionTarget" and one.get("reason") == "DeletionByTaintManager"

@@ -1,7 +1,7 @@
-"""Whether the software answered when it was asked.
+"""Checks that the hook server answered Metacontroller's calls.
 
-Owns the reading of the Events with which Metacontroller tells of calls that failed. What a call was
-about may be right all the same: who keeps the nodes in order may fail to tell of it.
+The check reads the Events in which Metacontroller reports failed calls. Calls can fail even though every node
+is rotated correctly.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ FORGIVEN = 3
 
 
 def calls_answered(case: Case) -> list[str]:
-    """The hooks don't fail again and again for the same object."""
+    """Check that the hook calls for one object do not fail repeatedly."""
     failed: defaultdict[str, dict[str, int]] = defaultdict(dict)
     for change in case.changes:
         event = change.object

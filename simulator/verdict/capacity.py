@@ -1,7 +1,7 @@
-"""Whether a successor had room for what the old node carried.
+"""Checks that a successor node had enough capacity for the old node's Pods.
 
-Owns the sum of what Pods ask for, computed anew from the Pods; for want of init containers and
-overhead it is the least that they need. Leaves whether the successor was up to :mod:`.lifecycle`.
+The requests are summed from the Pods. The sum leaves out init containers and overhead, so it is a lower
+bound. :mod:`.lifecycle` checks whether the successor was ready.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _TWOS = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
 
 
 def parse_amount(text: int | str) -> Fraction:
-    """An amount of a resource; raises ValueError for what is none."""
+    """Return the value of a resource quantity. Raise ValueError if the text is not a quantity."""
     found = _AMOUNT.fullmatch(str(text))
     if found is None:
         raise ValueError(f"{text!r:.40} is not a valid quantity")
@@ -38,9 +38,9 @@ def parse_amount(text: int | str) -> Fraction:
 
 
 def room_held(case: Case) -> list[str]:
-    """At each delete the placeholder asks for as much as the Pods that have to leave, all together.
+    """Check that, at each deletion, the placeholder Pod requests as much as all the Pods that must move.
 
-    More than a new node offers beside its DaemonSets can't be asked for.
+    The placeholder need not request more than a new node has left after its DaemonSets.
     """
     found: list[str] = []
     for moment in case.deletes():
@@ -75,7 +75,7 @@ def _wanted(there: Iterable[Object], claim: Object) -> Mapping[str, Fraction]:
 
 
 def has_to_leave(pod: Object) -> bool:
-    """Whether the Pod needs another place when its Node is drained."""
+    """Return whether the Pod needs another node when its Node is drained."""
     return not is_leaving(pod) and label(pod, SURGE_FOR) is None and _owner(pod) not in COMES_ANEW
 
 

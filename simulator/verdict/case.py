@@ -1,7 +1,6 @@
-"""What is judged: the history of one pool, and what its operators did themselves.
+"""Defines :class:`Case`, the input of all checks: one NodePool's history, and what users set on its Nodes.
 
-Owns the one value that all checks look at, and its readings that several of them share. Leaves what
-must hold to :mod:`.checks` and its neighbours.
+:mod:`.checks` lists the checks.
 """
 
 from __future__ import annotations
@@ -25,10 +24,10 @@ DO_NOT_DISRUPT = "do-not-disrupt"
 
 @dataclass(frozen=True, slots=True)
 class OperatorMark:
-    """A cordon or do-not-disrupt that an operator set on a Node, and perhaps took away again.
+    """A cordon or do-not-disrupt annotation that a user set on a Node, and may have removed again.
 
-    A history can't tell who wrote what; ``since`` and ``until`` are the revisions of the operator's
-    own two writes. All other marks count as the software's.
+    A history does not show who wrote a value. ``since`` and ``until`` are the revisions of the user's two
+    writes. All other marks are attributed to noderotation.
     """
 
     node: str
@@ -37,7 +36,7 @@ class OperatorMark:
     until: int | None = None
 
     def stands_at(self, revision: int) -> bool:
-        """Whether the operator had set it, and not yet taken it away."""
+        """Return whether the user had set the mark at this revision, and had not yet removed it."""
         return self.since <= revision and (self.until is None or revision < self.until)
 
     @override
@@ -47,7 +46,7 @@ class OperatorMark:
 
 @dataclass(frozen=True)
 class Case:
-    """The changes, in any order, the pool that they are judged for, and its operators' marks."""
+    """The recorded changes in any order, the NodePool to judge, and the marks that users set on Nodes."""
 
     changes: Sequence[Change]
     pool: str
@@ -55,28 +54,28 @@ class Case:
 
     @cached_property
     def rotations(self) -> list[Rotation]:
-        """All rotations of the pool, in their order."""
+        """The NodePool's rotations, in the order in which they began."""
         return rotations(self.changes, self.pool)
 
     @cached_property
     def clock(self) -> WallClock | None:
-        """What time it was; None for a history in which nothing was created."""
+        """The clock that gives the time of each change, or None if no object was created in the history."""
         return wall_clock(self.changes)
 
     def moments(self) -> Iterator[Moment]:
-        """The history, change by change."""
+        """Replay the history one change at a time."""
         return replay(self.changes)
 
     def deletes(self) -> Iterator[Moment]:
-        """The moments in which somebody asked for the deletion of a claim of the pool, spare ones apart."""
+        """Return the moments at which the NodePool's NodeClaims were deleted, leaving out spare ones."""
         return (moment for moment in self.moments() if self.is_delete(moment))
 
     def is_pool(self, moment: Moment) -> bool:
-        """Whether it is the NodePool that has changed."""
+        """Return whether the changed object is the NodePool."""
         return moment.change.kind == "NodePool" and moment.change.name == self.pool
 
     def is_delete(self, moment: Moment) -> bool:
-        """Whether this is such a moment; a claim that is simply gone was deleted just then."""
+        """Return whether this change begins the deletion of a NodeClaim, or removes the NodeClaim at once."""
         change = moment.change
         if change.kind != "NodeClaim" or label(change.object, POOL_LABEL) != self.pool:
             return False
@@ -84,7 +83,7 @@ class Case:
         return leaves and not is_leaving(moment.before) and not is_spare(moment, self.pool)
 
     def set_by_operators(self, revision: int) -> frozenset[str]:
-        """The marks of operators that stand at a revision, as text."""
+        """Return descriptions of the users' marks that are in place at a revision."""
         return frozenset(str(mark) for mark in self.operator if mark.stands_at(revision))
 
 

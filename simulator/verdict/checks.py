@@ -1,6 +1,6 @@
-"""The verdict on a history: every breach of what was promised, by the name of the promise.
+"""Lists all checks, and runs them on a history to produce a verdict.
 
-Owns the list of all checks and which of them hold for whom. Leaves each promise to its own module.
+The checks themselves are defined in the other modules of this package.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ SINGLETONS: tuple[Check, ...] = (
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """One breach: the name of the check, and a sentence."""
+    """One failure of a check, with the check's name and a description."""
 
     check: str
     text: str
@@ -95,14 +95,14 @@ class Violation:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What is to be said of a history; without violations it is a pass."""
+    """The result of judging a history. The history passes if there are no violations."""
 
     violations: tuple[Violation, ...]
     rotations: tuple[Rotation, ...]
 
     @property
     def is_pass(self) -> bool:
-        """Whether everything that was promised was kept."""
+        """Whether the history passed every check."""
         return not self.violations
 
 
@@ -113,11 +113,11 @@ def judge(
     *,
     also: Sequence[Check] = (),
 ) -> Verdict:
-    """Judge a whole history of a pool; whatever it is made of, there is a verdict.
+    """Return the verdict on a NodePool's whole history. Invalid input gives violations, not an exception.
 
-    ``operator`` are the marks that operators set themselves, which are to be left alone; ``also`` is
-    what was promised besides (:data:`SUPPOSED`: that there was something to judge by;
-    :data:`ANSWERS`, :data:`ROOM`, :data:`SINGLETONS`).
+    ``operator`` contains the marks that users set, which noderotation must leave alone. ``also`` contains
+    additional checks, such as :data:`ANSWERS`, :data:`ROOM`, :data:`SINGLETONS`, or :data:`SUPPOSED`, which
+    checks that the history contains something to judge.
     """
     understood, problems = readable(changes)
     case = Case(understood, pool, tuple(operator))
@@ -128,12 +128,12 @@ def judge(
 
 
 def violations(case: Case, checks: Sequence[Check]) -> list[Violation]:
-    """All breaches that the checks find, in the order of the checks."""
+    """Return all violations that the checks find, in the order of the checks."""
     return [Violation(check.__name__, text) for check in checks for text in check(case)]
 
 
 def complaints(
     changes: Sequence[Change], pool: str, checks: Sequence[Check] = (*ALWAYS, *AT_THE_END)
 ) -> list[str]:
-    """The breaches as text, of a history that is known to be readable; tests want none."""
+    """Return the violations as text. The history must be valid."""
     return [str(one) for one in violations(Case(changes, pool), checks)]

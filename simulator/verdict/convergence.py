@@ -1,6 +1,6 @@
-"""Whether the cluster came to rest after each change.
+"""Checks that the cluster settled after each change.
 
-Owns the promise that no two steps undo each other: who writes in answer to his own writes never stops.
+Two steps that undo each other's writes would never stop.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ MOST = 100
 
 
 def comes_to_rest(case: Case) -> list[str]:
-    """No object is changed again and again within the same second."""
+    """Check that no object is changed many times within one second."""
     often = Counter(
         (int(change.at), change.kind, change.object["metadata"].get("namespace", ""), change.name)
         for change in case.changes

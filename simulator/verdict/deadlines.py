@@ -1,7 +1,7 @@
-"""Whether each node was replaced before Karpenter would have expired it.
+"""Checks that each node was replaced before Karpenter would have expired it.
 
-Owns the deadline: a NodeClaim's creationTimestamp plus its own spec.expireAfter. A claim that goes
-without an anchor that names it was taken by Karpenter, whatever the hour.
+A NodeClaim's deadline is its creationTimestamp plus its spec.expireAfter. If a NodeClaim is deleted while the
+NodePool records no rotation for it, the deletion is attributed to Karpenter.
 """
 
 from __future__ import annotations
@@ -22,16 +22,19 @@ from simulator.verdict.times import SLACK, parse_duration, parse_time
 
 
 def deadline_of(claim: Object) -> datetime | None:
-    """When Karpenter expires it; None for never."""
+    """Return when Karpenter expires the NodeClaim, or None if it never expires."""
     created = claim["metadata"].get("creationTimestamp")
     lifetime = parse_duration(claim.get("spec", {}).get("expireAfter", "Never"))
     return None if created is None or lifetime is None else parse_time(created) + lifetime
 
 
 def before_the_deadline(case: Case) -> list[str]:
-    """Each claim goes because its turn has come, and is gone before its deadline."""
+    """Check that each NodeClaim is deleted by a rotation, and is gone before its deadline."""
     found = [
-        f"{moment.change.name} was removed although the NodePool recorded no rotation for it{_expired(case, moment)}"
+        (
+            f"{moment.change.name} was removed although the NodePool recorded no rotation for"
+            f" it{_expired(case, moment)}"
+        )
         for moment in case.deletes()
         if not _is_ours(case, moment)
     ]
@@ -95,7 +98,7 @@ def deadlines_met_before(case: Case, before: Case) -> list[str]:
 
 
 def _is_ours(case: Case, moment: Moment) -> bool:
-    """Whether its turn had come, it came in vain for one whose turn had come, or it had no node."""
+    """Return whether the NodeClaim was being rotated, was an unused successor, or had no node."""
     claim = moment.change.object
     named = candidates(moment.world, case.pool)
     came = {annotation(moment.world["NodeClaim"].get(("", one)), SURGE_CLAIM) for one in named}

@@ -48,7 +48,10 @@ def bad_image_is_contained(case: Case) -> list[str]:
         costs = {name: drain for name, drain in costs.items() if recoveries.lagging(world, drain)}
         if costs and len(costs) > (allowed := _failure_threshold(world, case.pool)):
             return [
-                f"a bad image was rolled out by draining {', '.join(costs)}, although failureThreshold is {allowed}"
+                (
+                    f"a bad image was rolled out by draining {', '.join(costs)}, although"
+                    f" failureThreshold is {allowed}"
+                )
             ]
     return []
 

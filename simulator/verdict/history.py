@@ -1,8 +1,7 @@
-"""A history: every change of the objects that matter, in the exact order in which they happened.
+"""Defines the history, which is every change of the relevant objects in the order in which they happened.
 
-Owns its shape, replaying it, and its file (JSON lines). Leaves recording to whoever can see the
-cluster, and what must hold to :mod:`.checks`. All changes of one API server count in the same
-revisions, whichever watch told them; arrival times are only used to measure how long things took.
+This module replays a history, and reads and writes it as JSON lines. Changes are ordered by the API server's
+revisions, whichever watch reported them. Arrival times are used only to measure durations.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ Objects: TypeAlias = dict[tuple[str, str], Object]
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """One change: ``type`` is ADDED, MODIFIED or DELETED, ``at`` seconds of a monotonic clock."""
+    """One change of an object. ``type`` is ADDED, MODIFIED or DELETED, and ``at`` is in monotonic seconds."""
 
     at: float
     revision: int
@@ -39,7 +38,7 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """A change, the object as it was before it (None: not there), and the world after it."""
+    """A change, the object before the change (None if it did not exist), and all objects afterwards."""
 
     change: Change
     before: Object | None
@@ -47,14 +46,14 @@ class Moment:
 
 
 class Replay:
-    """A world that goes through its changes one after the other."""
+    """The state of all objects, to which changes are applied one at a time."""
 
     def __init__(self) -> None:
-        """Begin with an empty world."""
+        """Start without any objects."""
         self._world: defaultdict[str, Objects] = defaultdict(dict)
 
     def see(self, change: Change) -> Moment:
-        """Go on by one change. ``world`` is one dict that goes on changing: look at once."""
+        """Apply one change. The result's ``world`` is changed in place by the next call."""
         metadata = change.object["metadata"]
         objects = self._world[change.kind]
         key = (metadata.get("namespace", ""), metadata["name"])
@@ -67,7 +66,7 @@ class Replay:
 
 
 def replay(changes: Sequence[Change]) -> Iterator[Moment]:
-    """The changes in their true order; each moment is to be looked at before the next one."""
+    """Yield the changes in the order of their revisions. Examine each moment before taking the next."""
     world = Replay()
     return map(world.see, sorted(changes, key=lambda one: one.revision))
 
@@ -81,7 +80,7 @@ def write(changes: Iterable[Change], path: Path) -> None:
 
 
 def read(path: Path) -> tuple[Change, ...]:
-    """Read a history that :func:`write` wrote; other lines are left to :mod:`.record`."""
+    """Read a history that :func:`write` wrote. Lines that belong to :mod:`.record` are skipped."""
     lines = map(json.loads, path.read_text(encoding="utf-8").splitlines())
     return tuple(
         Change(

@@ -1,8 +1,7 @@
-"""Whether each rotation took its steps in the right order, from its anchor to its last trace.
+"""Checks that each rotation took its steps in the right order, and left nothing behind.
 
-Owns the steps of one rotation and the end of all. Leaves budgets, deadlines, windows and operators'
-marks to their own modules, and the list of all checks to :mod:`.checks`. Nothing here knows how
-the software works: only what the cluster's objects showed.
+The checks use only what the cluster's objects showed. A candidate is the NodeClaim being rotated, and an
+anchor is the NodePool's ``active-rotation`` annotation, which names the candidate.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ PLACEHOLDER_LEAVES_WITHIN = 5.0
 
 
 def successor_first(case: Case) -> list[str]:
-    """A candidate is deleted only while its placeholder runs on another, Ready node of the pool."""
+    """Check that a candidate is deleted only while its placeholder runs on another Ready node of the pool."""
     found: list[str] = []
     for moment in case.deletes():
         name = moment.change.name
@@ -47,9 +46,9 @@ def successor_first(case: Case) -> list[str]:
 
 
 def cordoned_first(case: Case) -> list[str]:
-    """A candidate's Node is cordoned by us before its placeholder exists, and when it is deleted.
+    """Check that a candidate's Node is cordoned before its placeholder exists, and when it is deleted.
 
-    One that an operator has cordoned needs no cordon of ours.
+    A cordon that a user has set is sufficient.
     """
     found: list[str] = []
     nodes = {one.claim: one.node for one in case.rotations}
@@ -68,7 +67,7 @@ def cordoned_first(case: Case) -> list[str]:
 
 
 def one_at_a_time(case: Case) -> list[str]:
-    """One candidate in a lane, one lane for a candidate, and no more lanes than the policy allows."""
+    """Check that lanes and candidates pair one to one, and that the policy allows that many lanes."""
     found: list[str] = []
     for moment in case.moments():
         if case.is_pool(moment):
@@ -92,7 +91,7 @@ def one_at_a_time(case: Case) -> list[str]:
 
 
 def one_new_node_each(case: Case) -> list[str]:
-    """Karpenter makes at most one NodeClaim for each rotation; those that overlap count together."""
+    """Check that Karpenter creates at most one NodeClaim for each rotation, summed over overlapping ones."""
     found: list[str] = []
     starts = [one.anchored.revision for one in case.rotations]
     bounds = [start for start in starts if len(in_flight(case.rotations, start)) == 1]
@@ -114,7 +113,7 @@ def one_new_node_each(case: Case) -> list[str]:
 
 
 def placeholder_leaves_with_the_delete(case: Case) -> list[str]:
-    """A placeholder that outlives the delete makes Karpenter bring one more node."""
+    """Check that the placeholder is deleted with the candidate. Otherwise Karpenter adds an extra node."""
     found: list[str] = []
     latest = max((change.at for change in case.changes), default=0.0)
     leavings = _placeholders_left(case)
@@ -130,7 +129,7 @@ def placeholder_leaves_with_the_delete(case: Case) -> list[str]:
 
 
 def marks_go_with_the_anchor(case: Case) -> list[str]:
-    """When an anchor is cleared, no mark of its rotation is left on a Node or on the NodePool."""
+    """Check that a rotation leaves no mark on a Node or on the NodePool when its anchor is removed."""
     found: list[str] = []
     verified_meanwhile: dict[str, set[str]] = {}
     for moment in case.moments():
@@ -153,7 +152,7 @@ def marks_go_with_the_anchor(case: Case) -> list[str]:
 
 
 def nothing_left(case: Case) -> list[str]:
-    """At the end there is no mark, no placeholder and no state on any object of the pool."""
+    """Check that no mark, placeholder or rotation state is left in the NodePool at the end."""
     world: World = {}
     last = 0
     for moment in case.moments():
@@ -165,7 +164,7 @@ def nothing_left(case: Case) -> list[str]:
 
 
 def all_replaced(case: Case) -> list[str]:
-    """Each claim of before the first rotation is rotated once and gone, and the pool hasn't grown."""
+    """Check that each original NodeClaim was rotated once and is gone, and the NodePool has not grown."""
     if not case.rotations:
         return ["there was no rotation"]
     originals: set[str] = set()
@@ -190,7 +189,7 @@ def all_replaced(case: Case) -> list[str]:
 
 
 def _is_cordoned(case: Case, world: World, node: str, claim: str, revision: int) -> bool:
-    """Whether the candidate's Node is there and cordoned for it."""
+    """Return whether the candidate's Node exists and is cordoned for the rotation."""
     found = world["Node"].get(("", node))
     cordon = str(OperatorMark(node, CORDON, revision))
     by_operator = cordon in case.set_by_operators(revision)
@@ -198,7 +197,7 @@ def _is_cordoned(case: Case, world: World, node: str, claim: str, revision: int)
 
 
 def _placeholders_left(case: Case) -> dict[str, Change]:
-    """For each deleted claim, the first change after which no placeholder of it stood any more."""
+    """Return, for each deleted NodeClaim, the first change after which it had no placeholder."""
     left: dict[str, Change] = {}
     deleted: set[str] = set()
     for moment in case.moments():

@@ -1,8 +1,7 @@
-"""Whether what operators set on Nodes was left alone, and what they forbade was not done.
+"""Checks that noderotation respects the cordons and do-not-disrupt annotations that users set on Nodes.
 
-Owns the promise that an operator's cordon or do-not-disrupt is neither taken away nor taken over, and
-that a Node which an operator forbids to disrupt isn't rotated. Which marks are an operator's comes with
-the case.
+noderotation must neither remove such a mark nor claim it as its own, and must not rotate a Node that a user
+has protected. The :class:`Case` lists the users' marks.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from simulator.verdict.queries import (
 
 
 def operators_marks_kept(case: Case) -> list[str]:
-    """As long as the operator wants it and the Node is there, the mark stands and is nobody else's."""
+    """Check that a user's mark stays on its Node, unclaimed by noderotation, until the user removes it."""
     found: list[str] = []
     unseen = {mark.since: mark for mark in case.operator}
     for moment in case.moments():
@@ -41,10 +40,10 @@ def operators_marks_kept(case: Case) -> list[str]:
 
 
 def forbidden_stay(case: Case) -> list[str]:
-    """No claim is deleted in its rotation while an operator's do-not-disrupt stands on its Node.
+    """Check that no rotation deletes a NodeClaim while a user's do-not-disrupt is on its Node.
 
-    Ours is told from an operator's by the marker beside it. A claim that goes without an anchor and
-    without the state of a drain was not deleted by us: :mod:`.deadlines` has a word for that.
+    noderotation's own do-not-disrupt is recognized by the marker annotation beside it. :mod:`.deadlines`
+    checks the NodeClaims that are deleted outside a rotation.
     """
     found: list[str] = []
     for moment in case.deletes():

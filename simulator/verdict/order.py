@@ -1,8 +1,6 @@
-"""Whether the rotations of a pool came in the right order, and not too soon after each other.
+"""Checks that a NodePool's nodes were rotated in the order of their deadlines, with the required pauses.
 
-Owns the order of deadlines, and the pause that the policy asks for. Not judged: the pause after a
-rotation that failed, and claims of which only the software says that they have to wait (those that
-failed before).
+The checks ignore the pause after a failed rotation, and NodeClaims whose rotation has failed before.
 """
 
 from __future__ import annotations
@@ -36,7 +34,7 @@ may remember for a minute that one was not."""
 
 
 def cooldown_kept(case: Case) -> list[str]:
-    """After a claim was replaced, its lane begins the next only after the policy's cooldownAfter."""
+    """Check that a lane starts its next rotation only after the policy's cooldownAfter."""
     found: list[str] = []
     pauses = dict(_pauses(case))
     for earlier, later in successions(case.rotations):
@@ -51,11 +49,11 @@ def cooldown_kept(case: Case) -> list[str]:
 
 
 def earliest_first(case: Case) -> list[str]:
-    """The claim whose turn comes has the earliest deadline of all that could have been taken.
+    """Check that each rotation takes the eligible NodeClaim with the earliest deadline.
 
-    Passed over may be who has no Node, isn't Ready, is leaving, is in another rotation's state, or is
-    under an operator's do-not-disrupt, now or within the last :data:`SETTLED` seconds. So may
-    who waits for a workload, and who hasn't drifted by one who has.
+    A NodeClaim may be skipped if it has no Node, is not Ready, is being deleted, has the state of another
+    rotation, or has a user's do-not-disrupt, now or within the last :data:`SETTLED` seconds. It may also be
+    skipped while it waits for a workload, or in favour of a drifted NodeClaim if it has not drifted itself.
     """
     found: list[str] = []
     begun = {one.anchored.revision: one for one in case.rotations}
@@ -74,7 +72,7 @@ def earliest_first(case: Case) -> list[str]:
 
 
 def _held(case: Case, moment: Moment, holds: list[tuple[Rotation, set[str]]]) -> set[str]:
-    """The claims and workloads of the rotations that are in flight or cool down in other lanes."""
+    """Return the NodeClaims and workloads of other lanes' rotations that are in progress or cooling down."""
     if parallelism(moment.world, case.pool) == 1:
         return set()
     since = moment.change.at - (cooldown(moment.world, case.pool) + SLACK).total_seconds()
@@ -104,13 +102,13 @@ def _passed_over(
 
 
 def _pauses(case: Case) -> Iterator[tuple[int, timedelta]]:
-    """What the policies asked for at each change of the NodePool, by its revision."""
+    """Return the pause that the policies required at each change of the NodePool, keyed by revision."""
     for moment in filter(case.is_pool, case.moments()):
         yield moment.change.revision, cooldown(moment.world, case.pool)
 
 
 def _fit(world: World, pool: str) -> Iterator[str]:
-    """The claims that could be taken next."""
+    """Return the NodeClaims that could be rotated next."""
     for claim in of_pool(world, "NodeClaim", pool):
         node = world["Node"].get(("", node_of(claim)))
         if node is not None and not is_leaving(claim) and _may_go(claim, node):

@@ -1,6 +1,6 @@
-"""What the policies over a pool allow at one moment.
+"""Reads what the RotationPolicies that select a NodePool allow at one moment.
 
-Which of several wins isn't known here: the most lenient one will do.
+This module does not know which of several policies wins, so it uses the most lenient one.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ _DEFAULTS = {
 
 
 def specs_over(world: World, pool: str) -> list[Object]:
-    """The specs of the policies that select the pool."""
+    """Return the specs of the policies that select the NodePool."""
     found = world["NodePool"].get(("", pool))
     return [] if found is None else [policy["spec"] for policy in policies_of(world, found)]
 
 
 def parallelism(world: World, pool: str) -> int:
-    """How many rotations may be in flight."""
+    """Return how many rotations may be in progress at the same time."""
     surging = (spec for spec in specs_over(world, pool) if spec.get("strategy") != "Recreate")
     return max((int(spec.get("surge", {}).get("parallelism", 1)) for spec in surging), default=1)
 
 
 def cooldown(world: World, pool: str) -> timedelta:
-    """The pause after a success; a policy that gives none is not judged by the API's default."""
+    """Return the pause after a successful rotation. If a policy sets none, no default is assumed."""
     asked = (spec.get("surge", {}).get("cooldownAfter", "0s") for spec in specs_over(world, pool))
     return min((parse_duration(text) or timedelta() for text in asked), default=timedelta())
 
@@ -50,7 +50,7 @@ def is_enforced(spec: Object) -> bool:
 
 
 def is_recreated(world: World, pool: str, claim: str) -> bool:
-    """Whether the claim is to go without a successor: its lane says so, and a policy wants it."""
+    """Return whether both the lane and a policy specify that the NodeClaim is rotated without a successor."""
     found = world["NodePool"].get(("", pool))
     return any(
         anchor == claim and annotation(found, lane_key(lane, MODE)) == "recreate"

@@ -1,8 +1,8 @@
-"""Whether Karpenter was kept from disrupting the two nodes of a rotation on its own account.
+"""Checks that Karpenter was kept from disrupting the old node and the successor node during a rotation.
 
-Owns the promise that both carry do-not-disrupt, whoever set it: the candidate from its cordon until
-its deletion, the host of the placeholder from then on until the claim is gone. Not judged: the host
-before the deletion, because nothing tells from outside when the software got to know of it.
+The old node must have do-not-disrupt from its cordon until its deletion. The successor must have it from then
+until the old NodeClaim is gone. The successor is not checked earlier, because the history does not show when
+noderotation learned of it.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from simulator.verdict.rotations import Rotation
 
 
 def protected_meanwhile(case: Case) -> list[str]:
-    """Candidate and host carry do-not-disrupt while their rotation is under way."""
+    """Check that the old node and the successor have do-not-disrupt while their rotation is in progress."""
     found: list[str] = []
     hosts: dict[int, str] = {}
     for moment in case.moments():

@@ -1,7 +1,6 @@
-"""Queries on the cluster's objects at one moment: who is marked, who is ready, what is left.
+"""Answers questions about the cluster's objects at one moment, such as which Nodes are marked or Ready.
 
-Owns the outside view of a rotation's objects; the names are spelt out here on purpose. Leaves to
-:mod:`.rotations` what happened one after the other, and to :mod:`.checks` what has to.
+The annotation and label names are deliberately repeated here instead of being imported from ``hooks``.
 """
 
 from __future__ import annotations
@@ -51,57 +50,57 @@ World: TypeAlias = Mapping[str, Objects]
 
 
 def annotation(thing: Object | None, key: str) -> str | None:
-    """An annotation's value; None when it or the object isn't there."""
+    """Return an annotation's value, or None if the annotation or the object does not exist."""
     found: str | None = (thing or {}).get("metadata", {}).get("annotations", {}).get(key)
     return found
 
 
 def label(thing: Object, key: str) -> str | None:
-    """A label's value; None when it isn't there."""
+    """Return a label's value, or None if the label does not exist."""
     found: str | None = thing["metadata"].get("labels", {}).get(key)
     return found
 
 
 def lane_key(lane: int, key: str) -> str:
-    """An annotation of the NodePool as a lane writes it."""
+    """Return the key under which a lane stores a NodePool annotation."""
     return key if lane == 1 else f"lane-{lane}.{key}"
 
 
 def _in_lanes(pool: Object | None) -> Iterator[tuple[int, str, str]]:
-    """Lane, plain key and value of each annotation of ours."""
+    """Return the lane, the key without its lane prefix, and the value of each noderotation annotation."""
     for key, value in (pool or {}).get("metadata", {}).get("annotations", {}).items():
         if found := _OURS.fullmatch(key):
             yield int(found[1] or 1), found[2], value
 
 
 def anchors(pool: Object | None) -> dict[int, str]:
-    """The rotations that a NodePool has in flight: lane to candidate."""
+    """Return the name of the NodeClaim that each lane of the NodePool is rotating."""
     return {lane: value for lane, key, value in _in_lanes(pool) if key == ANCHOR}
 
 
 def candidates(world: World, pool: str) -> set[str]:
-    """The claims that the pool's anchors name."""
+    """Return the names of the NodeClaims that the NodePool is rotating."""
     return set(anchors(world["NodePool"].get(("", pool))).values())
 
 
 def has_condition(thing: Object, kind: str) -> bool:
-    """Whether this condition of it is True."""
+    """Return whether the object has this condition with the status True."""
     conditions = thing.get("status", {}).get("conditions", ())
     return any(one["type"] == kind and one["status"] == "True" for one in conditions)
 
 
 def is_ready(thing: Object) -> bool:
-    """Whether a Node or Pod has condition Ready and isn't being deleted."""
+    """Return whether a Node or Pod is Ready and is not being deleted."""
     return has_condition(thing, "Ready") and "deletionTimestamp" not in thing["metadata"]
 
 
 def is_leaving(thing: Object | None) -> bool:
-    """Whether somebody has asked for its deletion."""
+    """Return whether the object is being deleted."""
     return thing is not None and "deletionTimestamp" in thing["metadata"]
 
 
 def is_forbidden(node: Object) -> bool:
-    """Whether an operator forbids to disrupt the Node: the mark of "true" that isn't marked as ours."""
+    """Return whether a user, and not noderotation, has set do-not-disrupt to "true" on the Node."""
     return (
         annotation(node, DO_NOT_DISRUPT) == "true"
         and annotation(node, DO_NOT_DISRUPT_OWNED) is None
@@ -109,12 +108,12 @@ def is_forbidden(node: Object) -> bool:
 
 
 def of_pool(world: World, kind: str, pool: str) -> Iterator[Object]:
-    """The pool's Nodes or NodeClaims."""
+    """Return the NodePool's Nodes or NodeClaims."""
     return (thing for thing in world[kind].values() if label(thing, POOL_LABEL) == pool)
 
 
 def policies_of(world: World, pool: Object) -> list[Object]:
-    """The RotationPolicies that select a NodePool."""
+    """Return the RotationPolicies that select a NodePool."""
     return [
         policy
         for policy in world["RotationPolicy"].values()
@@ -123,7 +122,7 @@ def policies_of(world: World, pool: Object) -> list[Object]:
 
 
 def placeholders(world: World, claim: str | None = None) -> Iterator[Object]:
-    """The placeholders, of one claim or of all; also terminating ones."""
+    """Return the placeholder Pods of one NodeClaim or of all NodeClaims, including terminating Pods."""
     wanted = f"noderotation-surge-{claim}"
     for (_, name), pod in world["Pod"].items():
         if (claim is None or name == wanted) and (
@@ -133,14 +132,14 @@ def placeholders(world: World, claim: str | None = None) -> Iterator[Object]:
 
 
 def host_of(world: World, claim: str) -> Object | None:
-    """The Node on which the candidate's placeholder is; None while it is on none."""
+    """Return the Node that runs the NodeClaim's placeholder Pod, or None if there is none."""
     pods = [pod for pod in placeholders(world, claim) if not is_leaving(pod)]
     bound = (world["Node"].get(("", pod.get("spec", {}).get("nodeName", ""))) for pod in pods)
     return next((node for node in bound if node is not None), None)
 
 
 def missing_successor(world: World, pool: str, claim: str, node: str) -> str | None:
-    """Why the candidate has no successor that is up; None when it has one."""
+    """Return why the NodeClaim has no ready successor node, or None if it has one."""
     pods = [pod for pod in placeholders(world, claim) if not is_leaving(pod)]
     if not pods:
         return "there is no placeholder"
@@ -162,13 +161,13 @@ def missing_successor(world: World, pool: str, claim: str, node: str) -> str | N
 
 
 def node_of(claim: Object) -> str:
-    """The name of a NodeClaim's Node; empty before it has one."""
+    """Return the name of a NodeClaim's Node, or "" if it has no Node yet."""
     name: str = claim.get("status", {}).get("nodeName", "")
     return name
 
 
 def claim_of(world: World, node: str) -> str:
-    """The name of the NodeClaim that a Node belongs to; the Node's own when there is none."""
+    """Return the name of the Node's NodeClaim, or the Node's own name if it has no NodeClaim."""
     for claim in world["NodeClaim"].values():
         if node_of(claim) == node:
             name: str = claim["metadata"]["name"]
@@ -177,9 +176,9 @@ def claim_of(world: World, node: str) -> str:
 
 
 def is_cordoned_for(node: Object, claim: str, *, by_operator: bool = False) -> bool:
-    """Whether the Node is unschedulable for this claim, and says that we did it.
+    """Return whether noderotation has cordoned the Node for this NodeClaim's rotation.
 
-    An operator's own cordon serves as well, and says nothing.
+    A user's own cordon also counts, although it has no marker annotation.
     """
     ours = annotation(node, SURGE_FOR) == claim
     told = by_operator or annotation(node, CORDONED) == "true"
@@ -202,16 +201,16 @@ def verifications(pool: Object | None) -> dict[str, Object]:
 
 
 def verified_claims(pool: Object | None) -> set[str]:
-    """The old NodeClaims of the finished rotations that are being verified, or whose cooldown lasts."""
+    """Return the old NodeClaims of the finished rotations that are being verified or are cooling down."""
     return set(verifications(pool))
 
 
 def marks(
     world: World, pool: str, of_operators: Collection[str] = (), others: Collection[str] = ()
 ) -> list[str]:
-    """What marks a rotation in flight on the NodePool and its Nodes.
+    """Return the marks of rotations in progress on the NodePool and its Nodes.
 
-    Left out is what operators set, and what belongs to the rotations of the claims ``others``.
+    The result leaves out the marks that users set, and those of the rotations of the NodeClaims ``others``.
     """
     marked = world["NodePool"].get(("", pool))
     found = [
@@ -235,7 +234,7 @@ def marks(
 
 
 def other_remains(world: World, pool: str) -> list[str]:
-    """What is left on the NodeClaims, and the placeholders."""
+    """Return the rotation annotations that are left on the NodeClaims, and the remaining placeholder Pods."""
     found = [
         f"{mark} on NodeClaim {claim['metadata']['name']}"
         for claim in of_pool(world, "NodeClaim", pool)
@@ -255,7 +254,7 @@ def _marks_of(thing: Object) -> list[str]:
 
 
 def selects(selector: Object, thing: Object) -> bool:
-    """Whether a label selector, with matchLabels and matchExpressions, selects the object."""
+    """Return whether a label selector, with matchLabels and matchExpressions, selects the object."""
     labels = thing["metadata"].get("labels", {})
     wanted = selector.get("matchLabels", {}).items()
     return all(labels.get(key) == value for key, value in wanted) and all(

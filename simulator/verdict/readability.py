@@ -1,7 +1,6 @@
-"""Whether a history can be read at all: objects of the expected schemas, and no holes.
+"""Validates a history: its objects must match the expected schemas, and no change may be missing.
 
-Owns the refusal of garbage, so that the checks may trust what they read. What can't be read is a
-breach like any other: a history with a hole would prove nothing.
+The checks can then trust their input. An invalid history is a violation, because it would prove nothing.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ FARTHEST = 10.0**10
 
 
 def readable(changes: Sequence[Change]) -> tuple[list[Change], list[str]]:
-    """The changes that can be read, and what is wrong with the others or missing between them."""
+    """Return the valid changes, and a description of each invalid or missing change."""
     understood: list[Change] = []
     problems: list[str] = []
     for change in changes:
@@ -52,7 +51,7 @@ def _misshapen(change: Change) -> str | None:
 
 
 def _holes(changes: Sequence[Change]) -> list[str]:
-    """Changes of things that weren't there, and additions of things that were."""
+    """Describe each change of an object that did not exist, and each addition of one that already did."""
     there: set[tuple[str, str, str]] = set()
     problems: list[str] = []
     for change in sorted(changes, key=lambda one: one.revision):

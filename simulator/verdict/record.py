@@ -1,8 +1,7 @@
-"""A history's file together with what operators marked: all that a verdict needs.
+"""Reads and writes a file with everything that a verdict needs: the history and the users' marks.
 
-Owns the lines of operators, one for each mark, before all changes: ``{"operator": {"node": ..., "what":
-"cordon" or "do-not-disrupt", "since": revision, "until": revision or null}}``. Leaves the lines of
-changes to :mod:`.history`.
+Each mark is one line, before all changes: ``{"operator": {"node": ..., "what": "cordon" or "do-not-disrupt",
+"since": revision, "until": revision or null}}``. :mod:`.history` defines the other lines.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from simulator.verdict.history import Change, read, write
 
 
 def write_record(changes: Iterable[Change], operator: Iterable[OperatorMark], path: Path) -> None:
-    """Write what operators marked, and the changes, as JSON lines."""
+    """Write the users' marks and the changes as JSON lines."""
     write(changes, path)
     told = path.read_text(encoding="utf-8")
     lines = [json.dumps({"operator": asdict(mark)}) + "\n" for mark in operator]
@@ -26,7 +25,7 @@ def write_record(changes: Iterable[Change], operator: Iterable[OperatorMark], pa
 
 
 def read_record(path: Path) -> tuple[tuple[Change, ...], tuple[OperatorMark, ...]]:
-    """Read the changes and the operators' marks; a file without marks has none."""
+    """Return the changes and the users' marks from a file. The file need not contain any marks."""
     lines = map(json.loads, path.read_text(encoding="utf-8").splitlines())
     marks = tuple(OperatorMark(**one["operator"]) for one in lines if "operator" in one)
     return read(path), marks

@@ -1,7 +1,6 @@
-"""Whether the software's own rollouts stayed within bounds: one for each Pod, and none for ever.
+"""Checks that the graceful drain started at most one rollout for each Pod, and tracked none forever.
 
-Owns the reading of the annotations with which they are marked. Leaves whether a successor came first to
-:mod:`.singletons`.
+:mod:`.singletons` checks whether the new Pod was Ready before the old Pod was removed.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ LAST_POD_UID = f"{PREFIX}last-pod-uid"
 
 
 def one_rollout_each(case: Case) -> list[str]:
-    """A Deployment is rolled out once at most for each of its Pods."""
+    """Check that a Deployment is rolled out at most once for each of its Pods."""
     found: list[str] = []
     rolled: dict[tuple[str, str, str], set[str]] = {}
     for moment in case.moments():
@@ -35,7 +34,7 @@ def one_rollout_each(case: Case) -> list[str]:
 
 
 def tracking_ends(case: Case) -> list[str]:
-    """In the end no Deployment is tracked any more."""
+    """Check that no Deployment is still tracked at the end."""
     tracked: dict[tuple[str, str], bool] = {}
     for moment in case.moments():
         if moment.change.kind == "Deployment":

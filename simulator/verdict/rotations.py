@@ -1,7 +1,4 @@
-"""What a history says about each rotation of a pool: who, when, and how long each part took.
-
-Owns reading rotations off the changes, and the medians. Leaves the judgement to :mod:`.checks`.
-"""
+"""Extracts a NodePool's rotations from a history, and measures how long their phases took."""
 
 from __future__ import annotations
 
@@ -26,7 +23,7 @@ from simulator.verdict.queries import (
 
 @dataclass(slots=True)
 class Rotation:
-    """One rotation, from its anchor on; what hasn't happened (yet) is None."""
+    """One rotation, from its start on the NodePool. A step that has not happened is None."""
 
     claim: str
     node: str
@@ -50,7 +47,7 @@ class Rotation:
 
 
 def rotations(changes: Sequence[Change], pool: str) -> list[Rotation]:
-    """All rotations of a pool, in their order."""
+    """Return all rotations of a NodePool, in the order in which they began."""
     found: list[Rotation] = []
     latest: dict[int, Rotation] = {}
     for moment in replay(changes):
@@ -64,7 +61,7 @@ def rotations(changes: Sequence[Change], pool: str) -> list[Rotation]:
 
 
 def _follow_anchors(latest: dict[int, Rotation], moment: Moment) -> list[Rotation]:
-    """Keep the latest rotation of each lane, until its claim has another; return those that begin."""
+    """Track the latest rotation of each lane, and return the rotations that begin with this change."""
     now = anchors(moment.change.object)
     new = dict(sorted(now.items() - anchors(moment.before).items()))
     for lane, rotation in list(latest.items()):
@@ -79,18 +76,18 @@ def _follow_anchors(latest: dict[int, Rotation], moment: Moment) -> list[Rotatio
 
 
 def successions(found: Sequence[Rotation]) -> list[tuple[Rotation, Rotation]]:
-    """Each rotation with the next one of its lane."""
+    """Pair each rotation with the next rotation of its lane."""
     by_lane = sorted(found, key=lambda one: one.lane)
     return [(one, after) for one, after in pairwise(by_lane) if one.lane == after.lane]
 
 
 def most_at_once(found: Sequence[Rotation]) -> int:
-    """How many were in flight together."""
+    """Return the largest number of rotations that were in progress at the same time."""
     return max((len(in_flight(found, one.anchored.revision)) for one in found), default=0)
 
 
 def in_flight(found: Sequence[Rotation], revision: int) -> list[Rotation]:
-    """Those that had their anchor after this revision."""
+    """Return the rotations that were in progress after this revision."""
     begun = (one for one in found if one.anchored.revision <= revision)
     return [one for one in begun if one.cleared is None or revision < one.cleared.revision]
 
@@ -129,7 +126,7 @@ def _follow_claim(rotation: Rotation, change: Change) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Medians:
-    """Median seconds: of whole rotations, of Karpenter's part, and of the three parts of ours."""
+    """The median seconds of a whole rotation, of Karpenter's part, and of noderotation's three parts."""
 
     whole: float
     karpenter: float
@@ -139,11 +136,11 @@ class Medians:
 
     @property
     def own(self) -> float:
-        """Our own share: hook and controller together."""
+        """The seconds spent in noderotation's hooks and in Metacontroller together."""
         return self.anchor_to_cordon + self.ready_to_delete + self.gone_to_next_anchor
 
     def describe(self) -> str:
-        """One line for people."""
+        """Return the medians as one line of text."""
         return (
             f"medians: a whole rotation {self.whole:.1f} s, Karpenter's own part {self.karpenter:.1f} s; "
             f"our share {self.own:.3f} s (anchor to cordon {self.anchor_to_cordon:.3f}, "
@@ -152,7 +149,7 @@ class Medians:
 
 
 def medians(found: Sequence[Rotation]) -> Medians:
-    """The medians over finished rotations; raises ``statistics.StatisticsError`` without any."""
+    """Return the medians of the finished rotations. Raise ``StatisticsError`` if there are none."""
     whole = [_between(one.anchored, one.cleared) for one in found]
     cordon = [_between(one.anchored, one.cordoned) for one in found]
     delete = [_between(one.initialized or one.ready, one.deleted) for one in found]

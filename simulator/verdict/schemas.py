@@ -1,6 +1,6 @@
-"""What the checks read of each kind of object, and of what type it has to be.
+"""Defines the fields that the checks read from each kind of object, and their types.
 
-Fields that no check reads may hold anything.
+Other fields are not validated.
 """
 
 from __future__ import annotations

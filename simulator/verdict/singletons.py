@@ -1,8 +1,7 @@
-"""Whether the only Pod of a Deployment stayed until its successor was Ready.
+"""Checks that the only Pod of a Deployment stayed until its replacement was Ready.
 
-Owns which Deployments that is promised for: one replica, and a strategy that lets a successor come
-first. A Pod that fails by itself breaks nothing, and a rollout that wasn't done in time excuses. Of the
-software only the annotations are known with which it marks its intent.
+A singleton is a Deployment with one replica and a strategy that starts the new Pod first. A Pod that fails by
+itself is no violation, and neither is an eviction after the rollout has timed out.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ SERVICE_NAME = "kubernetes.io/service-name"
 
 
 def ready_pod_remains(case: Case) -> list[str]:
-    """The Ready Pod of a singleton is sent away only while another one of it is Ready."""
+    """Check that a singleton's Ready Pod is evicted only while another of its Pods is Ready."""
     found: list[str] = []
     watch = _Watch()
     for moment in case.moments():
@@ -38,7 +37,7 @@ def ready_pod_remains(case: Case) -> list[str]:
 
 
 def ready_endpoint_remains(case: Case) -> list[str]:
-    """The Service of a singleton has a ready endpoint, unless its Pod fails by itself."""
+    """Check that a singleton's Service always has a ready endpoint, unless its Pod fails by itself."""
     found: list[str] = []
     watch = _Watch()
     for moment in case.moments():
@@ -55,7 +54,7 @@ def ready_endpoint_remains(case: Case) -> list[str]:
 
 
 def singletons_there(case: Case) -> list[str]:
-    """At one of the deletes at least, the node had the Ready Pod of a singleton behind a Service."""
+    """Check that at least one deleted node ran the Ready Pod of a singleton behind a Service."""
     for moment in case.deletes():
         node = node_of(moment.change.object)
         for pod in moment.world["Pod"].values():
@@ -70,14 +69,14 @@ def singletons_there(case: Case) -> list[str]:
 
 
 def ready_pods(world: World, deployment: tuple[str, str]) -> list[Object]:
-    """The Ready Pods of a Deployment, by its namespace and name."""
+    """Return the Ready Pods of the Deployment with this namespace and name."""
     return [
         pod for pod in world["Pod"].values() if is_ready(pod) and owner_of(world, pod) == deployment
     ]
 
 
 def owner_of(world: World, pod: Object) -> tuple[str, str] | None:
-    """Namespace and name of the Deployment that a Pod belongs to, by way of its ReplicaSet."""
+    """Return the namespace and name of the Deployment that owns the Pod's ReplicaSet."""
     namespace = pod["metadata"].get("namespace", "")
     replica_set = world["ReplicaSet"].get((namespace, _controller(pod, "ReplicaSet")))
     name = "" if replica_set is None else _controller(replica_set, "Deployment")
@@ -85,7 +84,7 @@ def owner_of(world: World, pod: Object) -> tuple[str, str] | None:
 
 
 def ready_endpoints(moment: Moment) -> list[Object]:
-    """What is ready of the Service whose EndpointSlice has changed: each as if it were the Pod."""
+    """Return the ready endpoints of the Service whose EndpointSlice has changed, each shaped like a Pod."""
     namespace = moment.change.object["metadata"].get("namespace", "")
     service = label(moment.change.object, SERVICE_NAME)
     return [
@@ -97,7 +96,7 @@ def ready_endpoints(moment: Moment) -> list[Object]:
 
 
 def ready_in(endpoint_slice: Object | None) -> list[Object]:
-    """The Pods that an EndpointSlice says are ready, by their names."""
+    """Return the Pods that an EndpointSlice lists as ready, keyed by name."""
     if endpoint_slice is None:
         return []
     namespace = endpoint_slice["metadata"].get("namespace", "")
@@ -111,14 +110,14 @@ def ready_in(endpoint_slice: Object | None) -> list[Object]:
 
 @dataclass(slots=True)
 class _Watch:
-    """Remembers whom each Pod belonged to, and since when a successor is asked for."""
+    """Remembers the Deployment of each Pod, and when its replacement was requested."""
 
     owners: dict[tuple[str, str], tuple[str, str]] = field(default_factory=dict)
     uids: dict[tuple[str, str], str] = field(default_factory=dict)
     since: dict[str, float] = field(default_factory=dict)
 
     def see(self, moment: Moment) -> None:
-        """Look at one more moment."""
+        """Take the next change into account."""
         thing = moment.change.object
         if moment.change.kind == "Deployment":
             uid = annotation(thing, LAST_POD_UID)
@@ -131,7 +130,7 @@ class _Watch:
                 self.uids[_key(thing)] = thing["metadata"].get("uid", "")
 
     def promised_to(self, moment: Moment, pod: Object) -> tuple[str, str] | None:
-        """The singleton that was to keep the Pod; None where nothing was promised, or no longer."""
+        """Return the singleton whose Pod must stay, or None if the Pod is not protected at this moment."""
         owner = self.owners.get(_key(pod))
         deployment = None if owner is None else moment.world["Deployment"].get(owner)
         if deployment is None or not _is_singleton(deployment):
@@ -146,7 +145,7 @@ def _key(thing: Object) -> tuple[str, str]:
 
 
 def _controller(thing: Object, kind: str) -> str:
-    """The name of the controller that it belongs to, if that is of the kind."""
+    """Return the name of the object's controller, if the controller is of this kind."""
     for one in thing["metadata"].get("ownerReferences", ()):
         if one.get("controller") and one["kind"] == kind:
             name: str = one["name"]
@@ -161,7 +160,7 @@ def _singleton_of(world: World, pod: Object) -> bool:
 
 
 def _is_singleton(deployment: Object) -> bool:
-    """Whether it wants one Pod and lets another one come before that goes."""
+    """Return whether the Deployment has one replica and starts a new Pod before it removes the old one."""
     spec = deployment.get("spec", {})
     return (
         spec.get("replicas", 1) == 1
@@ -172,7 +171,7 @@ def _is_singleton(deployment: Object) -> bool:
 
 
 def _comes_first(strategy: Object) -> bool:
-    """Whether a rollout of one Pod makes the new one before it takes the old one away."""
+    """Return whether a rollout of one replica creates the new Pod before it removes the old one."""
     if strategy.get("type", "RollingUpdate") != "RollingUpdate":
         return False
     limits = strategy.get("rollingUpdate", {})

@@ -1,4 +1,4 @@
-"""Nodes that came for an attempt and are of no use: to delete one takes nothing from anybody."""
+"""Recognizes unused nodes that were provisioned for a rotation attempt. Deleting such a node harms no Pod."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from simulator.verdict.queries import PREFIX, STATE, annotation, candidates, nod
 
 
 def is_spare(moment: Moment, pool: str) -> bool:
-    """Whether the NodeClaim is no older than a surge that still waits, and runs DaemonSets at most."""
+    """Return whether the NodeClaim was created during a surge that still waits, and runs only DaemonSets."""
     world, claim = moment.world, moment.change.object
     named = candidates(world, pool)
     anchored = (world["NodeClaim"].get(("", name)) for name in named)

@@ -1,7 +1,7 @@
-"""Kubernetes' times and durations, and what time it was when something happened.
+"""Parses Kubernetes' times and durations, and works out the time of day of each change in a history.
 
-Owns the two grammars, and the reading of wall time off a history, whose own clock may have begun
-anywhere. Objects carry whole seconds, so every comparison allows for :data:`SLACK`.
+A history's own clock can start at any value. Objects carry whole seconds, so every comparison allows for
+:data:`SLACK`.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _PART = re.compile(r"([0-9]{1,12}(?:\.[0-9]{1,12})?)(h|ms|m|s|us|µs|ns)")
 
 
 def parse_time(text: str) -> datetime:
-    """An RFC 3339 time; raises ValueError for anything else, and for times out of all bounds."""
+    """Parse an RFC 3339 time. Raise ValueError if the text is invalid or the time is out of range."""
     found = datetime.fromisoformat(text)
     if found.tzinfo is None or not EARLIEST <= found <= LATEST:
         raise ValueError(f"{text!r} is not a time between 1970 and 2200 with a time zone")
@@ -33,7 +33,7 @@ def parse_time(text: str) -> datetime:
 
 
 def parse_duration(text: str) -> timedelta | None:
-    """A Go duration; None for Never. Raises ValueError for anything else."""
+    """Parse a Go duration, or return None for "Never". Raise ValueError if the text is invalid."""
     if text == NEVER:
         return None
     parts = list(_PART.finditer(text))
@@ -47,20 +47,20 @@ def parse_duration(text: str) -> timedelta | None:
 
 @dataclass(frozen=True, slots=True)
 class WallClock:
-    """Tells what time it was; ``origin`` is when the history's own clock showed nought."""
+    """Converts a history's clock to the time of day. ``origin`` is when that clock showed zero."""
 
     origin: datetime
 
     def of(self, change: Change) -> datetime:
-        """When it happened, within :data:`SLACK`."""
+        """Return when the change happened, to within :data:`SLACK`."""
         return self.origin + timedelta(seconds=change.at)
 
 
 def wall_clock(changes: Sequence[Change]) -> WallClock | None:
-    """The clock by which all objects were created; None when none was.
+    """Return the clock that fits the objects' creation times, or None if no object was created.
 
-    What had been there before the recording began was created earlier than it was seen, and what
-    was told late likewise: the latest of all origins is the true one.
+    An object that predates the recording, or that was reported late, was created before it was seen. The
+    latest of the possible origins is therefore the right one.
     """
     origins = [
         parse_time(created) - timedelta(seconds=change.at)

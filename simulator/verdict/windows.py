@@ -1,8 +1,7 @@
-"""Whether rotations began inside the maintenance windows of the pool's policy.
+"""Checks that rotations began inside the maintenance windows of the NodePool's policy.
 
-Owns an evaluation of windows of its own: the wall time in the window's zone, plainly compared. It
-knows neither which of several policies wins (any that selects the pool will do) nor exclusions, and
-in the two nights of a year in which clocks change it may be an hour off.
+The check compares the local time in each window's time zone. It accepts a window of any policy that selects
+the NodePool, and ignores exclusions. On the two nights a year when clocks change, it may be an hour off.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ _CLOCK = re.compile(r"(?:[01][0-9]|2[0-3]):[0-5][0-9]|24:00")
 
 
 def parse_clock(text: str) -> timedelta:
-    """A time of day as the time since midnight; raises ValueError for anything else."""
+    """Return a time of day as the time since midnight. Raise ValueError if the text is invalid."""
     if not _CLOCK.fullmatch(text):
         raise ValueError(f"{text!r} is not a valid time of day")
     hours, minutes = text.split(":")
@@ -29,7 +28,7 @@ def parse_clock(text: str) -> timedelta:
 
 
 def inside_the_windows(case: Case) -> list[str]:
-    """Each rotation begins while a window of a policy that selects the pool is open."""
+    """Check that each rotation begins during a window of a policy that selects the NodePool."""
     if case.clock is None:
         return [UNTIMED] if case.rotations else []
     found: list[str] = []
@@ -51,7 +50,7 @@ def inside_the_windows(case: Case) -> list[str]:
 
 
 def is_open(policy: Object, at: datetime) -> bool:
-    """Whether one of the policy's windows is open, give or take the whole seconds of the clock."""
+    """Return whether one of the policy's windows is open, allowing for the clock's whole seconds."""
     windows = policy["spec"].get("maintenanceWindows", ())
     return any(_is_open(window, at) or _is_open(window, at + SLACK) for window in windows)
 

@@ -1,7 +1,7 @@
-"""Whether each workload saw one rotation at a time, however many its pools had.
+"""Checks that each workload was affected by only one rotation at a time, across all NodePools.
 
-Owns what a workload is, seen from outside: a controller or a PodDisruptionBudget. They are read off
-the Pods, never off what the software wrote down about them.
+A workload is a controller or a PodDisruptionBudget. Workloads are read from the Pods, never from the records
+that noderotation writes.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from simulator.verdict.times import SLACK
 
 
 def workloads_on(world: World, node: str) -> set[str]:
-    """The workloads that lose a Pod when the Node is drained."""
+    """Return the workloads that lose a Pod when the Node is drained."""
     there = (p for p in world["Pod"].values() if p.get("spec", {}).get("nodeName") == node)
     return {name for pod in there for name in _workloads_of(world, pod)}
 
@@ -56,9 +56,9 @@ class _Drain:
 
 
 def one_rotation_per_workload(case: Case) -> list[str]:
-    """No node is deleted while another with Pods of the same workload drains, or its cooldown lasts.
+    """Check that no node is deleted while another node with Pods of the same workload drains or cools down.
 
-    The other one may be of any pool.
+    The other node can belong to any NodePool.
     """
     found: list[str] = []
     drains: dict[str, _Drain] = {}
@@ -88,7 +88,7 @@ def _begins_a_drain(moment: Moment) -> bool:
 
 
 def replacement_first(case: Case) -> list[str]:
-    """A node is recreated only when the Pods that had to leave the last one run again."""
+    """Check that a node is recreated only after the Pods that left the previous node are running again."""
     found: list[str] = []
     moved: set[str] = set()
     made_anew: set[str] = set()

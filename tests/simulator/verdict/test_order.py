@@ -74,7 +74,10 @@ def test_one_of_several_policies_will_do() -> None:
 def test_a_node_with_an_earlier_deadline_is_not_passed_over() -> None:
     case = Case(history_of(histories.beginning, older, waits, histories.anchored), POOL)
     assert earliest_first(case) == [
-        "older was skipped although it expires first: its deadline was Sat 13:00:00, while that of old was Sun 01:00:00"
+        (
+            "older was skipped although it expires first: its deadline was Sat 13:00:00, while"
+            " that of old was Sun 01:00:00"
+        )
     ]
 
 
