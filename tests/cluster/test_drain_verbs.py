@@ -178,5 +178,5 @@ def test_an_event_tells_of_its_deployment(reason: str) -> None:
             "name": "web",
             "uid": "uid-web",
         },
-        "note": "é" * 500,
+        "note": "é" * 297 + " ... " + "é" * 200,
     }

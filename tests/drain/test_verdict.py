@@ -423,7 +423,7 @@ def test_tracking_begins_on_a_whole_second() -> None:
     wanted = decided(case).patch
     assert wanted is not None
     assert wanted.annotations[0] == ("graceful-drain.stonal.com/restarted-at", STAMP)
-    assert f"since {STAMP}, until {UNTIL} at most" in decided(case).message
+    assert f"began at {STAMP} and times out at {UNTIL}." in decided(case).message
 
 
 def test_a_timeout_of_its_own_is_what_the_evictor_is_told() -> None:

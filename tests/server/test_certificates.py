@@ -284,5 +284,5 @@ def test_clients_must_be_of_the_authorities_of_that_day(tmp_path: Path, log: Log
 
 def test_the_key_is_never_asked_for_at_the_terminal(tmp_path: Path) -> None:
     made = files(tmp_path, Pair(OLD.cert, encrypted(OLD)))
-    with pytest.raises(CertificateError, match="without a password"):
+    with pytest.raises(CertificateError, match="must not have a password"):
         made.load()
