@@ -80,6 +80,12 @@ def test_the_page_says_that_events_expire() -> None:
     assert "deletes an Event after an hour" in " ".join(section(REASONS, "Events").split())
 
 
+def test_the_guide_to_the_graceful_drain_names_the_cases_that_it_cannot_protect() -> None:
+    text = " ".join((ROOT / "docs" / "drain.md").read_text().split())
+    assert "the replacement Pod may be scheduled on the node that is being drained" in text
+    assert "Pods on a spot node that is being interrupted" in text
+
+
 def test_every_reason_of_a_condition_is_listed() -> None:
     listed = [row[2] for row in rows(section(REASONS, "Conditions of a RotationPolicy"))]
     assert listed == [*ReadyReason, names.VERIFICATION_HAS_FAILED]
