@@ -75,7 +75,12 @@ def build_report(
     claim_count = sum(claim.pool in planned_pools for claim in cluster.inputs.claims)
     omitted_count = claim_count - sum(not life.generation for life in forecast.lives)
     notes = (
-        [f"NodeClaims that others are removing are left out: {omitted_count}"]
+        [
+            (
+                "The plan omits NodeClaims that are already being removed outside a rotation"
+                f" ({omitted_count} in total)."
+            )
+        ]
         if omitted_count
         else []
     )

@@ -105,7 +105,10 @@ def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
             # If two RotationPolicies have the same name, the later one wins. The user can therefore try out
             # a change by passing an edited policy after a dump of the cluster.
             if name in policies:
-                notes.append(f"policy {name} is given twice: the last counts, of {document.source}")
+                notes.append(
+                    f"RotationPolicy {name} appears more than once. The forecast uses the last definition,"
+                    f" from {document.source}."
+                )
             policies[name] = document
         else:
             others.append(document)
@@ -207,16 +210,22 @@ def _missing_input_notes(
     inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]
 ) -> Iterator[str]:
     if not inputs.claims:
-        yield "no NodeClaims were read, so there is nothing to plan"
+        yield "The input contains no NodeClaims, so there is nothing to plan."
         return
     if _are_handwritten(inputs.claims):
-        yield "the NodeClaims have no conditions: all are taken to be Ready"
+        yield "The NodeClaims have no status conditions, so the forecast assumes that all are Ready."
     if not by_kind["Node"]:
-        yield "no Nodes were read: which are opted out or not Ready is unknown"
+        yield (
+            "The input contains no Nodes, so the forecast cannot tell which Nodes are not Ready or have"
+            " the do-not-disrupt annotation."
+        )
     if not by_kind["Pod"]:
-        yield "no Pods were read: sizes and blockers are unknown"
+        yield (
+            "The input contains no Pods, so the forecast cannot tell how much capacity a new node needs"
+            " or which Pods block a drain."
+        )
     elif not by_kind["PodDisruptionBudget"]:
-        yield "there are no PodDisruptionBudgets in what was read, so none blocks a drain"
+        yield "The input contains no PodDisruptionBudgets, so the forecast assumes that none blocks a drain."
 
 
 def _past_timestamps(value: Json) -> Iterator[str]:

@@ -37,13 +37,15 @@ def _parse_duration(
     minimum = timedelta(seconds=1 if flag.name == "span" else 0)
     if not minimum <= span <= MAX_DURATION:
         bounds = f"{format_human_duration(minimum)} to {format_human_duration(MAX_DURATION)}"
-        raise click.BadParameter(f"{text!r} is out of range: write a duration from {bounds}")
+        raise click.BadParameter(f"{text!r} is out of range. Use a duration from {bounds}.")
     return span
 
 
 def _validate_fraction(_context: click.Context, _flag: click.Parameter, fraction: float) -> float:
     if not 0 <= fraction <= 1:
-        raise click.BadParameter(f"{fraction:g} is no share from 0 to 1: for one in ten write 0.1")
+        raise click.BadParameter(
+            f"{fraction:g} is not a fraction from 0 to 1. For example, use 0.1 for 10 %."
+        )
     return fraction
 
 
@@ -55,31 +57,43 @@ _DURATION_FLAGS: Final = (
         show_default=True,
         metavar="DURATION",
         callback=_parse_duration,
-        help=f"How far to look ahead, {format_human_duration(MAX_DURATION)} at most.",
+        help=f"How far into the future to forecast. The maximum is {format_human_duration(MAX_DURATION)}.",
     ),
     click.option(
         "--provisioning",
         metavar="DURATION",
         callback=_parse_duration,
-        help="How long a new node takes; otherwise the policy's provisioningEstimate, or 5m.",
+        help="How long a new node is assumed to take to become Ready. The default is the"
+        " RotationPolicy's surge.provisioningEstimate, or 5m if that field is not set.",
     ),
     click.option(
         "--drain",
         metavar="DURATION",
         callback=_parse_duration,
-        help="How long a drain takes; otherwise the policy's drainEstimate, or 10m.",
+        help="How long a drain is assumed to take. The default is the RotationPolicy's"
+        " surge.drainEstimate, or 10m if that field is not set.",
     ),
 )
 _WHAT_IF_FLAGS: Final = (
     click.option(
         "--failure-rate",
         default=0.0,
-        metavar="SHARE",
+        metavar="FRACTION",
         callback=_validate_fraction,
-        help="The share of attempts that get no successor in time, from 0 to 1.",
+        help="Simulate that this fraction of the rotation attempts, from 0 to 1, fails because the new"
+        " node is not Ready within surge.readyTimeout.",
     ),
-    click.option("--seed", default=0, show_default=True, help="Chooses which attempts fail."),
-    click.option("--as-if-active", is_flag=True, help="As if nothing were suspended or a dry run."),
+    click.option(
+        "--seed",
+        default=0,
+        show_default=True,
+        help="The random seed that decides which attempts fail with --failure-rate.",
+    ),
+    click.option(
+        "--as-if-active",
+        is_flag=True,
+        help="Plan as if rotations were not suspended and no RotationPolicy were in dry-run mode.",
+    ),
     click.argument("more", nargs=-1, metavar="[FILE]..."),
 )
 
@@ -118,7 +132,7 @@ def forecast_flags(command: Callback) -> Callback:
             command(source=source, assumed=assumed, **values)
         # A forecast that is too large to simulate is reported as a usage error.
         except ForecastTooLarge as error:
-            raise click.UsageError(f"{error}: look less far ahead with --for") from None
+            raise click.UsageError(f"{error} Choose a shorter period with --for.") from None
 
     decorated: Callback = connection_flags(wrapper)
     for flag in reversed(_DURATION_FLAGS):

@@ -19,9 +19,17 @@ from forecast.report import build_report
 @click.command(name="page")
 @forecast_flags
 @what_if_flags
-@click.option("--port", type=click.IntRange(0, 65535), default=0, help="Otherwise a free one.")
+@click.option(
+    "--port",
+    type=click.IntRange(0, 65535),
+    default=0,
+    help="The port to listen on. By default, a free port is chosen.",
+)
 def command(*, source: Source, assumed: Assumptions, port: int) -> None:
-    """Serve the plan as a live page on 127.0.0.1, until Ctrl-C. It only reads."""
+    """Serve the rotation plan as a web page on 127.0.0.1 that updates itself.
+
+    The command runs until you press Ctrl-C. It does not change anything in the cluster.
+    """
 
     def render_page() -> str:
         return render_html(build_report(*source.read(), assumed), live=True)
@@ -34,10 +42,11 @@ def command(*, source: Source, assumed: Assumptions, port: int) -> None:
             address = stack.enter_context(server.serving(port))
         except OSError as error:
             message = (
-                f"{port}: {os.strerror(error.errno or 0)}; leave the flag out to get a free one"
+                f"Cannot listen on port {port}: {os.strerror(error.errno or 0)}. Omit --port to use a"
+                " free port."
             )
             raise click.BadParameter(message, param_hint="--port") from None
-        click.echo(f"The page is at {address} (Ctrl-C ends it)")
+        click.echo(f"Serving the plan at {address} (press Ctrl-C to stop).")
         for _ in rounds:
             try:
                 server.publish(render_page())

@@ -24,7 +24,10 @@ _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
 """The seconds between progress messages, keyed by whether standard error is a terminal."""
 
 
-@click.command(name="plan", epilog=f"\b\nA dump to plan from:\n{DUMP_COMMAND}")
+@click.command(
+    name="plan",
+    epilog=f"\b\nTo plan from a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}",
+)
 @forecast_flags
 @what_if_flags
 @click.option(
@@ -32,12 +35,14 @@ _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
     type=click.Choice(["text", "json", "html", "svg"]),
     default="text",
     show_default=True,
-    help="For a terminal, a program, a browser, or as a picture.",
+    help="The output format. html is a self-contained web page, and svg is a picture of the timelines.",
 )
 def command(*, source: Source, assumed: Assumptions, output: str) -> None:
-    """Forecast which node is rotated when, and what will get in the way.
+    """Forecast when each node will be rotated, and which nodes will expire first.
 
-    It only reads. Exit status 1 when a node misses its deadline, or a finding is fatal.
+    The command reads the given files, or the cluster of your kubeconfig if you give no file. It does not
+    change anything. The exit status is 1 if a node will expire before it is rotated, or if the plan
+    reports a fatal finding.
     """
     with _progress_reporter() as progress:
         result = build_report(*source.read(), assumed, progress)
@@ -64,11 +69,11 @@ def _progress_reporter() -> Iterator[ProgressCallback]:
     Yield a callback that the block calls with its progress, from 0 to 1.
     """
     is_terminal = sys.stderr is not None and sys.stderr.isatty()
-    doing, finished = "reading", threading.Event()
+    doing, finished = "Reading the input", threading.Event()
 
     def advance(fraction: float) -> None:
         nonlocal doing
-        doing = f"planning: {fraction:.0%}"
+        doing = f"Simulating rotations: {fraction:.0%}"
 
     def print_progress() -> None:
         # The loop waits before it prints, so a short run shows no progress message.

@@ -31,10 +31,14 @@ from hooks.rotation.model.objects import Claim
 @click.option(
     "--created-before",
     metavar="TIME",
-    help="Every node of the NodePool created before this RFC 3339 time is due at once.",
+    help="Request the rotation of every node of POOL that was created before this RFC 3339 time.",
 )
-@click.option("--claim", metavar="NAME", help="This one NodeClaim is due at once.")
-@click.option("--cancel", is_flag=True, help="Take the request back.")
+@click.option("--claim", metavar="NAME", help="Request the rotation of this NodeClaim only.")
+@click.option(
+    "--cancel",
+    is_flag=True,
+    help="Cancel an earlier request for POOL or for the NodeClaim in --claim.",
+)
 @cluster_flags
 def command(
     *,
@@ -46,18 +50,29 @@ def command(
     context: str | None,
     output: str,
 ) -> None:
-    """Ask for nodes to be renewed in the coming windows (a CVE, a bad image)."""
+    """Request that nodes be rotated in the next maintenance windows.
+
+    Use this command to replace nodes early, for example because their image has a CVE. Name a NodePool
+    (POOL) together with --created-before, or name one NodeClaim with --claim. The rotations still wait for
+    a maintenance window and for the usual safety checks.
+    """
     if (pool is None) == (claim is None):
-        raise click.UsageError("name either a POOL or a --claim")
+        raise click.UsageError(
+            "Specify either a NodePool (POOL) or a NodeClaim (--claim), but not both."
+        )
     if claim is not None:
         if created_before is not None:
-            raise click.UsageError("--created-before goes with a POOL")
+            raise click.UsageError(
+                "--created-before applies to a NodePool, and cannot be combined with --claim."
+            )
         with open_cluster(kubeconfig, context) as cluster:
             fields, text = _request_claim(cluster, claim, cancel=cancel)
         print_result(output, {"nodeClaim": claim, "due": not cancel, **fields}, text)
         return
     if (created_before is None) != cancel:
-        raise click.UsageError("give --created-before TIME, or --cancel")
+        raise click.UsageError(
+            "For a NodePool, specify either --created-before TIME or --cancel, but not both."
+        )
     before = None if created_before is None else _parse_created_before(created_before)
     with open_cluster(kubeconfig, context) as cluster:
         fields, text = _request_pool(cluster, str(pool), before)
@@ -71,13 +86,19 @@ def command(
 def _parse_created_before(text: str) -> datetime:
     time = parse_timestamp(text)
     if not isinstance(time, datetime):
-        raise click.UsageError(f"--created-before {text!r} is not an RFC 3339 time with its zone")
+        raise click.UsageError(
+            f"--created-before {text!r} is not an RFC 3339 time with a time zone. An example of a valid"
+            " time is 2026-01-31T09:00:00Z."
+        )
     # Creation timestamps and the annotation have whole seconds. Round up, because rounding down would
     # miss the NodeClaims created earlier in the same second.
     time = add_clamped(time.replace(microsecond=0), timedelta(seconds=1 if time.microsecond else 0))
     if time > datetime.now(UTC):
         # Each successor node would also be due, so nodes would be rotated repeatedly until that time.
-        raise click.UsageError("--created-before lies in the future")
+        raise click.UsageError(
+            "--created-before must not be in the future, because the new nodes would then be rotated"
+            " again and again until that time."
+        )
     return time
 
 
@@ -85,12 +106,15 @@ def _request_pool(cluster: AdminClient, pool: str, before: datetime | None) -> t
     stamp = None if before is None else format_timestamp(before)
     cluster.annotate_nodepool(pool, lambda _: {names.DUE_BEFORE: stamp})
     if before is None:
-        return {"nodeClaims": []}, f"NodePool {pool}: no request stands any more"
+        return {"nodeClaims": []}, f"NodePool {pool} no longer has a rotation request."
     claims = [_parse_claim(claim) for claim in cluster.list_nodeclaims(pool)]
     due = sorted(claim.name for claim in claims if claim.created < before and not claim.deleting)
     forecast = _forecast_request(cluster, pool, due)
-    text = f"NodePool {pool}: {len(due)} of {len(claims)} nodes were created before {stamp} and are"
-    return {"nodeClaims": due, **_as_json(forecast)}, f"{text} {_as_text(forecast)}"
+    text = (
+        f"Requested the rotation of the nodes in NodePool {pool} that were created before {stamp}"
+        f" ({len(due)} of {len(claims)} nodes)."
+    )
+    return {"nodeClaims": due, **_as_json(forecast)}, _as_text(text, forecast)
 
 
 def _request_claim(cluster: AdminClient, name: str, *, cancel: bool) -> tuple[Json, str]:
@@ -100,18 +124,22 @@ def _request_claim(cluster: AdminClient, name: str, *, cancel: bool) -> tuple[Js
         nonlocal pool
         pool = _parse_claim(claim_json).pool
         if not cancel and _parse_claim(claim_json).deleting:
-            raise click.ClickException(f"NodeClaim {name} is being deleted already")
+            raise click.ClickException(
+                f"NodeClaim {name} is already being deleted, so it cannot be rotated."
+            )
         return {names.DUE: None if cancel else names.TRUE}
 
     cluster.annotate_nodeclaim(name, compute_annotations)
     if cancel:
-        return {}, f"NodeClaim {name}: no request stands any more"
+        return {}, f"NodeClaim {name} no longer has a rotation request."
     forecast = (
         _forecast_request(cluster, pool, [name])
         if pool
-        else RequestEstimate(("it belongs to no NodePool",))
+        else RequestEstimate(
+            ("The NodeClaim does not belong to a NodePool, so it will not be rotated.",)
+        )
     )
-    return _as_json(forecast), f"NodeClaim {name} is {_as_text(forecast)}"
+    return _as_json(forecast), _as_text(f"Requested the rotation of NodeClaim {name}.", forecast)
 
 
 def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> RequestEstimate:
@@ -124,10 +152,11 @@ def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> 
         fleet = read_cluster(cluster, notes, need_nodes=True).fleet
     except (ClusterError, InputError) as error:
         # The annotation that requests the rotations is already written, so the command must not fail.
-        return RequestEstimate((f"what is in the way can't be read: {error}",))
+        why = f"The request is saved, but the command could not check what delays it: {error}"
+        return RequestEstimate((why,))
     node_pool = fleet.pool(pool)
     if node_pool is None:
-        return RequestEstimate((f"NodePool {pool} does not exist",))
+        return RequestEstimate((f"NodePool {pool} does not exist.",))
     estimate = estimate_request(fleet, node_pool, frozenset(requested), datetime.now(UTC))
     return replace(estimate, notes=tuple(notes))
 
@@ -140,11 +169,17 @@ def _as_json(forecast: RequestEstimate) -> Json:
     }
 
 
-def _as_text(forecast: RequestEstimate) -> str:
-    lines = ["due, but" if forecast.obstacles else "due in the coming windows"]
+def _as_text(confirmation: str, forecast: RequestEstimate) -> str:
+    lines = [
+        confirmation,
+        "The following may delay or prevent the rotation:"
+        if forecast.obstacles
+        else "Rotations start only while a maintenance window is open.",
+    ]
     lines += [f"  {obstacle}" for obstacle in forecast.obstacles]
     if forecast.done_by is not None:
-        lines.append(f"done by about {format_timestamp(forecast.done_by)}, if no attempt fails")
+        done_by = format_timestamp(forecast.done_by)
+        lines.append(f"If no attempt fails, the request will be completed by about {done_by}.")
     lines += [f"note: {note}" for note in forecast.notes]
     return "\n".join(lines)
 

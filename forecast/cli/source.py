@@ -83,15 +83,17 @@ class Source:
         # an hour from the current time.
         newest = loaded.newest if self.files and self.at is None else None
         if newest is not None and abs(now - newest) > _STALE_AFTER and newest.year in _VALID_YEARS:
-            age = "old" if newest < now else "ahead"
+            age = "in the past" if newest < now else "in the future"
             notes.append(
-                f"the files are {roughly(abs(now - newest))} {age}, so their newest time, "
-                f"{format_timestamp(newest)}, counts as now (--at names another)"
+                f"The forecast starts at {format_timestamp(newest)}, the newest timestamp in the files, which"
+                f" is {roughly(abs(now - newest))} {age}. Use --at to choose another start time."
             )
             now = newest.replace(microsecond=0)
         if self.as_if_active:
             loaded = _as_if_active(loaded)
-            notes.append("planned as if nothing were suspended or a dry run")
+            notes.append(
+                "Because of --as-if-active, this forecast ignores suspensions and dry-run mode."
+            )
         return replace(
             loaded, inputs=replace(loaded.inputs, notes=(*notes, *loaded.inputs.notes))
         ), now
@@ -103,7 +105,10 @@ class Source:
         be read only once.
         """
         if STDIN in self.files:
-            raise click.UsageError("standard input can't be read again and again: name a file")
+            raise click.UsageError(
+                "This command reads its input repeatedly, so it cannot use standard input. Specify a file"
+                " instead."
+            )
         iteration = 0
         while True:
             started = time.monotonic()
@@ -128,15 +133,19 @@ class Source:
             if not found:
                 where = ", ".join(self.files)
                 raise InputError(
-                    f"{where}: no {kind} there; add its file, or the output of {DUMP_COMMAND}"
+                    f"No {kind} was found in {where}. Add a file that contains a {kind}, such as the"
+                    f" output of `{DUMP_COMMAND}`."
                 )
         if not self.recursive:
-            notes += [f"folder {folder} not entered (-R does)" for folder in subfolders(self.files)]
+            notes += [
+                f"The subfolder {folder} was not read. Add -R to read it."
+                for folder in subfolders(self.files)
+            ]
         return loaded
 
     def _from_cluster(self, notes: list[str]) -> Snapshot:
         if self.recursive:
-            raise click.UsageError("-R is for folders: name one")
+            raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
         with open_cluster(self.kubeconfig, self.context) as cluster:
             try:
                 return read_cluster(cluster, notes)
@@ -167,12 +176,15 @@ def _list_objects(
         except NotServed as error:
             if kind in required:
                 raise NotServed(
-                    f"the cluster does not serve {resource.plural} of {version}"
+                    f"The cluster does not serve {resource.plural} in {version}. Check that the"
+                    " CustomResourceDefinition is installed."
                 ) from error
         except Refused as error:
             if kind in required or error.status != HTTPStatus.FORBIDDEN:
                 raise
-            notes.append(f"you may not list {resource.plural}, so they are left out")
+            notes.append(
+                f"You do not have permission to list {resource.plural}, so the forecast ignores them."
+            )
 
 
 def _as_if_active(loaded: Snapshot) -> Snapshot:

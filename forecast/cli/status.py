@@ -27,22 +27,28 @@ from hooks.rotation.model.durations import format_timestamp
 
 @click.command(name="status")
 @click.argument("pool", required=False)
-@click.option("-w", "--watch", is_flag=True, help="Go on until Ctrl-C; as JSON, a line each time.")
+@click.option(
+    "-w",
+    "--watch",
+    is_flag=True,
+    help="Refresh the status until you press Ctrl-C. With --output json, each refresh prints one line.",
+)
 @forecast_flags
 @click.option(
     "--output",
     type=click.Choice(["text", "json"]),
     default="text",
     show_default=True,
-    help="For people or for programs.",
+    help="The output format.",
 )
 def command(
     *, pool: str | None, watch: bool, source: Source, assumed: Assumptions, output: str
 ) -> None:
-    """Show what is in flight in each NodePool, or why nothing starts.
+    """Show the rotations in progress in each NodePool, or why no rotation starts.
 
-    NEXT is when the clock next changes something, LEFT how many nodes are due or in flight, DONE when
-    the last of them will be rotated.
+    Give a POOL to see only that NodePool. The column NEXT shows when the next timer ends, such as the wait
+    for a maintenance window. LEFT is the number of nodes that are due for rotation or are being rotated.
+    DONE is the estimated time at which those rotations will have finished.
     """
     if not watch:
         click.echo(_render_status(source, assumed, pool, output, watching=False))
@@ -54,7 +60,11 @@ def command(
             except click.ClickException as error:
                 if not iteration:
                     raise
-                click.echo(f"{printable(error.message)}; trying again", err=True)
+                click.echo(
+                    "The status could not be refreshed, and the command will try again:"
+                    f" {printable(error.message)}",
+                    err=True,
+                )
                 continue
             if output == "text" and sys.stdout.isatty():
                 click.clear()
@@ -68,7 +78,9 @@ def _render_status(
     fleet, notes = loaded.fleet, loaded.inputs.notes
     if pool_name is not None and pool_name not in fleet.node_pools:
         known_pools = printable(join_first_ten(list(fleet.node_pools))) or "none"
-        raise click.ClickException(f"there is no NodePool {pool_name!r}; there are: {known_pools}")
+        raise click.ClickException(
+            f"NodePool {pool_name!r} was not found. The available NodePools are: {known_pools}."
+        )
     simulated = simulate_until(
         initial_states_of(fleet, now),
         now,

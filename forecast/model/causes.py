@@ -24,119 +24,183 @@ OPTED_OUT: Final = "OptedOut"
 NOT_READY: Final = "NodeNotReady"
 OVERDUE: Final = "Overdue"
 
-_AS_IF_ACTIVE_HINT: Final = "; --as-if-active shows what would happen then"
+_AS_IF_ACTIVE_HINT: Final = (
+    " To preview the rotations first, run `noderotation plan --as-if-active`."
+)
 EXPLANATIONS: Final = MappingProxyType(
     {
         WINDOWS_FULL: (
-            "more nodes are due than fit into the windows",
-            "in the RotationPolicy, lengthen maintenanceWindows or raise surge.parallelism",
+            "more nodes are due for rotation than fit into the maintenance windows",
+            "In the RotationPolicy, lengthen maintenanceWindows or raise surge.parallelism.",
         ),
         NO_WINDOW: (
-            "no window opens in time",
-            "add an entry to maintenanceWindows that opens before the deadline",
+            "no maintenance window opens early enough before the node's deadline",
+            "In the RotationPolicy, add an entry to maintenanceWindows that opens earlier.",
         ),
         DUE_TOO_LATE: (
-            "it comes due too late",
-            "lower ageThreshold, or ask for it now: noderotation rotate --claim NAME",
+            "the node does not become due for rotation before its deadline",
+            (
+                "Lower ageThreshold in the RotationPolicy, or request the rotation now with"
+                " `noderotation rotate --claim NAME`."
+            ),
         ),
         ATTEMPTS_FAILED: (
-            "attempts fail and use up the time",
-            "raise surge.readyTimeout, or shorten surge.retryBackoff and surge.failurePause",
+            "failed rotation attempts use up the time in the maintenance windows",
+            (
+                "In the RotationPolicy, raise surge.readyTimeout, or shorten surge.retryBackoff and"
+                " surge.failurePause."
+            ),
         ),
         OPTED_OUT: (
-            f"its Node is opted out by {names.DO_NOT_DISRUPT}",
-            f"remove the annotation (kubectl annotate node NAME {names.DO_NOT_DISRUPT}-)",
+            f"the Node has the annotation {names.DO_NOT_DISRUPT}",
+            f"Remove the annotation with `kubectl annotate node NAME {names.DO_NOT_DISRUPT}-`.",
         ),
-        NOT_READY: ("its Node isn't Ready", "repair the node, or delete its NodeClaim"),
+        NOT_READY: ("the Node is not Ready", "Repair the node, or delete its NodeClaim."),
         OVERDUE: (
-            "its deadline has passed already",
-            "plan from a fresh dump; if it is still there then, see whether Karpenter runs",
+            "the node's deadline had already passed at the start of the plan",
+            "Plan again with current data. If the node still exists, check that Karpenter is running.",
         ),
         Reason.NO_SUCCESSOR_POSSIBLE: (
-            "no new node of the pool could take its Pods",
-            "let the NodePool's template allow what the Pod asks for, or change the Pod",
+            "the NodePool cannot provision a new node that could run the old node's Pods",
+            "Change the NodePool's template to allow what the Pod requires, or change the Pod.",
         ),
         Reason.DRAIN_CANNOT_END: (
-            "its drain could never end",
-            "let these Pods be evicted, and give the NodePool a terminationGracePeriod",
+            "a Pod that cannot be evicted would block the node's drain forever",
+            "Allow the Pods to be evicted, and set terminationGracePeriod in the NodePool's template.",
         ),
         Reason.DRAIN_STUCK: (
-            "the pool waits for a drain that never ends",
-            "let the Pods of that node go; noderotation status names them",
+            "the NodePool is waiting for another node's drain, which is stuck",
+            "Run `noderotation status` to see which Pods block the drain, and allow their eviction.",
         ),
         Reason.WORKLOAD_BUSY: (
-            "it waits for other rotations that move the same workload",
-            "lengthen maintenanceWindows, or shorten surge.cooldownAfter",
+            "the node has to wait for rotations of other nodes that run the same workload",
+            "In the RotationPolicy, lengthen maintenanceWindows or shorten surge.cooldownAfter.",
         ),
         Reason.JOB_PROTECTED: (
-            "a Pod that runs to completion must not be evicted",
-            "let the Pod finish before the deadline; the node is rotated afterwards",
+            "a Pod that runs to completion, such as a Job's Pod, is protected from eviction",
+            (
+                "Make sure that the Pod finishes before the node's deadline. The node can be rotated once"
+                " the Pod has finished."
+            ),
         ),
         Reason.DISRUPTION_NOT_ALLOWED: (
-            "a PodDisruptionBudget allows no disruption",
-            "repair the workload, relax the PDB, or select it in safety.operatorManagedBudgets",
+            "a PodDisruptionBudget allows no disruption of a Pod on the node",
+            (
+                "Repair the workload or relax the PodDisruptionBudget. If an operator relaxes the"
+                " PodDisruptionBudget during drains, select it in the RotationPolicy's"
+                " safety.operatorManagedBudgets."
+            ),
         ),
         Reason.POD_PROTECTED: (
-            "a Pod is protected for longer than a drain waits",
-            f"remove {names.DO_NOT_DISRUPT} from the Pod, or give the annotation a duration",
+            "a Pod's do-not-disrupt annotation lasts longer than the drain can wait",
+            (
+                f"Remove the annotation {names.DO_NOT_DISRUPT} from the Pod, or set the annotation to a"
+                " duration."
+            ),
         ),
         Reason.WORKLOAD_DEGRADED: (
-            "a drain would take Pods from a degraded workload",
-            "repair the workload's Pods that are not Ready",
+            "the drain would evict Pods of a workload that already has too few Ready Pods",
+            "Repair the workload's Pods that are not Ready.",
         ),
         Reason.HEALTH_UNKNOWN: (
-            "the health of a workload is unknown",
-            "plan again from a new dump; if the finding stays, check the workload and its PDB",
+            "noderotation cannot determine whether a workload on the node is healthy",
+            (
+                "Plan again with current data. If the problem remains, check the status of the workload"
+                " and of its PodDisruptionBudget."
+            ),
         ),
         Reason.HALTED: (
-            "the NodePool is halted after a failed verification",
-            "fix the image or the template, or run noderotation resume POOL",
+            "the NodePool is halted after a rotation that failed verification",
+            "Fix the node image or the NodePool's template, or run `noderotation resume POOL`.",
         ),
         Reason.NO_HEADROOM: (
-            "the NodePool's limits leave no room for a successor",
-            "raise spec.limits of the NodePool by one node",
+            "the NodePool's spec.limits do not allow an additional node",
+            "Raise spec.limits of the NodePool by the size of one node.",
         ),
         Reason.STATIC_NODE_POOL: (
-            "a NodePool with spec.replicas can't bring a successor first",
-            "set strategy: Recreate in the RotationPolicy, which drains it in a window without one",
+            "a NodePool with spec.replicas cannot provision a new node before the drain",
+            (
+                "Set `strategy: Recreate` in the RotationPolicy. Each node is then drained in a"
+                " maintenance window, without waiting for a new node."
+            ),
         ),
-        Reason.FROZEN: ("the NodePool is frozen", f"shorten or remove its {names.FREEZE}"),
+        Reason.FROZEN: (
+            f"the NodePool's {names.FREEZE} annotation pauses rotations",
+            f"Remove the annotation {names.FREEZE} from the NodePool, or set an earlier time in it.",
+        ),
         Reason.EXCLUDED: (
-            "an exclusion covers its windows",
-            "shorten the exclusion, or renew the nodes before it: noderotation rotate",
+            "an exclusion in the RotationPolicy blocks the maintenance windows",
+            (
+                "Shorten the exclusion, or use `noderotation rotate` to rotate the nodes before the"
+                " exclusion begins."
+            ),
         ),
-        Reason.SUSPENDED: ("rotation is suspended", "end the suspension" + _AS_IF_ACTIVE_HINT),
+        Reason.SUSPENDED: (
+            "rotations are suspended",
+            "Set spec.suspend to false in the RotationPolicy, or unset NODEROTATION_SUSPEND on the"
+            " hook server, whichever suspends the rotations." + _AS_IF_ACTIVE_HINT,
+        ),
         Reason.DRY_RUN: (
-            "the policy is a dry run",
-            "set spec.dryRun to false" + _AS_IF_ACTIVE_HINT,
+            "the RotationPolicy is in dry-run mode",
+            "Set spec.dryRun to false in the RotationPolicy." + _AS_IF_ACTIVE_HINT,
         ),
-        Reason.NODE_POOL_NOT_READY: ("the NodePool isn't Ready", "repair it, or its node class"),
-        Reason.MALFORMED_STATE: ("an annotation can't be read", "correct or remove it"),
-        Reason.FATAL_FINDING: ("the policy doesn't fit the NodePool", "mend the fatal finding"),
-        Reason.POLICY_INVALID: ("its policy is invalid", "mend the fatal finding"),
+        Reason.NODE_POOL_NOT_READY: (
+            "the NodePool is not Ready",
+            "Check the conditions of the NodePool and of its node class, and fix the cause.",
+        ),
+        Reason.MALFORMED_STATE: (
+            "a noderotation.io annotation has an invalid value",
+            "Correct or remove the annotation.",
+        ),
+        Reason.FATAL_FINDING: (
+            "the RotationPolicy cannot work for this NodePool",
+            "Fix the problem that this plan reports as a fatal finding.",
+        ),
+        Reason.POLICY_INVALID: (
+            "the NodePool's RotationPolicy is invalid",
+            "Fix the problem that this plan reports as a fatal finding.",
+        ),
         Reason.POLICY_CONFLICT: (
-            "several policies claim the NodePool",
-            "make one nodePoolSelector more specific",
+            "several RotationPolicies select the NodePool with equally specific selectors",
+            "Make the nodePoolSelector of one RotationPolicy more specific.",
         ),
     }
 )
-"""The explanation and the advice for each cause code, as a pair."""
+"""The explanation and the advice for each cause code, as a pair.
+
+The explanation is a clause that fits into a table cell or after "because". The advice is a full sentence.
+"""
 
 
 def meaning(code: str) -> str:
     """Return the explanation for a code that says why a node's rotation is delayed or blocked.
 
-    For example, ``WindowsFull`` gives "more nodes are due than fit into the windows".
+    For example, ``NodeNotReady`` gives "the Node is not Ready".
     """
-    return EXPLANATIONS[code][0] if code in EXPLANATIONS else f"starts are held back ({code})"
+    if code in EXPLANATIONS:
+        return EXPLANATIONS[code][0]
+    return f"no rotation can start, for the reason {code}"
 
 
 def advice(code: str) -> str:
     """Return advice for the user when rotations are delayed or blocked for the reason ``code``.
 
-    For example, the advice for ``NodeNotReady`` is "repair the node, or delete its NodeClaim".
+    For example, the advice for ``NodeNotReady`` is "Repair the node, or delete its NodeClaim."
     """
-    return EXPLANATIONS[code][1] if code in EXPLANATIONS else "see noderotation status"
+    return (
+        EXPLANATIONS[code][1] if code in EXPLANATIONS else "Run `noderotation status` for details."
+    )
+
+
+def with_period(text: str) -> str:
+    """Return the text with exactly one period at its end."""
+    return text.removesuffix(".") + "."
+
+
+def as_sentence(clause: str) -> str:
+    """Return the clause as a sentence, with a capital letter at its start and a period at its end."""
+    is_product_name = clause.startswith("noderotation")
+    return with_period(clause if is_product_name else clause[:1].upper() + clause[1:])
 
 
 def cause_of_hazards(hazards: Sequence[Hazard]) -> Cause:
@@ -145,8 +209,10 @@ def cause_of_hazards(hazards: Sequence[Hazard]) -> Cause:
 
 
 def describe_cause(cause: Cause) -> str:
-    """Return a phrase that explains why a node's rotation is delayed or blocked.
+    """Return a sentence that explains why a node's rotation is delayed or blocked.
 
-    An example is "its drain could never end". ``cause.detail``, if set, follows after a colon.
+    An example is "The Node is not Ready." ``cause.detail``, if set, follows that sentence.
     """
-    return meaning(cause.code) + (f": {cause.detail}" if cause.detail else "")
+    return as_sentence(meaning(cause.code)) + (
+        f" {with_period(cause.detail)}" if cause.detail else ""
+    )

@@ -24,7 +24,8 @@ class ForecastTooLarge(Exception):
 
     def __init__(self) -> None:
         super().__init__(
-            f"more than {MAX_ATTEMPTS_AND_EXPIRIES:,} rotations and expiries would have to be planned"
+            f"The plan would contain more than {MAX_ATTEMPTS_AND_EXPIRIES:,} rotation attempts and node"
+            " expiries, which is too many to simulate."
         )
 
 

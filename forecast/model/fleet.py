@@ -140,7 +140,9 @@ class Fleet:
         """Return the unfinished Pods that match ``selector``, in one namespace or (for None) in all."""
         pods = self.pod_index.active(namespace, selector)
         if len(pods) >= most:
-            raise ListTooLongError(f"there are {most} pods or more")
+            raise ListTooLongError(
+                f"the selector matches {most} Pods or more, which is too many to check"
+            )
         return pods
 
     def daemon_set(self, namespace: str, name: str) -> Pod | None:

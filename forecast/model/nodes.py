@@ -149,12 +149,13 @@ def _skip_cause(
     skip = None if blocker is None else blocker.skip
     if skip is SkipReason.OPTED_OUT:
         return _template_opt_out_cause(obs.pool) or Cause(
-            causes.OPTED_OUT, f"Node {claim.node_name}"
+            causes.OPTED_OUT, f"The annotation is on Node {claim.node_name}."
         )
     failed_at = claim.failed_at if claim.state is ClaimState.FAILED else None
     for key, value in (("state", claim.state), ("failed-at", failed_at)):
         if isinstance(value, Malformed):
-            return Cause(Reason.MALFORMED_STATE, f"{key} of the NodeClaim is {value.text[:64]!r}")
+            detail = f"The NodeClaim's annotation noderotation.io/{key} is {value.text[:64]!r}."
+            return Cause(Reason.MALFORMED_STATE, detail)
     if (
         not claim.ready or skip in _NOT_RUNNING
     ) and obs.now - claim.created > _REGISTRATION_TIMEOUT:
@@ -167,9 +168,8 @@ def _skip_cause(
 
 def _template_opt_out_cause(pool: Pool) -> Cause | None:
     """Return a reason to skip rotation if the NodePool's template sets do-not-disrupt, or else None."""
-    return (
-        Cause(causes.OPTED_OUT, "the NodePool's template sets it") if pool.nodes_opt_out else None
-    )
+    detail = "The NodePool's template sets the annotation on every new node."
+    return Cause(causes.OPTED_OUT, detail) if pool.nodes_opt_out else None
 
 
 def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
@@ -178,7 +178,9 @@ def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
     A drain never ends if a Pod cannot be evicted and the NodeClaim has no ``terminationGracePeriod``.
     """
     if load.held and claim.termination_grace_period is None:
-        return Cause(Reason.DRAIN_CANNOT_END, f"nothing evicts {join_first_ten(load.held)}")
+        return Cause(
+            Reason.DRAIN_CANNOT_END, f"The drain cannot evict {join_first_ten(load.held)}."
+        )
     return None
 
 

@@ -80,10 +80,12 @@ def find_obstacles(
             yield Obstacle(
                 node,
                 DRAIN_FORCED,
-                f"the drain takes all of terminationGracePeriod ({format_human_duration(grace)}), and then"
-                " Pods are deleted by force",
-                join_first_ten(node.load.held),
-                "give each Pod one PodDisruptionBudget that allows an eviction, and no do-not-disrupt",
+                f"the drain will be blocked for the whole terminationGracePeriod"
+                f" ({format_human_duration(grace)}), and Karpenter will then delete the remaining Pods"
+                " by force",
+                f"The drain cannot evict {join_first_ten(node.load.held)}.",
+                "Make sure that each Pod has at most one PodDisruptionBudget, which allows an eviction,"
+                " and no do-not-disrupt annotation.",
             )
         single_replicas_on_node = [
             f"Pod {p.key}"
@@ -94,9 +96,11 @@ def find_obstacles(
             yield Obstacle(
                 node,
                 SINGLE_REPLICA,
-                "a Deployment with a single replica is down while its Pod moves",
-                join_first_ten(single_replicas_on_node),
-                "run two replicas, or install noderotation's graceful drain, which starts the new Pod first",
+                "a Deployment with a single replica will be down from the eviction of its Pod until the"
+                " new Pod is Ready",
+                f"This affects {join_first_ten(single_replicas_on_node)}.",
+                "Run two replicas, or install noderotation's graceful drain, which starts the new Pod"
+                " before the old Pod is evicted.",
             )
 
 
@@ -105,8 +109,8 @@ def _hazard_obstacle(
 ) -> Obstacle:
     cause = causes.cause_of_hazards(hazards)
     if node.deadline is None or never_forced:
-        outlook = "the node is skipped for as long as that lasts"
+        outlook = "the node is not rotated until that changes"
     else:
-        outlook = "the node is skipped until that changes, or until its last chance"
+        outlook = "the rotation waits until that changes, or until the node's last chance before its deadline"
     meaning = f"{causes.meaning(cause.code)}, so {outlook}"
     return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code))

@@ -66,7 +66,9 @@ _CAUSE_BY_REASON: Final = {
     Reason.AWAITING_REPLACEMENT: _WINDOWS_FULL,
     Reason.AWAITING_CANARY: _WINDOWS_FULL,
     Reason.HALTED: Cause(Reason.HALTED),
-    Reason.OTHER_SURGES_FIRST: Cause(Reason.NO_HEADROOM, "not for all lanes at once"),
+    Reason.OTHER_SURGES_FIRST: Cause(
+        Reason.NO_HEADROOM, "The limits do not allow a new node for every parallel rotation."
+    ),
     Reason.FAILURE_PAUSE: _ATTEMPTS_FAILED,
     Reason.BACKING_OFF: _ATTEMPTS_FAILED,
     Reason.FATAL_FINDING: Cause(Reason.FATAL_FINDING),
@@ -257,7 +259,9 @@ class PoolSimulator:
         node = next(reversed(self.lanes.in_progress))
         attempt = node.attempts[-1]
         if attempt.end is None:
-            return StartBlocker(Reason.DRAIN_STUCK, detail=f"that of {node.claim.name}")
+            return StartBlocker(
+                Reason.DRAIN_STUCK, detail=f"The drain of NodeClaim {node.claim.name} is stuck."
+            )
         fails = attempt.deleted is None and attempt.end != node.deadline
         return StartBlocker(Reason.BACKING_OFF if fails else Reason.DRAINING)
 

@@ -116,7 +116,7 @@ def pool_status_of(
             else [pool_blocker.until]
         )
     blocker_messages = [
-        blocker
+        f"The drain of NodeClaim {rotation.rotation.claim.name} is blocked by Pod {blocker}."
         for rotation in rotations
         if rotation.phase is Phase.DRAINING
         for blocker in describe_blocking_pods(
@@ -124,7 +124,7 @@ def pool_status_of(
         )
     ]
     blocker_messages += [
-        f"{due_node.claim.name}: {causes.describe_cause(due_node.skip_cause)}"
+        f"NodeClaim {due_node.claim.name} cannot be rotated. {causes.describe_cause(due_node.skip_cause)}"
         for due_node in remaining
         if due_node.skip_cause
     ]

@@ -129,7 +129,7 @@ def _policy_changes(policy: Policy) -> Iterator[tuple[str, Policy]]:
     longer = tuple(map(_double_length, policy.windows))
     if longer != policy.windows:
         ends = ", ".join(f"{window.end // 60:02}:{window.end % 60:02}" for window in longer)
-        yield f"let maintenanceWindows end at {ends}", replace(policy, windows=longer)
+        yield f"extend maintenanceWindows to end at {ends}", replace(policy, windows=longer)
 
 
 def _double_length(window: Window) -> Window:

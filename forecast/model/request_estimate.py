@@ -16,7 +16,6 @@ from forecast.model.fleet import Fleet
 from forecast.model.plan import initial_states_of
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate_until
-from hooks import names
 from hooks.rotation.checks.hazards import blocking_hazard
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.objects import Policy, Pool
@@ -70,25 +69,27 @@ def estimate_request(
     halt = halt_of(pool, policy)
     obstacles = (
         *(() if halt is None else (describe_halt(pool.name, halt),)),
-        *(pause.why for pause in pauses if pause.word != "halted"),
+        *(causes.as_sentence(pause.why) for pause in pauses if pause.word != "halted"),
         *lasting_obstacles,
         *_skipped_for_pods(nodes, policy, now),
     )
     leaving = sorted(set(asked) - {node.claim.name for node in nodes})
     if leaving and not pool.deleting:
-        obstacles += (f"these NodeClaims are already being removed: {format_name_list(leaving)}",)
+        obstacles += (f"These NodeClaims are already being deleted: {format_name_list(leaving)}.",)
     if halt or lasting_obstacles or not nodes or any(pause.until is None for pause in pauses):
         return RequestEstimate(obstacles)
     results = simulate_until(initial_states, now, Assumptions(span=HORIZON), is_requested)
     nodes = [node for node in results.get(pool.name, nodes) if is_requested(node)]
     late = sorted(node.claim.name for node in nodes if node.missed)
     if late:
-        return RequestEstimate(
-            (*obstacles, f"these NodeClaims expire before their turn: {format_name_list(late)}")
-        )
+        why = f"These NodeClaims will expire before they can be rotated: {format_name_list(late)}."
+        return RequestEstimate((*obstacles, why))
     ends = [node.rotation.end for node in nodes if node.rotation and node.rotation.end]
     if len(ends) < len(nodes):
-        why = "the forecast does not finish them in the coming year: noderotation plan shows why"
+        why = (
+            "Some of the requested nodes will not be rotated within a year. Run `noderotation plan`"
+            " to see why."
+        )
         return RequestEstimate((*obstacles, why))
     return RequestEstimate(obstacles, max(ends))
 
@@ -97,10 +98,16 @@ def _explain_missing_policy(governance: Governance) -> str:
     """Return a message that explains why no RotationPolicy applies to the NodePool."""
     policies = " and ".join(governance.names)
     if governance.kind is GovernanceKind.CONFLICT:
-        return f"policies {policies} select the NodePool with equally many constraints"
+        return (
+            f"RotationPolicies {policies} select the NodePool with equally specific selectors, so"
+            " none of them applies. Make one nodePoolSelector more specific."
+        )
     if governance.kind is GovernanceKind.INVALID:
-        return f"its policy {policies} is invalid: noderotation check says why"
-    return "no policy selects the NodePool: apply a RotationPolicy that matches its labels"
+        return f"RotationPolicy {policies} is invalid. Run `noderotation check` to see why."
+    return (
+        "No RotationPolicy selects the NodePool. Apply a RotationPolicy whose nodePoolSelector"
+        " matches the NodePool's labels."
+    )
 
 
 def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[str]:
@@ -114,7 +121,10 @@ def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[st
         if finding.code != ObjectCode.DRIFT_OUTSIDE_WINDOWS
     )
     if pool.static and policy.fallback and not policy.recreate:
-        yield "a static NodePool (spec.replicas) gives up a node only just before its deadline"
+        yield (
+            "The NodePool has a fixed number of nodes (spec.replicas), so each node is rotated only"
+            " shortly before its deadline, by surge.forcefulFallback."
+        )
 
 
 def _skipped_for_pods(
@@ -125,7 +135,7 @@ def _skipped_for_pods(
         hazards = () if node.skip_cause else node.load.hazards_at(now)
         hazard = blocking_hazard(hazards, policy.safety, last_chance=False)
         if hazard is not None:
-            yield f"NodeClaim {node.claim.name}: {hazard.detail}"
+            yield f"NodeClaim {node.claim.name} is skipped for now. {causes.with_period(hazard.detail)}"
 
 
 def _never_rotated(nodes: Sequence[SimulatedNode]) -> Iterator[str]:
@@ -137,9 +147,6 @@ def _never_rotated(nodes: Sequence[SimulatedNode]) -> Iterator[str]:
     for node in nodes:
         if node.skip_cause is not None:
             skipped[node.skip_cause.code].append(node.claim.name)
-    wording = {
-        causes.OPTED_OUT: f"opted out by {names.DO_NOT_DISRUPT} on the Node",
-        causes.NOT_READY: "passed over while not Ready",
-    }
     for code, claims in skipped.items():
-        yield f"{wording.get(code) or causes.meaning(code)}: {format_name_list(sorted(claims))}"
+        listed = format_name_list(sorted(claims))
+        yield f"These NodeClaims cannot be rotated because {causes.meaning(code)}: {listed}."

@@ -120,7 +120,8 @@ def _mark_expiring_nodes(
 
     Use this for a NodePool that is never rotated, because its RotationPolicy is invalid or policies conflict.
     """
-    cause = Cause(NOT_GOVERNED[governance.kind], ", ".join(governance.names))
+    policies = " and ".join(f"RotationPolicy {name}" for name in governance.names)
+    cause = Cause(NOT_GOVERNED[governance.kind], f"The NodePool is selected by {policies}.")
     for node in nodes:
         if node.deadline is not None and node.deadline < until and not node.claim.deleting:
             node.missed, node.cause = True, cause

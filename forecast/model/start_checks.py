@@ -89,7 +89,9 @@ class Ignored:
     why: str
 
 
-OTHER_SIZE_FIRST: Final = "another surge first needs a successor of another size"
+OTHER_SIZE_FIRST: Final = (
+    "Another rotation is still waiting for a successor node of a different size."
+)
 _WORKLOAD_BUSY: Final = StartBlocker(Reason.WORKLOAD_BUSY)
 
 
@@ -172,7 +174,8 @@ def _limits_allow_a_new_node(sync: SimulatedSync, node: SimulatedNode) -> StartB
         return None
     if node.load.exceeded_limits:
         until = _fallback_from(sync.policy, node) if mode is Mode.SURGE else None
-        return StartBlocker(Reason.NO_HEADROOM, until, ", ".join(node.load.exceeded_limits))
+        detail = f"A new node would exceed the limit for {', '.join(node.load.exceeded_limits)}."
+        return StartBlocker(Reason.NO_HEADROOM, until, detail)
     if mode is not Mode.SURGE or not pool.limits:
         return None
     # Karpenter counts a node towards the limits until the NodeClaim is deleted.
@@ -207,14 +210,16 @@ TREATMENTS: Final[Mapping[object, Unchanged | Modelled | Ignored]] = {
     start.not_frozen: _UNCHANGED,
     start.window_is_open: _UNCHANGED,
     start.not_excluded: _UNCHANGED,
-    start.no_untracked_drain: Ignored("the forecast gives every drain in progress a lane"),
+    start.no_untracked_drain: Ignored("the forecast counts every drain in progress as a rotation"),
     start.cooldown_is_over: _UNCHANGED,
     start.last_rotation_is_verified: Modelled(_last_rotation_is_verified),
     start.no_canary_is_running: Modelled(_no_canary_is_running),
     start.failure_pause_is_over: _UNCHANGED,
     start.pool_is_ready: _UNCHANGED,
     start.not_a_dry_run: _UNCHANGED,
-    start.not_in_another_lane: Ignored("a node leaves the simulated queue when it starts"),
+    start.not_in_another_lane: Ignored(
+        "the forecast removes a node from the queue when its rotation starts"
+    ),
     start.claim_is_idle: _UNCHANGED,
     start.claim_is_ready: _UNCHANGED,
     start.claim_is_due: _UNCHANGED,
@@ -222,7 +227,9 @@ TREATMENTS: Final[Mapping[object, Unchanged | Modelled | Ignored]] = {
     start.node_exists: _UNCHANGED,
     start.not_opted_out: _UNCHANGED,
     start.node_is_ready: _UNCHANGED,
-    start.not_a_successor: Ignored("a node is a successor only until that rotation ends"),
+    start.not_a_successor: Ignored(
+        "a node counts as a successor only while the old node's rotation is in progress"
+    ),
     start.new_node_can_run_the_pods: _UNCHANGED,
     start.drain_can_end: _UNCHANGED,
     start.no_drift_probe_is_running: Ignored("the forecast assumes that new nodes do not drift"),

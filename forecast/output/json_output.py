@@ -124,8 +124,19 @@ def _findings(report: Report) -> Iterator[JsonObject]:
                 "policy": None if pool.policy is None else pool.policy.name,
                 "nodePool": pool.pool.name,
                 "nodeClaim": obstacle.life.claim.name,
-                "message": ": ".join(filter(None, (obstacle.meaning, obstacle.detail)))
-                + f"; {obstacle.advice}",
+                "message": " ".join(
+                    map(
+                        causes.with_period,
+                        filter(
+                            None,
+                            (
+                                causes.as_sentence(obstacle.meaning),
+                                obstacle.detail,
+                                obstacle.advice,
+                            ),
+                        ),
+                    )
+                ),
             }
 
 

@@ -11,6 +11,7 @@ from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
+from forecast.model.causes import with_period
 from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan, PoolPlan
 from forecast.output import words
@@ -24,12 +25,19 @@ if TYPE_CHECKING:
 
 WIDTH: Final = 80
 _REASON_EXPLANATIONS: Final = {
-    Reason.FAILURE_PAUSE: "an attempt failed or was aborted, so starts pause for surge.failurePause",
-    Reason.ROTATION_STARTED: "a rotation starts with the server's next pass; if this stays, see "
-    "whether noderotation and Metacontroller run",
-    Reason.SURGE_UNSCHEDULABLE: "no node has room yet, so Karpenter brings one: normal for a few minutes",
+    Reason.FAILURE_PAUSE: "A rotation attempt failed or was aborted, so no rotation starts until"
+    " surge.failurePause has passed.",
+    Reason.ROTATION_STARTED: "A rotation will start at the next sync. If this message stays, check that"
+    " the hook server and Metacontroller are running.",
+    Reason.SURGE_UNSCHEDULABLE: "No existing node has capacity for the old node's Pods, so the rotation"
+    " is waiting for Karpenter to provision a node. This is normal for a few minutes.",
 }
 """The explanations that ``status`` prints for reason codes whose names are unclear or misleading alone."""
+_STATUS_LEGEND: Final = (
+    "NEXT: When the next timer ends, such as the wait for a maintenance window.",
+    "LEFT: How many nodes are due for rotation or are being rotated.",
+    "DONE: When those rotations are expected to have finished.",
+)
 _MAX_SIMILAR_ROWS: Final = 8
 _MAX_LISTED: Final = 10
 _MIN_NAME_WIDTH: Final = 8
@@ -65,9 +73,16 @@ def _node_table(plan: Plan) -> list[str]:
         )
         for life in words.worst_first(plan.lives)
     ]
-    lines = _table(("POOL", "NODECLAIM", "WHEN", "HOW", "DEADLINE", "WHY"), rows)
+    lines = _table(("POOL", "NODECLAIM", "WHEN", "OUTCOME", "DEADLINE", "DETAILS"), rows)
+    outcomes = set(map(words.fate, plan.lives))
+    lines += [""] if outcomes else []
+    lines += [
+        f"{word}: {text}" for word, text in words.OUTCOME_EXPLANATIONS.items() if word in outcomes
+    ]
     if any(life.generation for life in plan.lives):
-        lines.append("NAME+1 is the node that will take the place of NAME, NAME+2 the next one.")
+        lines.append(
+            "NAME+1 is the future node that replaces the node NAME, and NAME+2 replaces NAME+1."
+        )
     return lines
 
 
@@ -79,14 +94,16 @@ def _collapse_rows(similar_rows: list[tuple[str, ...]]) -> list[tuple[str, ...]]
     if len(similar_rows) <= _MAX_SIMILAR_ROWS:
         return similar_rows
     *first, remark = similar_rows[0]
-    more = f"the same in {len(similar_rows) - 1} more, the last {similar_rows[-1][0]}"
+    more = (
+        f"{len(similar_rows) - 1} more windows have the same numbers, up to {similar_rows[-1][0]}"
+    )
     return [(*first, f"{remark}; {more}" if remark else more)]
 
 
 def _window_remark(pool: PoolPlan, window: WindowDemand) -> str:
     if pool.halt is not None:
         return "the NodePool is halted"
-    return "more are due than fit" if window.due > window.capacity else ""
+    return "more nodes are due than fit" if window.due > window.capacity else ""
 
 
 def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
@@ -110,23 +127,40 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
         for row in _collapse_rows(list(similar_rows))
     ]
     return [
-        f"NodePool {pool.pool.name}, policy {pool.policy.name}: {'; '.join(words.windows_of(pool.policy))}",
+        f"NodePool {pool.pool.name}: {words.schedule_of(pool.policy)}",
         words.assumed_for(pool, plan.assumed),
-        *_table(("WINDOW", "FOR", "DEMAND", "CAPACITY", "ROTATED", ""), rows),
-        *([f"In {words.counted(idle_count, 'window')} no node waits."] if idle_count else []),
+        *_table(("WINDOW", "LENGTH", "NODES DUE", "NODES THAT FIT", "ROTATED", ""), rows),
+        *(
+            [
+                (
+                    f"The plan has {words.counted(idle_count, 'window')} in which no node is"
+                    " waiting for rotation."
+                )
+            ]
+            if idle_count
+            else []
+        ),
     ]
 
 
 def _problem_lines(pool: PoolPlan) -> Iterator[str]:
     for trouble in words.troubles(pool):
-        yield f"NodePool {pool.pool.name}, {trouble.title}: {trouble.meaning}"
+        if trouble.fate:
+            yield f"NodePool {pool.pool.name}: {trouble.title}, because {trouble.meaning}."
+        else:
+            yield f"NodePool {pool.pool.name}, {trouble.title}: {trouble.explanation}"
         named = [(life, detail) for life, detail in trouble.nodes if detail or not trouble.fate]
         for life, detail in named[:_MAX_LISTED]:
-            yield f"  {life.claim.name}  {detail}".rstrip()
+            yield f"  {life.claim.name}  {detail and with_period(detail)}".rstrip()
         if len(named) > _MAX_LISTED:
-            yield f"  and {len(named) - _MAX_LISTED} more (--output json has all)"
-        yield f"  to change: {trouble.advice}"
-        yield from (f"  tried: {remedy}" for remedy in trouble.tried)
+            yield _omitted(len(named) - _MAX_LISTED, "node", indent="  ")
+        yield f"  What to do: {trouble.advice}"
+        yield from (f"  {remedy}" for remedy in trouble.tried)
+
+
+def _omitted(count: int, noun: str, indent: str = "") -> str:
+    """Return the line that ends a shortened list."""
+    return f"{indent}This list omits {words.counted(count, noun)}. Use --output json to see the full list."
 
 
 def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[str]) -> str:
@@ -150,14 +184,15 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
     other_columns_width = max(map(len, _table(header[1:], [row[1:] for row in rows])), default=0)
     name_width = max(WIDTH - other_columns_width - 2, _MIN_NAME_WIDTH)
     lines = _table(header, [(_shorten_name(row[0], name_width), *row[1:]) for row in rows]) or [
-        "No NodePools."
+        "There are no NodePools."
     ]
     lines = [*_halt_lines(pools), *lines]
     for status in pools:
         details = list(_details(status, now, show_policy=len(pools) == 1))
         if details:
-            lines += ["", *_wrap_text(f"{status.pool}:", "")]
+            lines += ["", *_wrap_text(f"NodePool {status.pool}:", "")]
             lines += [line for text in details for line in _wrap_text(text, "  ")]
+    lines += ["", *_STATUS_LEGEND] if pools else []
     return "\n".join(lines + [line for note in notes for line in _wrap_text(f"note: {note}", "")])
 
 
@@ -174,8 +209,8 @@ def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
 
 def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Iterator[str]:
     if show_policy and pool.policy is not None:
-        windows = "; ".join(words.windows_of(pool.policy))
-        yield f"policy {pool.policy.name}: {windows} ({'open' if pool.window_open else 'closed'})"
+        state = "A window is open now." if pool.window_open else "No window is open now."
+        yield f"{words.schedule_of(pool.policy)} {state}"
     yield from map(words.underway, pool.rotations)
     if pool.reason in _REASON_EXPLANATIONS:
         yield _REASON_EXPLANATIONS[pool.reason]
@@ -183,15 +218,18 @@ def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Ite
     skipped = pool.safety.skipped
     is_repeated = pool.reason is Reason.HALTED or (skipped and pool.reason in HAZARD_REASONS)
     if pool.detail and not is_repeated:
-        yield pool.detail
-    yield from (f"skipped: {words.skipped(node, now, UTC)}" for node in skipped[:_MAX_LISTED])
+        yield with_period(pool.detail)
+    yield from (words.skipped(node, now, UTC) for node in skipped[:_MAX_LISTED])
     if len(skipped) > _MAX_LISTED:
-        yield f"and {len(skipped) - _MAX_LISTED} more skipped nodes (--output json has all)"
-    yield from (f"blocked: {blocker}" for blocker in pool.blockers[:_MAX_LISTED])
+        yield _omitted(len(skipped) - _MAX_LISTED, "skipped node")
+    yield from pool.blockers[:_MAX_LISTED]
     if len(pool.blockers) > _MAX_LISTED:
-        yield f"and {len(pool.blockers) - _MAX_LISTED} more (--output json has all)"
+        yield _omitted(len(pool.blockers) - _MAX_LISTED, "blocker")
     if pool.missing:
-        yield f"as things stand {pool.missing} of the {pool.left} will expire first: see noderotation plan"
+        yield (
+            f"Unless something changes, {words.counted(pool.missing, 'node')} will"
+            " expire before being rotated. Run `noderotation plan` to see why."
+        )
 
 
 def _format_done_time(at: datetime | None, now: datetime) -> str:

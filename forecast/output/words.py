@@ -26,18 +26,36 @@ if TYPE_CHECKING:
 
 EXPIRED, FALLBACK, STAYS = "expired", "fallback", "stays"
 _OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
+OUTCOME_EXPLANATIONS: Final = {
+    EXPIRED: "The node is not rotated in time. Karpenter drains it at its deadline (expireAfter).",
+    FALLBACK: "The deadline is too close to wait for a new node, so the old node is drained first.",
+    Mode.SURGE.value: "A new node is provisioned first, and the old node is drained when"
+    " the new node is Ready.",
+    Mode.RECREATE.value: "The old node is drained first, because the RotationPolicy has"
+    " the strategy Recreate.",
+    STAYS: "The node is not rotated and does not expire before the plan ends.",
+}
+"""The explanation of each word that :func:`fate` returns."""
+_TRIGGER_PHRASES: Final = {
+    "Due": "rotated",
+    "Requested": "rotated on request",
+    "Drifted": "rotated for drift",
+}
 _IDLE_DESCRIPTIONS: Final = {
-    Reason.OUTSIDE_WINDOW: "the window is closed",
-    Reason.COOLING_DOWN: "cooling down",
-    Reason.FAILURE_PAUSE: "pausing after a failed attempt",
-    Reason.EXCLUDED: "in an exclusion",
-    Reason.NO_CANDIDATE: "the window is open, and no node is to be rotated",
-    Reason.ROTATION_STARTED: "a rotation can start",
-    Reason.FORCEFUL_FALLBACK: "a fallback can start",
+    Reason.OUTSIDE_WINDOW: "the maintenance window is closed",
+    Reason.COOLING_DOWN: "the NodePool is in the cooldown that follows a rotation",
+    Reason.FAILURE_PAUSE: "a rotation attempt has failed, so rotations are paused",
+    Reason.EXCLUDED: "an exclusion in the RotationPolicy blocks rotations",
+    Reason.NO_CANDIDATE: "the maintenance window is open, but there is no node to rotate",
+    Reason.ROTATION_STARTED: "a rotation is about to start",
+    Reason.FORCEFUL_FALLBACK: "a node near its deadline is about to be drained without"
+    " waiting for a new node",
     Reason.ROTATION_COMPLETED: "a rotation has just ended",
-    Reason.AWAITING_REPLACEMENT: "waiting for the replacements of the last rotation",
-    Reason.AWAITING_CANARY: "waiting for a canary",
-    Reason.DRIFT_LOOP: "rotations for drift have stopped",
+    Reason.AWAITING_REPLACEMENT: "the NodePool is waiting for the new node and the Pods of"
+    " the last rotation to become Ready",
+    Reason.AWAITING_CANARY: "the NodePool is waiting for its canary, the first rotation onto"
+    " a new image or template",
+    Reason.DRIFT_LOOP: "drifted nodes are no longer rotated, because their replacements drift too",
 }
 _REASONS_WITH_END_TIME: Final = frozenset(
     {
@@ -70,15 +88,25 @@ class Trouble:
     @property
     def title(self) -> str:
         """The heading for this group of nodes, such as "3 nodes will expire"."""
-        suffixes = {EXPIRED: " will expire", FALLBACK: " will go without a successor"}
-        return counted(len(self.nodes), "node") + suffixes.get(self.fate, "")
+        nodes = counted(len(self.nodes), "node")
+        titles = {
+            EXPIRED: f"{nodes} will expire",
+            FALLBACK: f"{nodes} will be drained without waiting for a new node",
+        }
+        return titles.get(self.fate, f"warning for {nodes}")
+
+    @property
+    def explanation(self) -> str:
+        """The description of the problem as a full sentence."""
+        return causes.as_sentence(self.meaning)
 
 
 def troubles(pool: PoolPlan) -> list[Trouble]:
     """Return the problems in a NodePool's forecast, such as nodes that will expire, most serious first."""
     groups: dict[tuple[str, str], Trouble] = {}
     tried = [
-        f"{remedy.change}: saves {remedy.before - remedy.after} of {remedy.before}"
+        f"If you {remedy.change}, the number of late nodes falls from {remedy.before} to"
+        f" {remedy.after}."
         for remedy in pool.remedies
     ]
     # Nodes that will expire come first, then nodes that will be drained before a new node exists.
@@ -124,12 +152,12 @@ def reason(life: SimulatedNode) -> str:
         if life.due is not None:
             hazards = life.load.hazards
             if hazards and hazards[0].until is None:
-                return f"due, but skipped: {causes.meaning(hazards[0].hazard.reason)}"
-            return "due; its turn comes after this plan"
-        return "not due yet" if life.deadline else "never expires"
-    parts = [life.trigger.lower()]
+                return f"not rotated, because {causes.meaning(hazards[0].hazard.reason)}"
+            return "due for rotation, but not rotated before the plan ends"
+        return "not yet due for rotation" if life.deadline else "the node never expires"
+    parts = [_TRIGGER_PHRASES[life.trigger]]
     if life.deadline is not None and life.deadline > rotation.start:
-        parts.append(f"{roughly(life.deadline - rotation.start)} before its deadline")
+        parts[0] += f" {roughly(life.deadline - rotation.start)} before its deadline"
     if life.failures:
         parts.append(f"after {counted(len(life.failures), 'failed attempt')}")
     if rotation.canary:
@@ -137,7 +165,7 @@ def reason(life: SimulatedNode) -> str:
     if rotation.last_chance:
         parts.append("on its last chance")
     if life.load.held:
-        parts.append("drained by force")
+        parts.append("with a forced drain")
     return ", ".join(parts)
 
 
@@ -153,46 +181,56 @@ def verdict(plan: Plan) -> str:
 def _deadline_verdict(plan: Plan) -> str:
     """Return one sentence that says whether any node in the forecast will expire before it is rotated."""
     if not plan.lives:
-        return "There is no node to plan for"
+        return "There are no nodes to plan for"
     fates = Counter(map(fate, plan.lives))
     if fates[EXPIRED]:
-        pronoun = "its" if fates[EXPIRED] == 1 else "their"
         future_count = sum(life.missed and life.generation > 0 for life in plan.lives)
-        future_note = f" ({counted(future_count, 'future node')} included)" if future_count else ""
-        return f"{counted(fates[EXPIRED], 'node')} will miss {pronoun} deadline{future_note}"
+        future_note = f", including {counted(future_count, 'future node')}" if future_count else ""
+        return f"{counted(fates[EXPIRED], 'node')} will expire before being rotated{future_note}"
     fallback_note = (
-        f", but {fates[FALLBACK]} will go without a successor" if fates[FALLBACK] else ""
+        f", but {counted(fates[FALLBACK], 'node')} will be drained without waiting for a new node"
+        if fates[FALLBACK]
+        else ""
     )
     span = format_human_duration(plan.assumed.span)
-    return f"No node will miss its deadline in the next {span}{fallback_note}"
+    return f"No node will expire in the next {span}{fallback_note}"
 
 
 def sums(plan: Plan) -> str:
     """Return one line with the forecast's period and its numbers of nodes, NodePools and rotations."""
     fates = Counter(map(fate, plan.lives))
     existing_count = sum(not life.generation for life in plan.lives)
-    fallback_note = f" ({counted(fates[FALLBACK], 'fallback')})" if fates[FALLBACK] else ""
+    fallback_note = f", including {counted(fates[FALLBACK], 'fallback')}" if fates[FALLBACK] else ""
     return (
-        f"{counted(existing_count, 'node')} in {counted(len(plan.pools), 'NodePool')}; "
-        f"{counted(len(plan.lives) - fates[EXPIRED] - fates[STAYS], 'rotation')}{fallback_note}"
-        f" in the {format_human_duration(plan.assumed.span)} from {plan.now:%a %Y-%m-%d %H:%M} UTC"
+        f"The plan covers {counted(existing_count, 'node')} in {counted(len(plan.pools), 'NodePool')}"
+        f" for {format_human_duration(plan.assumed.span)} from {plan.now:%a %Y-%m-%d %H:%M} UTC, and"
+        f" contains {counted(len(plan.lives) - fates[EXPIRED] - fates[STAYS], 'rotation')}{fallback_note}"
     )
 
 
 def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
-    """Return a phrase that lists the parallelism, durations and failure rate assumed for a NodePool."""
+    """Return sentences that state the parallelism, durations and failure rate assumed for a NodePool."""
     policy = pool.policy
     if policy is None:
-        return "no policy governs it"
+        return "No RotationPolicy applies to this NodePool."
     drain = assumed.drain_time(policy, pool.pool.termination_grace_period)
-    failure_note = f"; {assumed.failure_rate * 100:g} % of the attempts fail (seed {assumed.seed})"
+    failure_note = (
+        f" It also assumes that {assumed.failure_rate * 100:g} % of the rotation attempts fail"
+        f" (seed {assumed.seed})."
+    )
     return (
-        f"{counted(policy.parallelism, 'node')} at a time, "
-        f"assuming {format_human_duration(assumed.surge_time(policy))} for a new node and "
-        f"{format_human_duration(drain)} for a drain, then "
-        f"{format_human_duration(policy.cooldown_after)} cooldown"
+        f"The NodePool rotates {counted(policy.parallelism, 'node')} at a time, with a cooldown of"
+        f" {format_human_duration(policy.cooldown_after)} after each rotation. The plan assumes"
+        f" {format_human_duration(assumed.surge_time(policy))} to provision a node and"
+        f" {format_human_duration(drain)} to drain a node."
         + (failure_note if assumed.failure_rate else "")
     )
+
+
+def schedule_of(policy: Policy) -> str:
+    """Return a sentence that names a RotationPolicy and its maintenance windows."""
+    windows = "; ".join(windows_of(policy))
+    return f"RotationPolicy {policy.name} has these maintenance windows: {windows}."
 
 
 def windows_of(policy: Policy) -> Iterator[str]:
@@ -207,64 +245,87 @@ def windows_of(policy: Policy) -> Iterator[str]:
 
 
 def doing(pool: PoolStatusReport, time_zone: tzinfo) -> str:
-    """Return a phrase that says how many rotations a NodePool has in progress, or what it is waiting for."""
+    """Describe how many rotations a NodePool has in progress, or what the NodePool is waiting for."""
     if pool.rotations:
-        text = f"{counted(len(pool.rotations), 'rotation')} in flight"
+        text = f"the NodePool has {counted(len(pool.rotations), 'rotation')} in progress"
     else:
         text = _IDLE_DESCRIPTIONS.get(pool.reason) or causes.meaning(pool.reason)
     if pool.reason in _REASONS_WITH_END_TIME and pool.next_edge is not None and not pool.rotations:
         text += f" until {local(pool.next_edge, time_zone, '%a %d %b %H:%M')}"
     # The page describes a halt in a finding of its own.
-    return f"{text} ({pool.detail})" if pool.detail and pool.reason is not Reason.HALTED else text
+    has_detail = pool.detail and pool.reason is not Reason.HALTED
+    return causes.as_sentence(text) + (f" {causes.with_period(pool.detail)}" if has_detail else "")
 
 
 def underway(rotation: RotationProgress) -> str:
-    """Return one line about a rotation in progress: old NodeClaim, phase, elapsed time and new NodeClaim."""
-    flight = rotation.rotation
-    bound = (
-        "without a bound"
+    """Describe a rotation in progress: the old NodeClaim, the phase, the elapsed time and the successor."""
+    flight, elapsed = rotation.rotation, roughly(rotation.elapsed)
+    limit = (
+        "with no time limit"
         if rotation.bound is None
-        else f"of at most {format_human_duration(rotation.bound)}"
+        else f"with a limit of {format_human_duration(rotation.bound)}"
     )
-    no_successor = "no successor yet" if flight.deleted is None else "no new node"
-    successor = no_successor if flight.successor is None else f"successor {flight.successor.name}"
+    if flight.deleted is not None:
+        activity = "has been draining"
+    elif flight.lane.mode is Mode.SURGE:
+        activity = "has been waiting for its successor node"
+    else:
+        activity = "has been waiting for its drain to start"
     if flight.lane.mode is not Mode.SURGE:
-        successor = f"no successor first ({flight.lane.mode})"
+        successor = f"This rotation does not wait for a new node (mode {flight.lane.mode})."
+    elif flight.successor is not None:
+        successor = f"The successor is NodeClaim {flight.successor.name}."
+    elif flight.deleted is None:
+        successor = "No successor has been found yet."
+    else:
+        successor = "No new node is known for this rotation."
     if flight.is_canary:
-        successor += "; this is a canary, so no other rotation starts"
-    return f"{flight.claim.name}: {rotation.phase.lower()} {roughly(rotation.elapsed)} {bound}, {successor}"
+        successor += (
+            " This rotation is a canary that tests the new node, so no other rotation starts."
+        )
+    return f"NodeClaim {flight.claim.name} {activity} for {elapsed}, {limit}. {successor}"
 
 
 def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
     """Yield a line for each pending verification of a NodePool, and for its drift loop."""
     for verification in pool.safety.verifications:
-        yield f"{verification.move.claim}: {_verification_phrase(verification, now)}"
+        yield _describe_verification(verification, now)
     if pool.safety.drift_loop is not None:
-        yield f"drift loop: {pool.safety.drift_loop.message}"
+        yield f"Drift loop: {pool.safety.drift_loop.message}"
 
 
-def _verification_phrase(verification: PendingVerification, now: datetime) -> str:
+def _describe_verification(verification: PendingVerification, now: datetime) -> str:
+    kind = "canary rotation" if verification.move.canary else "rotation"
+    subject = f"The {kind} of NodeClaim {verification.move.claim} is being verified."
     if verification.soaking:
         rest = roughly(verification.until - now)
-        return f"the workloads have recovered, and the canary soaks for another {rest}"
-    subject = "verifying the canary" if verification.move.canary else "verifying"
+        return (
+            f"{subject} The workloads have recovered, and must stay Ready for another {rest}"
+            " (canarySoak)."
+        )
     if not verification.awaited:
-        return f"{subject}; the workloads have recovered"
+        return f"{subject} The workloads have recovered."
     left = verification.recovered_by - now
     limit = f"ends in {roughly(left)}" if left else "has passed"
     awaited = name_workloads(verification.awaited)
-    return f"{subject}; waiting for {awaited} to recover (recoveryTimeout {limit})"
+    return (
+        f"{subject} noderotation is waiting for {awaited} to recover. The recoveryTimeout {limit}."
+    )
 
 
 def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
-    """Return one line about a skipped node: the reason, the Pods, and the time of its last chance."""
+    """Describe a skipped node: the reason, the Pods, and the time of the node's last chance."""
     if node.last_chance is None:
-        outlook = "The node is not rotated while that lasts"
+        outlook = "The node is not rotated until that changes."
     elif node.last_chance <= now:
-        outlook = "The node is on its last chance, so it is rotated anyway"
+        outlook = (
+            "The node is on its last chance before its deadline, so it will be rotated anyway."
+        )
     else:
-        outlook = f"The node's last chance begins {local(node.last_chance, time_zone)}"
-    return f"{node.claim} ({node.cause.code}): {node.cause.detail}. {outlook}."
+        begins = local(node.last_chance, time_zone)
+        outlook = f"From {begins}, the node is on its last chance and will be rotated anyway."
+    detail = causes.with_period(node.cause.detail)
+    return f"NodeClaim {node.claim} is skipped ({node.cause.code}). {detail} {outlook}"
 
 
 def zone_of(policy: Policy | None) -> tzinfo:

@@ -12,6 +12,7 @@ from typing import Final
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
+from forecast.model.causes import with_period
 from forecast.model.plan import Plan
 from forecast.model.pool_status import pool_status_of
 from forecast.model.simulated_node import SimulatedNode
@@ -28,7 +29,7 @@ _TEMPLATES: Final = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_TEMPLATES.globals.update(words=words, Timeline=Timeline)
+_TEMPLATES.globals.update(words=words, Timeline=Timeline, with_period=with_period)
 
 
 def render_html(report: Report, *, live: bool = False) -> str:

@@ -99,7 +99,7 @@ def _refuse_foreign_hosts() -> Response | None:
     # Any port number is accepted, because a tunnel may forward the page from a different port.
     if name.lower() in _ALLOWED_HOSTS and (port.isdecimal() or not colon):
         return None
-    text = f"This page answers only as {HOST} or localhost.\n"
+    text = f"This page is served only under the host names {HOST} and localhost.\n"
     return Response(text, HTTPStatus.FORBIDDEN, mimetype="text/plain")
 
 

@@ -16,7 +16,14 @@ BEFORE = "2026-11-10T00:00:00Z"
 POOL = f"{POOLS}/api"
 CLAIM = f"{CLAIMS}/api-1"
 POLICIES = "/apis/noderotation.io/v1alpha1/rotationpolicies"
-NO_POLICY = "no policy selects the NodePool: apply a RotationPolicy that matches its labels"
+NO_POLICY = (
+    "No RotationPolicy selects the NodePool. Apply a RotationPolicy whose nodePoolSelector"
+    " matches the NodePool's labels."
+)
+REQUESTED = "Requested the rotation of NodeClaim api-1."
+OBSTACLES = "The following may delay or prevent the rotation:"
+ESTIMATE = "If no attempt fails, the request will be completed by about "
+UNCHECKED = "The request is saved, but the command could not check what delays it: "
 
 
 @pytest.fixture(autouse=True)
@@ -35,7 +42,8 @@ def test_a_pool(server: StandIn, run: Run) -> None:
     done = run("rotate", "api", "--created-before", BEFORE)
     assert (done.exit_code, done.stderr) == (0, "")
     assert done.stdout == (
-        f"NodePool api: 2 of 4 nodes were created before {BEFORE} and are due, but\n  {NO_POLICY}\n"
+        f"Requested the rotation of the nodes in NodePool api that were created before {BEFORE}"
+        f" (2 of 4 nodes).\n{OBSTACLES}\n  {NO_POLICY}\n"
     )
     assert annotations_of(server, POOL) == {"own/key": "1", **ours(due_before=BEFORE)}
 
@@ -68,7 +76,7 @@ def test_the_time_is_written_in_utc(server: StandIn, run: Run, given: str, writt
 def test_the_request_of_a_pool_is_taken_back(server: StandIn, run: Run) -> None:
     run("rotate", "api", "--created-before", BEFORE)
     done = run("rotate", "api", "--cancel")
-    assert (done.exit_code, done.stdout) == (0, "NodePool api: no request stands any more\n")
+    assert (done.exit_code, done.stdout) == (0, "NodePool api no longer has a rotation request.\n")
     assert annotations_of(server, POOL) == {"own/key": "1"}
     again = run("rotate", "api", "--cancel", "--output", "json")
     assert (again.exit_code, json.loads(again.stdout)) == (
@@ -79,13 +87,13 @@ def test_the_request_of_a_pool_is_taken_back(server: StandIn, run: Run) -> None:
 
 def test_one_claim(server: StandIn, run: Run) -> None:
     done = run("rotate", "--claim", "api-1")
-    assert (done.exit_code, done.stdout) == (0, f"NodeClaim api-1 is due, but\n  {NO_POLICY}\n")
+    assert (done.exit_code, done.stdout) == (0, f"{REQUESTED}\n{OBSTACLES}\n  {NO_POLICY}\n")
     assert annotations_of(server, CLAIM) == ours(due="true")
     done = run("rotate", "--claim", "api-1", "--cancel", "--output", "json")
     assert json.loads(done.stdout) == {"nodeClaim": "api-1", "due": False}
     assert annotations_of(server, CLAIM) == {}
     assert run("rotate", "--claim", "api-1", "--cancel").stdout == (
-        "NodeClaim api-1: no request stands any more\n"
+        "NodeClaim api-1 no longer has a rotation request.\n"
     )
 
 
@@ -93,7 +101,7 @@ def test_a_claim_that_is_being_deleted(server: StandIn, run: Run) -> None:
     done = run("rotate", "--claim", "api-4")
     assert (done.exit_code, done.stderr) == (
         1,
-        "Error: NodeClaim api-4 is being deleted already\n",
+        "Error: NodeClaim api-4 is already being deleted, so it cannot be rotated.\n",
     )
     assert server.writes() == []
     assert run("rotate", "--claim", "api-4", "--cancel").exit_code == 0
@@ -102,16 +110,16 @@ def test_a_claim_that_is_being_deleted(server: StandIn, run: Run) -> None:
 @pytest.mark.parametrize(
     ("words", "says"),
     [
-        ([], "name either a POOL or a --claim"),
-        (["api", "--claim", "api-1"], "name either a POOL or a --claim"),
-        (["api"], "give --created-before TIME, or --cancel"),
-        (["api", "--cancel", "--created-before", BEFORE], "give --created-before TIME, or"),
-        (["--claim", "api-1", "--created-before", BEFORE], "--created-before goes with a POOL"),
-        (["api", "--created-before", "yesterday"], "is not an RFC 3339 time with its zone"),
+        ([], "either a NodePool (POOL) or a NodeClaim (--claim)"),
+        (["api", "--claim", "api-1"], "either a NodePool (POOL) or a NodeClaim (--claim)"),
+        (["api"], "specify either --created-before TIME or --cancel"),
+        (["api", "--cancel", "--created-before", BEFORE], "--cancel, but not both"),
+        (["--claim", "api-1", "--created-before", BEFORE], "cannot be combined with --claim"),
+        (["api", "--created-before", "yesterday"], "is not an RFC 3339 time with a time zone"),
         (["api", "--created-before", "2026-11-10T00:00:00"], "is not an RFC 3339 time"),
-        (["api", "--created-before", "2026-11-10"], "is not an RFC 3339 time with its zone"),
-        (["api", "--created-before", "2926-11-10T00:00:00Z"], "lies in the future"),
-        (["api", "--created-before", "9999-12-31T23:59:59.5Z"], "lies in the future"),
+        (["api", "--created-before", "2026-11-10"], "is not an RFC 3339 time with a time zone"),
+        (["api", "--created-before", "2926-11-10T00:00:00Z"], "must not be in the future"),
+        (["api", "--created-before", "9999-12-31T23:59:59.5Z"], "must not be in the future"),
     ],
 )
 def test_wrong_use(server: StandIn, run: Run, words: list[str], says: str) -> None:
@@ -126,15 +134,15 @@ def test_wrong_use(server: StandIn, run: Run, words: list[str], says: str) -> No
     [
         (
             ["nope", "--created-before", BEFORE],
-            'Error: nodepools "nope" not found: kubectl get nodepools lists them\n',
+            "Error: nodepools \"nope\" not found. Run 'kubectl get nodepools' to list the valid names.\n",
         ),
         (
             ["nope", "--cancel"],
-            'Error: nodepools "nope" not found: kubectl get nodepools lists them\n',
+            "Error: nodepools \"nope\" not found. Run 'kubectl get nodepools' to list the valid names.\n",
         ),
         (
             ["--claim", "nope"],
-            'Error: nodeclaims "nope" not found: kubectl get nodeclaims lists them\n',
+            "Error: nodeclaims \"nope\" not found. Run 'kubectl get nodeclaims' to list the valid names.\n",
         ),
     ],
 )
@@ -148,7 +156,7 @@ def test_a_missing_right_is_said(server: StandIn, run: Run) -> None:
     done = run("rotate", "api", "--created-before", BEFORE)
     assert (done.exit_code, done.stderr) == (
         1,
-        "Error: the API server refused it (403): no\n",
+        "Error: the API server refused the request (403): no\n",
     )
 
 
@@ -166,25 +174,36 @@ def test_it_says_by_when(server: StandIn, run: Run) -> None:
     told = json.loads(run("rotate", "--claim", "api-1", "--output", "json").stdout)
     end = datetime.fromisoformat(told["doneBy"])
     assert (told["obstacles"], end.isoweekday(), end > datetime.now(UTC)) == ([], 6, True)
-    assert "in the coming windows\ndone by about " in run("rotate", "--claim", "api-1").stdout
+    assert (
+        f"while a maintenance window is open.\n{ESTIMATE}"
+        in run("rotate", "--claim", "api-1").stdout
+    )
 
 
 def test_it_knows_of_the_hook_server_and_the_nodes(server: StandIn, run: Run) -> None:
     _govern(server, heldBy="NODEROTATION_SUSPEND")
     server.put(NODES, node("node-of-api-1", {"karpenter.sh/do-not-disrupt": "true"}))
     assert run("rotate", "--claim", "api-1").stdout.splitlines() == [
-        "NodeClaim api-1 is due, but",
-        "  all rotation is suspended (NODEROTATION_SUSPEND)",
-        "  opted out by karpenter.sh/do-not-disrupt on the Node: api-1",
+        REQUESTED,
+        OBSTACLES,
+        "  The hook server is suspended (NODEROTATION_SUSPEND is true).",
+        (
+            "  These NodeClaims cannot be rotated because the Node has the annotation"
+            " karpenter.sh/do-not-disrupt: api-1."
+        ),
     ]
-    assert "(NODEROTATION_SUSPEND), so nothing starts" in run("check").stdout
+    note = (
+        "No rotation starts in NodePool api, because the hook server is suspended"
+        " (NODEROTATION_SUSPEND is true)"
+    )
+    assert note in run("check").stdout
 
 
 def test_a_request_stands_without_the_right_to_read_policies(server: StandIn, run: Run) -> None:
     server.rules.append(forbidding("GET", POLICIES))
     done = run("rotate", "--claim", "api-1")
     assert (done.exit_code, annotations_of(server, CLAIM)) == (0, ours(due="true"))
-    assert "what is in the way can't be read" in done.stdout
+    assert UNCHECKED in done.stdout
 
 
 def test_no_time_is_promised_without_the_permission_to_list_nodes(
@@ -194,7 +213,7 @@ def test_no_time_is_promised_without_the_permission_to_list_nodes(
     server.rules.append(forbidding("GET", NODES))
     told = json.loads(run("rotate", "--claim", "api-1", "--output", "json").stdout)
     assert told["doneBy"] is None
-    assert "can't be read" in told["obstacles"][0]
+    assert UNCHECKED in told["obstacles"][0]
 
 
 def test_a_request_for_a_halted_pool_says_once_how_to_resume(server: StandIn, run: Run) -> None:
@@ -212,13 +231,16 @@ def test_an_estimate_needs_no_permission_to_list_deployments(server: StandIn, ru
     _govern(server)
     server.rules.append(forbidding("GET", "/apis/apps/v1/deployments"))
     *_, estimate, note = run("rotate", "--claim", "api-1").stdout.splitlines()
-    assert estimate.startswith("done by about ")
-    assert note == "note: you may not list deployments, so they are left out"
+    assert estimate.startswith(ESTIMATE)
+    assert (
+        note
+        == "note: You do not have permission to list deployments, so the forecast ignores them."
+    )
 
 
 def test_an_estimate_without_pods_says_so(server: StandIn, run: Run) -> None:
     _govern(server)
     server.rules.append(forbidding("GET", "/api/v1/pods"))
     *_, estimate, note = run("rotate", "--claim", "api-1").stdout.splitlines()
-    assert estimate.startswith("done by about ")
-    assert note == "note: you may not list pods, so they are left out"
+    assert estimate.startswith(ESTIMATE)
+    assert note == "note: You do not have permission to list pods, so the forecast ignores them."

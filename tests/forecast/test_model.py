@@ -58,7 +58,7 @@ def test_demand_stands_against_capacity_and_what_is_said_to_help_does() -> None:
     helping = {
         "set surge.parallelism to 2": policy(surge={"parallelism": 2}),
         "set surge.cooldownAfter to 2m": policy(surge={"cooldownAfter": "2m"}),
-        "let maintenanceWindows end at 04:00": policy("02:00-04:00"),
+        "extend maintenanceWindows to end at 04:00": policy("02:00-04:00"),
     }
     assert {r["change"]: r["lateAfter"] for r in plan["remedies"]} == dict.fromkeys(helping, 0)
     for changed in helping.values():

@@ -64,23 +64,32 @@ def test_what_is_lacking_or_foreign_is_said() -> None:
     made = planned(policy(), pool(), claim, foreign)
     assert made["summary"]["rotations"] == 1
     assert made["notes"] == [
-        "no Nodes were read: which are opted out or not Ready is unknown",
-        "no Pods were read: sizes and blockers are unknown",
-        "1 Node ignored",
+        (
+            "The input contains no Nodes, so the forecast cannot tell which Nodes are not Ready or have"
+            " the do-not-disrupt annotation."
+        ),
+        (
+            "The input contains no Pods, so the forecast cannot tell how much capacity a new node needs"
+            " or which Pods block a drain."
+        ),
+        "Ignored 1 object of kind Node.",
     ]
 
 
 def test_a_pool_that_no_policy_selects_is_no_miss() -> None:
     made = planned(*WORLD, policy(nodePoolSelector={"matchLabels": {"other": "yes"}}))
     assert made["missed"] == []
-    assert "NodePool api: no policy selects it, so it isn't rotated" in made["notes"]
+    assert "NodePool api is not rotated, because no policy selects it." in made["notes"]
 
 
 def test_an_old_dump_is_planned_from_its_newest_time() -> None:
     text = dump(policy(), pool(), node("a", "-9000h"), node("b", "-9100h"))
     made = json.loads(plan("-", "--output", "json", text=text).stdout)
     assert (made["at"], made["missed"]) == (at("-9336h"), [])
-    assert f"their newest time, {at('-9336h')}, counts as now" in made["notes"][0]
+    assert (
+        f"The forecast starts at {at('-9336h')}, the newest timestamp in the files"
+        in made["notes"][0]
+    )
 
 
 @pytest.mark.parametrize(
@@ -90,8 +99,8 @@ def test_an_old_dump_is_planned_from_its_newest_time() -> None:
         ("--for 5000d", "'5000d' is out of range"),
         ("--for soon", "'soon'"),
         ("--drain -1m", "from 0s to"),
-        ("--failure-rate 10", "for one in ten write 0.1"),
-        ("--failure-rate nan", "nan is no share"),
+        ("--failure-rate 10", "use 0.1 for 10 %"),
+        ("--failure-rate nan", "nan is not a fraction"),
     ],
 )
 def test_wrong_flags(flags: str, said: str) -> None:
@@ -101,13 +110,17 @@ def test_wrong_flags(flags: str, said: str) -> None:
 
 
 UNUSABLE: dict[str, Callable[[], str]] = {
-    "no NodePool there": lambda: "",
-    "no RotationPolicy there": lambda: dump(pool()),
-    "isn't a Kubernetes object": lambda: "[[1]]",
+    "No NodePool was found in": lambda: "",
+    "No RotationPolicy was found in": lambda: dump(pool()),
+    "is not a Kubernetes object": lambda: "[[1]]",
     "Node : metadata": lambda: dump(*WORLD, {"apiVersion": "v1", "kind": "Node", "metadata": 7}),
     "Pod : ": lambda: dump(*WORLD, pod("web", "a") | {"metadata": None}),
-    "look less far ahead": lambda: dump(policy(), pool(life="1s"), node("a", "1s", life="1s")),
-    "dump it with kubectl get -o json": lambda: "a: b\n" * (documents.MAX_YAML_BYTES // 4),
+    "Choose a shorter period with --for": lambda: dump(
+        policy(), pool(life="1s"), node("a", "1s", life="1s")
+    ),
+    "Export the objects with `kubectl get -o json`": lambda: (
+        "a: b\n" * (documents.MAX_YAML_BYTES // 4)
+    ),
     "Expecting value": lambda: '{"items": [' + " " * documents.MAX_YAML_BYTES,
 }
 
@@ -137,7 +150,7 @@ def test_files_are_planned_without_loading_a_client_or_a_template_engine() -> No
 def test_windows_that_say_the_same_are_one_line() -> None:
     asked = pool(marks=ours(due_before=at("0s")))
     told = run("plan --for 10d", policy(suspend=True), asked, node("a", "300h")).stdout
-    assert told.count("the same in 9 more, the last ") == 1
+    assert told.count("9 more windows have the same numbers, up to ") == 1
 
 
 def test_a_fallback_that_is_refused_is_not_planned_and_holds_no_surge() -> None:

@@ -83,34 +83,34 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
 @pytest.mark.parametrize(
     ("seen", "says"),
     [
-        (replace(SEEN, policies=()), "no policy selects"),
+        (replace(SEEN, policies=()), "No RotationPolicy selects"),
         (replace(SEEN, policies=(POLICY, replace(POLICY, name="other"))), "nightly and other"),
         (replace(SEEN, policies=(InvalidPolicy("bad", (), Selector()),)), "bad is invalid"),
         (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND"),
-        (replace(SEEN, nodes=(Node("a", do_not_disrupt="true"),)), "on the Node: a"),
+        (replace(SEEN, nodes=(Node("a", do_not_disrupt="true"),)), "do-not-disrupt: a."),
         (replace(_policy(fallback=True), pool=replace(POOL, static=True)), "before its deadline"),
         (_policy(suspend=True), "nightly is suspended"),
-        (_policy(dry_run=True), "nightly is a dry run"),
-        (_pool(freeze=Malformed("true")), "freeze 'true' can't be read"),
-        (_pool(freeze=NOW.replace(year=9999)), "expire before their turn: a, b"),
+        (_policy(dry_run=True), "nightly is in dry-run mode"),
+        (_pool(freeze=Malformed("true")), "freeze has the invalid value 'true'"),
+        (_pool(freeze=NOW.replace(year=9999)), "expire before they can be rotated: a, b"),
         (
             replace(
                 _pool(freeze=NOW.replace(year=9999), expire_after=None),
                 claims=tuple(replace(claim, expire_after=None) for claim in CLAIMS),
             ),
-            "in the coming year",
+            "within a year",
         ),
         (
             _pool(failures=Failures(1, NOW, Move("z", NOW, new=Revision("ami-bad")))),
             "The new image is ami-bad",
         ),
-        (_pool(expire_after=DAY), "raise expireAfter"),
-        (_pool(static=True), "can't surge"),
-        (_pool(limits={"cpu": Fraction(0)}), "raise spec.limits"),
+        (_pool(expire_after=DAY), "Raise expireAfter"),
+        (_pool(static=True), "a replacement node cannot be provisioned first"),
+        (_pool(limits={"cpu": Fraction(0)}), "Raise spec.limits"),
         (_first(ready=False), "not Ready: a"),
         (
             replace(SEEN, nodes=(Node("a", deleting=True), Node("b", deleting=True))),
-            "already being removed: a, b",
+            "already being deleted: a, b",
         ),
     ],
 )
@@ -133,7 +133,7 @@ def test_a_protected_pod_is_named_and_counts_in_the_estimate(
     pod = Pod("web", "shop", node_name="a", controller_kind=kind, do_not_disrupt="true")
     ahead = _outlook(_first(termination_grace_period=5 * MINUTE), "a", pod)
     assert ahead.obstacles[0].startswith(
-        "NodeClaim a: Pod shop/web has karpenter.sh/do-not-disrupt"
+        "NodeClaim a is skipped for now. Pod shop/web has karpenter.sh/do-not-disrupt"
     )
     assert outlook in ahead.obstacles[0]
     assert (ahead.done_by and ahead.done_by.date()) == done_by

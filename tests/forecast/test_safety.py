@@ -216,7 +216,7 @@ def test_the_status_lists_each_skipped_node_with_its_reason_and_last_chance() ->
     assert (told["reason"], told["candidates"], told["willExpire"]) == ("PodProtected", 0, 1)
     text = " ".join(run("status", *world).stdout.split())
     assert text.count("Pod shop/web-a") == 1
-    assert "last chance begins Tue 2026-11-03 05:34 UTC" in text
+    assert "From Tue 2026-11-03 05:34 UTC, the node is on its last chance" in text
 
 
 # --- Halts ---
@@ -249,7 +249,7 @@ def test_the_plan_blames_the_halt_and_not_the_length_of_the_windows() -> None:
         "plan", policy(), HALTED, *(node(f"n{number}", "44h") for number in range(30))
     ).stdout
     assert "the NodePool is halted" in text
-    assert "more are due than fit" not in text
+    assert "more nodes are due than fit" not in text
 
 
 def test_a_skipped_node_of_a_halted_pool_has_no_last_chance() -> None:
@@ -327,7 +327,9 @@ def test_the_status_names_the_workloads_that_a_verification_awaits() -> None:
     ]
     for command in ("status", "plan --output html"):
         text = " ".join(run(command, *world).stdout.split())
-        assert "z: verifying; waiting for ReplicaSet shop/web-5d8 to recover" in text
+        assert (
+            "NodeClaim z is being verified. noderotation is waiting for ReplicaSet shop/web-5d8 to recover"
+        ) in text
 
 
 def test_the_status_shows_how_long_a_canary_still_soaks() -> None:
@@ -335,7 +337,7 @@ def test_the_status_shows_how_long_a_canary_still_soaks() -> None:
     world = (two_lanes(), soaking, A, pod("web", "old"), pod("web", "new"))
     told = status(*world)
     assert (told["reason"], told["verifications"][0]["soakEnd"]) == ("AwaitingCanary", at("3m"))
-    assert "the canary soaks for another 3m" in run("status", *world).stdout
+    assert "must stay Ready for another 3m" in " ".join(run("status", *world).stdout.split())
 
 
 def test_a_canary_in_progress_is_shown_and_blocks_the_other_lanes() -> None:
@@ -345,7 +347,7 @@ def test_a_canary_in_progress_is_shown_and_blocks_the_other_lanes() -> None:
     world = (two_lanes(), surging, old, node("b", "45h"), pod("web", "a"))
     assert starts(planned(*world)) == "a 1 23:58, b 2 00:13"
     assert status(*world)["rotations"][0]["canary"] is True
-    assert "this is a canary" in run("status", *world).stdout
+    assert "This rotation is a canary" in " ".join(run("status", *world).stdout.split())
 
 
 OUTDATED = [each for name in "abc" for each in (drifted(name), pod(name, name))]
@@ -379,7 +381,7 @@ def test_a_drift_loop_stops_only_the_rotations_for_drift() -> None:
     assert starts(plan) == "a 2 02:00"
     assert "noderotation resume api" in finding(plan, "DriftLoop")["message"]
     assert status(*world)["driftLoop"]["nodeClaim"] == "d"
-    assert "drift loop: NodeClaim z drifted" in run("status", *world).stdout
+    assert "Drift loop: NodeClaim z drifted" in run("status", *world).stdout
 
 
 @pytest.mark.parametrize(("left", "second"), [("44h", "02:05"), ("20h", "02:00")])

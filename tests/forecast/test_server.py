@@ -40,4 +40,4 @@ def test_a_port_that_is_taken() -> None:
 
 
 def test_standard_input_cannot_be_followed() -> None:
-    assert "name a file" in run("page").stderr
+    assert "Specify a file instead." in run("page").stderr

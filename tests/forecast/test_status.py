@@ -32,7 +32,12 @@ def test_a_pool_that_waits_for_its_window() -> None:
         "reason": "OutsideWindow",
         "detail": None,
         "candidates": 2,
-        "blockers": ["c: its Node is opted out by karpenter.sh/do-not-disrupt: Node c"],
+        "blockers": [
+            (
+                "NodeClaim c cannot be rotated. The Node has the annotation karpenter.sh/do-not-disrupt."
+                " The annotation is on Node c."
+            )
+        ],
         "nextEdge": at("2h"),
         "left": 3,
         "willExpire": 1,
@@ -51,10 +56,17 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
     world = (policy(), draining, *nodes, pod("web", "a"), budget("web"))
     assert run("status", *world).stdout.splitlines()[2:] == [
         "",
-        "api:",
-        "  policy nightly: daily 02:00-03:00 UTC (closed)",
-        "  a: draining 20m of at most 1h, successor new",
-        "  blocked: shop/web-a (budget web)",
+        "NodePool api:",
+        "  RotationPolicy nightly has these maintenance windows: daily 02:00-03:00 UTC.",
+        "    No window is open now.",
+        "  NodeClaim a has been draining for 20m, with a limit of 1h. The successor is",
+        "    NodeClaim new.",
+        "  The drain of NodeClaim a is blocked by Pod shop/web-a (PodDisruptionBudget web",
+        "    allows no disruption).",
+        "",
+        "NEXT: When the next timer ends, such as the wait for a maintenance window.",
+        "LEFT: How many nodes are due for rotation or are being rotated.",
+        "DONE: When those rotations are expected to have finished.",
     ]
     told = status(*world)
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))
@@ -63,7 +75,7 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
 def test_a_start_that_no_pass_has_made_yet_is_told_as_such() -> None:
     told = run("status", policy("00:00-03:00"), pool(), node("a", "20h")).stdout
     assert "Idle   RotationStarted" in told
-    assert "a rotation starts with the server's next pass" in told
+    assert "A rotation will start at the next sync." in told
 
 
 def test_a_pool_is_one_line_of_80_columns() -> None:
@@ -79,7 +91,7 @@ def test_a_pool_that_is_not_there() -> None:
     done = run("status apj", policy(), pool())
     assert (done.exit_code, done.stderr) == (
         1,
-        "Error: there is no NodePool 'apj'; there are: api\n",
+        "Error: NodePool 'apj' was not found. The available NodePools are: api.\n",
     )
 
 
@@ -98,7 +110,7 @@ def test_a_watch_outlasts_a_failed_reading(tmp_path: Path, monkeypatch: pytest.M
     done = CliRunner().invoke(group, flags)
     reasons = [json.loads(line)["pools"][0]["reason"] for line in done.stdout.splitlines()]
     assert (done.exit_code, reasons) == (0, ["OutsideWindow", "Suspended"])
-    assert "trying again" in done.stderr
+    assert "the command will try again" in done.stderr
 
 
 def test_a_surge_on_a_cluster() -> None:

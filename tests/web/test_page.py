@@ -53,12 +53,14 @@ def test_the_first_screen_tells_who_is_late_why_and_what_to_change(
 ) -> None:
     page.goto(example)
     page.screenshot(path=tmp_path / "light.png")
-    expect(page.get_by_role("heading", level=1)).to_have_text("3 nodes will miss their deadline")
+    expect(page.get_by_role("heading", level=1)).to_have_text(
+        "3 nodes will expire before being rotated"
+    )
     for text in (
         "search-v7x4c",
         "shop-t5hzn",
         "than fit into",
-        "parallelism to 2: saves 2 of 2",
+        "parallelism to 2, the number of late nodes falls from 2 to 0",
         "kubectl annotate",
     ):
         expect(page.get_by_role("article").get_by_text(text)).to_be_in_viewport()
@@ -70,7 +72,7 @@ def test_the_mouse_and_the_keyboard_get_a_node_s_story(page: Page, example: str)
     page.goto(example)
     tip = page.get_by_role("tooltip")
     page.get_by_role("row", name="shop-9fq4d").hover()
-    expect(tip).to_contain_text("Gone Thu 2026-11-05 06:39 CET")
+    expect(tip).to_contain_text("Drain ends: Thu 2026-11-05 06:39 CET")
     page.get_by_label("Find").first.focus()
     for key, name in (("Tab", "v7x4c"), ("ArrowDown", "z5qhd"), ("End", "p2gls")):
         page.keyboard.press(key)
@@ -113,7 +115,7 @@ def test_it_is_a_plain_table_without_scripts_and_fits_a_phone(
         page.goto(example)
         table = page.get_by_role("table", name="The nodes of shop")
         expect(table.get_by_role("columnheader")).to_have_text(
-            ["NodeClaim", "When", "How", "Deadline", "Why"]
+            ["NodeClaim", "When", "Outcome", "Deadline", "Details"]
         )
         expect(table.get_by_role("cell").nth(1)).to_have_text("expired")
         assert page.evaluate("document.documentElement.scrollWidth") == 390
@@ -153,13 +155,15 @@ def test_the_live_page_follows_a_cluster_and_says_when_it_cannot(
         stack.callback(server.terminate)
         assert server.stdout is not None
         page.goto(re.findall(r"http://127\.0\.0\.1:\d+/", server.stdout.readline())[0])
-        expect(page.locator("header")).to_contain_text("Last heard from the cluster at")
+        expect(page.locator("header")).to_contain_text("Last read from the cluster at")
         page.get_by_label("Find").fill(driver.originals[0])
         page.evaluate("window.unreloaded = true")
 
         driver.ask_for(driver.originals[0])
         driver.placeholder()
-        expect(page.locator("main")).to_contain_text(f"{driver.originals[0]}: surging")
+        expect(page.locator("main")).to_contain_text(
+            f"NodeClaim {driver.originals[0]} has been waiting for its successor node"
+        )
         expect(page.get_by_label("Find")).to_be_focused()
         expect(page.locator(f"{ROWS} th")).to_have_text([driver.originals[0]])
         assert page.evaluate("window.unreloaded")
@@ -168,4 +172,6 @@ def test_the_live_page_follows_a_cluster_and_says_when_it_cannot(
         expect(page.get_by_role("alert")).to_contain_text("This page is out of date")
         page.screenshot(path=tmp_path / "live.png")
         server.terminate()
-        expect(page.get_by_role("alert")).to_contain_text("noderotation page doesn't answer")
+        expect(page.get_by_role("alert")).to_contain_text(
+            "`noderotation page` command is not responding"
+        )

@@ -1,5 +1,5 @@
 "use strict";
-// The document is whole without this. It adds zoom, filters, keys, the tip, and the news of a live page.
+// The page is complete without this script. The script adds zooming, filters, keyboard navigation, tooltips and live updates.
 const all = (selector, within = document) => [...within.querySelectorAll(selector)];
 const byId = (id) => document.getElementById(id);
 const rowOf = (event) => event.target.closest?.(".nodes tbody tr");
@@ -20,16 +20,16 @@ function arrange(pool) {
   let shown = 0;
   for (const row of rows) {
     row.hidden = !row.matches(wanted) || !(row.textContent + row.dataset.story).toLowerCase().includes(sought);
-    // A table is one stop of the Tab key, however long it is.
+    // Only one row is focusable with the Tab key, so that the key does not stop at every row.
     row.tabIndex = !row.hidden && shown++ === 0 ? 0 : -1;
     row.querySelector("svg").setAttribute("viewBox", box);
   }
-  pool.querySelector("output").textContent = `${shown} of ${rows.length} shown`;
+  pool.querySelector("output").textContent = `Showing ${shown} of ${rows.length} nodes`;
 }
 
 function chosen({ target }) {
   const pool = target.closest(".pool");
-  // Future nodes lie beyond the first zoom.
+  // Zoom out when future nodes are shown, because the first zoom level ends before them.
   if (target.name === "show" && target.value === "*") control(pool, "zoom").selectedIndex ||= 1;
   arrange(pool);
 }
@@ -65,7 +65,7 @@ function reveal(event) {
   if (link) byId(link.hash.slice(1)).hidden = false;
 }
 
-// Changes what differs and no more, so that focus, selection, scrolling and open menus stay.
+// Update only the DOM nodes that differ, to preserve the focus, the selection, the scroll position and open menus.
 function morph(old, fresh) {
   if (old.isEqualNode(fresh)) return;
   if (old.nodeName !== fresh.nodeName || old.id !== fresh.id || !old.attributes) return old.replaceWith(fresh);
@@ -106,14 +106,14 @@ async function follow(known) {
     known = state;
     trouble = state.error;
   } catch {
-    trouble = "noderotation page doesn't answer";
+    trouble = "The `noderotation page` command is not responding. Check that it is still running.";
   }
   if (known) {
     const at = new Date(known.heard * 1000);
     const ago = Math.max(Math.round((Date.now() - at) / 1000), 0);
-    byId("heard").textContent = `Last heard from ${known.source} at ${at.toLocaleTimeString()}, ${ago} s ago`;
+    byId("heard").textContent = `Last read from ${known.source} at ${at.toLocaleTimeString()}, ${ago} s ago`;
   }
-  const alert = trouble ? `This page is out of date: ${trouble}` : "";
+  const alert = trouble ? `This page is out of date. ${trouble}` : "";
   if (byId("trouble").textContent !== alert) byId("trouble").textContent = alert;
   setTimeout(follow, 1000, known);
 }
