@@ -1,4 +1,4 @@
-"""The monitoring overlay as its files have it: alerts, recorded series, and the dashboard's queries."""
+"""Loads the alerts, the recording rules and the dashboard's queries from the monitoring overlay."""
 
 from __future__ import annotations
 
@@ -19,18 +19,19 @@ RECORDS = {rule["record"]: rule for rule in RULES if "record" in rule}
 DASHBOARD: dict[str, Any] = json.loads((FOLDER / "noderotation.json").read_text())
 PANELS: list[dict[str, Any]] = [panel for panel in DASHBOARD["panels"] if panel["type"] != "row"]
 RUNBOOK = (ROOT / "docs" / "runbook.md").read_text()
+MONITORING = (ROOT / "docs" / "monitoring.md").read_text()
 OBSERVABILITY = (ROOT / "docs" / "observability.md").read_text()
 
 
 class Query(NamedTuple):
-    """A query, and where it stands."""
+    """A PromQL query, with the name of the rule or panel that contains it."""
 
     where: str
     text: str
 
 
 def queries_of_rules() -> list[Query]:
-    """Those of alerts and recorded series, and those inside of annotations."""
+    """Return the queries of all alerts and recording rules, including those in the alerts' annotations."""
     found = []
     for rule in RULES:
         name = rule.get("alert") or rule["record"]
@@ -42,7 +43,7 @@ def queries_of_rules() -> list[Query]:
 
 
 def queries_of_the_dashboard() -> list[Query]:
-    """As Grafana would send them, with all pools chosen."""
+    """Return the dashboard's queries as Grafana sends them when all NodePools are selected."""
     found = [
         Query(f"{panel['title']} {target['refId']}", resolved(target["expr"]))
         for panel in PANELS
@@ -55,14 +56,14 @@ def queries_of_the_dashboard() -> list[Query]:
 
 
 def resolved(query: str) -> str:
-    """The query with Grafana's variables put in."""
+    """Return the query with Grafana's variables replaced by values."""
     whole = query.replace("$nodepool", ".*").replace("$__rate_interval", "5m")
     assert "$" not in whole
     return whole
 
 
 def series_of(metric: definitions.Metric) -> dict[str, tuple[str, ...]]:
-    """The names that a metric's samples have, with their labels."""
+    """Return the name of each series that the metric exports, with the names of its labels."""
     if metric.kind != "histogram":
         return {metric.name: metric.labels}
     plain = dict.fromkeys((f"{metric.name}_sum", f"{metric.name}_count"), metric.labels)

@@ -1,4 +1,4 @@
-"""The monitoring overlay against the Service, the Deployment and the runbook; needs only Python."""
+"""Checks that the monitoring overlay matches the Services, the Deployments and the runbook."""
 
 from __future__ import annotations
 
@@ -23,8 +23,15 @@ from tests.manifest_files import (
 from tests.monitoring_files import ALERTS, DASHBOARD, FOLDER, PANELS, RULE, RUNBOOK
 
 WIDTH = 24
-"""Columns of a Grafana dashboard."""
-PARTS = ("What it means.", "How to look.", "What to do.")
+"""The number of columns in a Grafana dashboard."""
+PARTS = (
+    "What it means.",
+    "Impact and urgency.",
+    "Diagnose.",
+    "Causes and fixes.",
+    "Confirm the fix.",
+)
+"""The parts of each alert's section in the runbook, in order."""
 
 
 def shipped(name: str) -> dict[str, Any]:
@@ -57,7 +64,7 @@ def test_grafana_finds_the_dashboard_by_its_label_and_under_one_name() -> None:
 
 
 def selects(selector: dict[str, Any], labels: dict[str, str]) -> bool:
-    """Whether a label selector with matchLabels and one `In` finds these labels."""
+    """Return whether a selector with ``matchLabels`` and one ``In`` expression matches the labels."""
     (one,) = selector["matchExpressions"]
     assert set(selector) == {"matchLabels", "matchExpressions"}
     assert one["operator"] == "In"
@@ -140,11 +147,11 @@ def test_an_alert_says_what_it_is_about_and_leads_to_its_section(alert: str) -> 
 
 
 @pytest.mark.parametrize("alert", ALERTS)
-def test_a_section_says_what_it_means_how_to_look_and_what_to_do(alert: str) -> None:
+def test_each_runbook_section_has_all_parts_and_commands_to_diagnose(alert: str) -> None:
     section = RUNBOOK.split(f"\n## {alert}\n")[1].split("\n## ")[0]
     assert tuple(re.findall(r"^\*\*(.*?)\*\*", section, re.MULTILINE)) == PARTS
-    look = section.split(PARTS[1])[1].split(PARTS[2])[0]
-    assert re.search(r"^kubectl ", look, re.MULTILINE)
+    diagnosis = section.split(PARTS[2])[1].split(PARTS[3])[0]
+    assert re.search(r"^kubectl ", diagnosis, re.MULTILINE)
 
 
 def test_the_groups_are_evaluated_in_one_rhythm_so_that_what_is_remembered_is_not_lost() -> None:
@@ -179,11 +186,11 @@ def test_the_data_source_is_the_one_that_is_chosen() -> None:
 
 def test_the_dashboard_shows_each_thing_that_it_is_for() -> None:
     assert [panel["title"] for panel in DASHBOARD["panels"] if panel["type"] == "row"] == [
-        "What is going on",
+        "Current state",
         "Workload safety",
-        "Deadlines against windows",
-        "Capacity against demand",
+        "Node expiry and maintenance windows",
+        "Rotation throughput",
         "Durations",
         "Graceful drain",
-        "The hook server",
+        "Hook server",
     ]

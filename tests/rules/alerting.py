@@ -1,4 +1,4 @@
-"""What an alert is expected to say, and the pools that it is tried on."""
+"""Provides sample NodePool states, and a helper that checks which alerts fire and what they say."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ IN_WINDOW = replace(DUE, window_active=True)
 
 @dataclass
 class Fired:
-    """An alert that is expected, beside the link to its section."""
+    """An alert that a test expects to fire. The runbook link is derived from the name."""
 
     alert: str
     summary: str
@@ -43,7 +43,7 @@ class Fired:
 
 
 def judged(folder: Path, story: Story, expected: dict[int, list[Fired]]) -> None:
-    """At each of these minutes the expected alerts fire, and no others."""
+    """Assert that exactly the expected alerts fire at each of the given minutes."""
     tests = []
     for minute, alerts in expected.items():
         fired = {one.alert: one for one in alerts}
@@ -78,7 +78,7 @@ def ended(outcome: str, name: str = "e") -> Decision:
 
 
 def begun(figures: PoolGauges = AT_REST, minutes: int = 30) -> tuple[Story, Replica, Replica]:
-    """Two replicas that have both seen the pool for a while."""
+    """Return a history in which two replicas have synced the NodePool for ``minutes``, and the replicas."""
     story = Story()
     first, second = story.replica("hooks-1"), story.replica("hooks-2")
     shown(story, figures)

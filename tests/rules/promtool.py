@@ -1,6 +1,6 @@
-"""Series as Prometheus would have scraped them, and promtool, which judges rules and queries on them.
+"""Builds the series that Prometheus would scrape, and evaluates rules and queries on them with promtool.
 
-The numbers come from the servers' own metrics: what they export is what the rules are tried on.
+The values come from the servers' own metrics code, so the rules are tested on what the servers export.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ Series = dict[str, float]
 
 @cache
 def rendered() -> list[dict[str, Any]]:
-    """The objects of the monitoring overlay as kubectl makes them."""
+    """Return the objects that kubectl renders from the monitoring overlay."""
     done = subprocess.run(
         ["kubectl", "kustomize", str(FOLDER)], capture_output=True, text=True, check=False
     )
@@ -42,13 +42,13 @@ def rendered() -> list[dict[str, Any]]:
 
 
 def rule_groups() -> list[dict[str, Any]]:
-    """The groups of the PrometheusRule that is shipped."""
+    """Return the rule groups of the shipped PrometheusRule."""
     (rule,) = [one for one in rendered() if one["kind"] == "PrometheusRule"]
     return list(rule["spec"]["groups"])
 
 
 def promtool(*arguments: str) -> None:
-    """Run it; what it finds wrong fails the test."""
+    """Run promtool, and fail the test if promtool reports an error."""
     assert shutil.which("promtool"), "needs promtool (on Debian: apt-get install prometheus)"
     done = subprocess.run(
         ["promtool", *arguments],
@@ -63,14 +63,14 @@ def promtool(*arguments: str) -> None:
 def judge(folder: Path, story: Story, **tests: list[dict[str, Any]]) -> None:
     """Have promtool evaluate the shipped rules on the story, and compare with what is expected."""
     (folder / "rules.yaml").write_text(json.dumps({"groups": rule_groups()}))
-    # Of all that is exported only what is asked for: a story of days is long.
+    # Keep only the series that a rule or a test uses, because a history of several days is large.
     asked = json.dumps([rule_groups(), tests])
     series = [one for one in story.series() if one["series"].split("{")[0] in asked]
     case = {"interval": "1m", "input_series": series, **tests}
     whole = {
         "rule_files": ["rules.yaml"],
         "evaluation_interval": "1m",
-        # In the order of the file, as Prometheus does: alerts rest on what is recorded before.
+        # The recording rules come first, because the alerts use their results.
         "group_eval_order": [group["name"] for group in rule_groups()],
         "tests": [case],
     }
@@ -87,7 +87,7 @@ class Clock:
 
 
 class Replica:
-    """One Pod of the hook server, scraped for itself."""
+    """One Pod of the hook server, which Prometheus scrapes separately."""
 
     def __init__(self, pod: str, clock: Clock) -> None:
         self.pod = pod
@@ -110,7 +110,7 @@ class Replica:
 
 
 class Webhook:
-    """One Pod of the eviction server, scraped for itself."""
+    """One Pod of the eviction server, which Prometheus scrapes separately."""
 
     def __init__(self, pod: str) -> None:
         self.pod = pod
@@ -125,7 +125,7 @@ class Webhook:
 
 
 class Story:
-    """What a Prometheus that scrapes once a minute has seen: begun by :meth:`minutes`, and so on."""
+    """A history of scrapes, one for each minute. :meth:`minutes` and :meth:`outage` extend the history."""
 
     def __init__(self) -> None:
         self._clock = Clock()
@@ -136,25 +136,25 @@ class Story:
         self._seen: set[str] = set()
 
     def replica(self, pod: str) -> Replica:
-        """One more Pod of the hook server."""
+        """Add a Pod of the hook server, and return it."""
         self.replicas.append(Replica(pod, self._clock))
         return self.replicas[-1]
 
     def webhook(self, pod: str) -> Webhook:
-        """One more Pod of the eviction server."""
+        """Add a Pod of the eviction server, and return it."""
         self._webhooks.append(Webhook(pod))
         return self._webhooks[-1]
 
     def minutes(self, count: int, status: int = 200) -> None:
-        """Let so many scrapes go by, the pool's calls answered once a minute by each replica."""
+        """Add ``count`` minutes, in each of which every replica answers one sync and is scraped."""
         before = self._scrape()
         self._go_on(count, status)
         after = self._scrape()
-        # What is counted for the first time in between began with zero.
+        # A series that first appears during these minutes starts at zero.
         self._append(dict.fromkeys(after, 0.0) | before, before | after, count)
 
     def outage(self, count: int) -> None:
-        """Let so many scrapes fail, while the calls go on."""
+        """Add ``count`` minutes in which the scrapes fail but the syncs continue."""
         for values in self._values.values():
             values.append(f"_x{count}")
         self._go_on(count, 200)

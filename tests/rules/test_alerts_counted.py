@@ -1,4 +1,4 @@
-"""Alerts on what was counted in the last hour, by whichever replica; and when none must fire."""
+"""Tests the alerts on counters and on the certificate, and that no alert fires while all is well."""
 
 from __future__ import annotations
 
@@ -16,23 +16,29 @@ from tests.rules.promtool import POOL, promtool, rule_groups
 
 FAILED = Fired(
     "NodeRotationFailed",
-    "Rotating a node of NodePool api failed.",
-    "In the last hour 1 attempt(s) in NodePool api found no successor within readyTimeout, or were aborted."
-    " They were rolled back: the old node serves as before, and is tried again after a backoff.",
+    "An attempt to rotate a node of NodePool api failed.",
+    "In the last hour, 1 rotation attempt(s) in NodePool api failed, because no replacement node was"
+    " ready within surge.readyTimeout or because a user aborted the attempt. The old node keeps running"
+    " its Pods, and noderotation will try again later. To see why the attempt failed, run `kubectl get"
+    " events -n default --field-selector reason=RotationFailed`.",
     {"nodepool": POOL, "outcome": "failure"},
 )
 EXPIRY = Fired(
     "NodeRotationExpired",
-    "A node of NodePool api went in the middle of its rotation.",
-    "In the last hour 1 node(s) of NodePool api were deleted by somebody else (Karpenter at expireAfter, an"
-    " interruption, or by hand) before a successor was ready. Their Pods may have had nowhere to go.",
+    "A node of NodePool api was deleted before its replacement was ready.",
+    "In the last hour, 1 node(s) of NodePool api were deleted while noderotation was still preparing to"
+    " replace them. The cause is Karpenter's expireAfter, an interruption of the instance, or a manual"
+    " deletion. The evicted Pods may have no node to run on. First check for Pending Pods: `kubectl get"
+    " pods -A --field-selector status.phase=Pending`.",
     {"nodepool": POOL, "outcome": "expired"},
 )
 FELL_BACK = Fired(
     "NodeRotationForcefulFallback",
-    "A node of NodePool api was deleted without a successor, in its window.",
-    "In the last hour 1 node(s) of NodePool api were so close to their deadline that no successor could be"
-    " ready in time; forcefulFallback allows to delete them all the same.",
+    "A node of NodePool api was deleted without waiting for a replacement.",
+    "In the last hour, noderotation deleted 1 node(s) of NodePool api without provisioning a replacement"
+    " first, because they were about to expire. The RotationPolicy allows this with"
+    " surge.forcefulFallback. Check that the evicted Pods have found a node: `kubectl get pods -A"
+    " --field-selector status.phase=Pending`.",
 )
 COUNTED = [(FAILURE, FAILED), (EXPIRED, EXPIRY), (FALLBACK, FELL_BACK)]
 
@@ -89,9 +95,11 @@ def test_what_was_counted_long_ago_is_not_told_again_after_failed_scrapes(
 
 TIMED_OUT = Fired(
     "GracefulDrainTimeout",
-    "The successor of a Deployment's only Pod wasn't ready in time.",
-    "In the last hour 1 rollout(s) that an eviction had begun were not complete within their timeout, so the"
-    " old Pod is let go without a successor. The Events GracefulDrainTimeout name the Deployments.",
+    "The replacement Pod of a single-replica Deployment was not ready in time.",
+    "In the last hour, 1 rollout(s) that noderotation started to replace a Deployment's only Pod before"
+    " its eviction did not finish within the timeout. The old Pod can now be evicted without a ready"
+    " replacement, so the Deployment may be down. To find the Deployments, run `kubectl get events -A"
+    " --field-selector reason=GracefulDrainTimeout`.",
     labels={},
 )
 
@@ -120,12 +128,14 @@ def test_a_rollout_that_timed_out_before_a_new_replica_s_first_scrape_is_told_as
     judged(tmp_path, story, {29: [], 31: [TIMED_OUT], 85: [TIMED_OUT], 95: []})
 
 
-def ending(span: str) -> Fired:
+def ending(expiry: str) -> Fired:
     return Fired(
         "GracefulDrainCertificateEnds",
-        "The certificate of the eviction webhook ends in less than 7 days, or has ended.",
-        f"It ended {span} ago (if negative: it ends in so long). Without it the API server lets evictions"
-        " through without asking, and nothing else tells that graceful drains are off.",
+        "The TLS certificate of the eviction webhook expires within 7 days, or has expired.",
+        f"The TLS certificate of noderotation's eviction webhook {expiry}. With an expired certificate,"
+        " the API server skips the webhook, and Pods of single-replica Deployments are evicted before"
+        " their replacements are ready. Renew the certificate in Secret"
+        " node-rotation-system/noderotation-eviction-tls.",
         labels={},
     )
 
@@ -139,7 +149,7 @@ def test_a_certificate_that_ends_is_told_a_week_before_and_until_all_show_anothe
     story.minutes(HOUR)
     second.not_after += 90 * DAY * 60
     story.minutes(HOUR)
-    # Its end is brought near: each minute of a week would have all rules evaluated.
+    # Move the expiry closer, because simulating a whole week would take too long.
     first.not_after = float(3 * HOUR * 60)
     story.minutes(2 * HOUR)
     first.not_after = second.not_after
@@ -150,9 +160,9 @@ def test_a_certificate_that_ends_is_told_a_week_before_and_until_all_show_anothe
         {
             50: [],
             74: [],
-            80: [ending("-6d 23h 40m 0s")],
-            2 * HOUR: [ending("-6d 23h 0m 0s")],
-            4 * HOUR: [ending("1h 0m 0s")],
+            80: [ending("expires in 6d 23h 40m 0s")],
+            2 * HOUR: [ending("expires in 6d 23h 0m 0s")],
+            4 * HOUR: [ending("expired 1h 0m 0s ago")],
             5 * HOUR + 20: [],
         },
     )

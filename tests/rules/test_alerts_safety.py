@@ -31,34 +31,38 @@ from tests.telemetry.halts import HALT
 def halted(deadline: str = "2026-12-02T03:00:00Z") -> Fired:
     return Fired(
         "NodeRotationHalted",
-        "Rotations of NodePool api are halted after a failed verification.",
-        "After a rotation in NodePool api, workloads did not recover or the new node turned NotReady."
-        " Affected workloads: Deployment shop/web, StatefulSet shop/db. The new image is ami-bad, and the"
-        f" last good image is ami-good. First deadline that will be missed: {deadline}. The halt stops"
-        " neither expiry nor scale-ups, and both use the new image. Fix the image or the template, or run"
-        " `noderotation resume api`.",
+        "NodePool api is halted because workloads or a new node became unhealthy.",
+        "noderotation has stopped rotating nodes in NodePool api, because the workloads of a rotated node"
+        " did not recover or the new node turned NotReady. Affected workloads: Deployment shop/web,"
+        " StatefulSet shop/db. The new node image is ami-bad, and the last good image is ami-good. Next"
+        f" node expiry: {deadline}. Karpenter still replaces expired nodes and scales up with the new"
+        " image. First find out why the Pods of the affected workloads are not Ready. If the image is the"
+        " cause, pin the last good image in the node class.",
     )
 
 
 DRIFT_LOOP = Fired(
     "NodeRotationDriftLoop",
-    "New nodes of NodePool api are Drifted from their creation.",
-    "A node of NodePool api drifted right after its creation, and so did the node that replaced it. Unless"
-    " safety.workloadChecks is Warn, no more nodes are rotated for drift. Fix the cause of the drift, and"
-    " then run `noderotation resume api`.",
+    "Karpenter marks new nodes of NodePool api as Drifted right after launch.",
+    "A node of NodePool api became Drifted within 10 minutes of its creation, and so did the node that"
+    " replaced it. noderotation has stopped rotating drifted nodes in this NodePool, unless the"
+    " RotationPolicy sets safety.workloadChecks to Warn. To find the cause, read the Drifted condition of"
+    " the newest NodeClaim. After you fix the cause, run `noderotation resume api`.",
 )
 LAST_CHANCE = Fired(
     "NodeRotationLastChance",
-    "A node of NodePool api was drained on its last chance.",
-    "In the last hour 1 node(s) of NodePool api were drained although the drain could harm a Pod, because"
-    " they would otherwise have expired. The LastChance Events name the Pods.",
+    "A node of NodePool api was drained despite a risk to its Pods.",
+    "In the last hour, noderotation drained 1 node(s) of NodePool api although the drain could harm a"
+    " Pod. Waiting any longer would have let a node expire. Check the workloads of the Pods that the"
+    " LastChance Events name: `kubectl get events -n default --field-selector reason=LastChance`.",
 )
 HEALTH_UNKNOWN = Fired(
     "NodeRotationHealthUnknown",
-    "The health of a workload in NodePool api is unknown.",
-    "For 15 minutes, noderotation has been unable to determine the health of a workload in NodePool api, so"
-    " a rotation waits. The HealthUnknown Events name the cause, such as a missing permission or a"
-    " PodDisruptionBudget whose status is out of date.",
+    "noderotation cannot check the health of a workload in NodePool api.",
+    "A rotation in NodePool api has been waiting for at least 15 minutes, because noderotation cannot"
+    " determine whether a workload is healthy. Common causes are a missing RBAC permission and a"
+    " PodDisruptionBudget whose status is out of date. To see the workload and the error, run `kubectl get"
+    " events -n default --field-selector reason=HealthUnknown`.",
 )
 
 

@@ -1,4 +1,4 @@
-"""Alerts on how a pool, or the hook server, is right now."""
+"""Tests the alerts on the current state of a NodePool or of the hook server."""
 
 from __future__ import annotations
 
@@ -18,10 +18,12 @@ STATES = [
         0,
         Fired(
             "NodeRotationDrainStuck",
-            "A node of NodePool api doesn't get drained.",
-            "Karpenter has been draining a node of NodePool api for longer than its terminationGracePeriod"
-            " and two minutes (an hour, if it has none). The node is half empty, and no other one of this"
-            " pool is rotated until it is gone.",
+            "The drain of a node in NodePool api is stuck.",
+            "Karpenter has been draining a node of NodePool api for more than 2 minutes beyond the node's"
+            " terminationGracePeriod, or for more than 62 minutes if the node has none. With the default"
+            " surge.parallelism of 1, no other node of this NodePool is rotated until the drain ends. To"
+            " see what blocks the drain, run `kubectl get events -n default --field-selector"
+            " reason=DrainStuck`.",
         ),
     ),
     (
@@ -30,9 +32,11 @@ STATES = [
         15,
         Fired(
             "NodeRotationShortLead",
-            "Nodes of NodePool api may expire before a window comes.",
-            "3 node(s) of NodePool api carry an expireAfter of their own that leaves them fewer windows than"
-            " minRotationChances asks for.",
+            "Nodes of NodePool api may expire before they can be rotated.",
+            "3 node(s) of NodePool api have such a short expireAfter that they may get fewer maintenance"
+            " windows than the RotationPolicy's minRotationChances requires. These nodes may expire before"
+            " noderotation can rotate them. To see which nodes will not be rotated in time, run"
+            " `noderotation plan`.",
         ),
     ),
     (
@@ -41,9 +45,11 @@ STATES = [
         15,
         Fired(
             "NodeRotationDeadlineNear",
-            "A node of NodePool api is about to expire without a successor.",
-            "The nearest deadline in NodePool api is 1h 16m 0s away, which is less than a rotation may take,"
-            " and none is in flight. Karpenter deletes the node then, at whatever hour that is.",
+            "A node of NodePool api is about to expire and is not being rotated.",
+            "A node of NodePool api reaches its expireAfter in 1h 16m 0s, and no rotation is in progress."
+            " A rotation can take longer than the time that is left. When the node expires, Karpenter"
+            " deletes it without provisioning a replacement first, even outside a maintenance window. To"
+            " see why no rotation starts, run `noderotation status api`.",
         ),
     ),
     (
@@ -52,9 +58,10 @@ STATES = [
         0,
         Fired(
             "NodeRotationRetries",
-            "A node of NodePool api fails to be rotated again and again.",
-            "One node of NodePool api has had 3 failed attempts, each with a longer backoff. It won't go away"
-            " by itself.",
+            "The rotation of one node in NodePool api keeps failing.",
+            "noderotation has failed 3 times to rotate the same node of NodePool api. The node may expire"
+            " before an attempt succeeds. To see why the attempts fail, run `kubectl get events -n default"
+            " --field-selector reason=RotationFailed`.",
         ),
     ),
     (
@@ -63,9 +70,11 @@ STATES = [
         15,
         Fired(
             "NodeRotationPolicyConflict",
-            "NodePool api isn't rotated, because of its policies.",
-            "Two policies claim NodePool api with equally many constraints, or the one that wins can't be"
-            " read. Nothing is rotated until that is mended, and Karpenter's expiry goes on.",
+            "NodePool api has conflicting or invalid RotationPolicies.",
+            "Either several RotationPolicies select NodePool api with equally specific selectors, or the"
+            " RotationPolicy that applies is invalid. No rotation starts in this NodePool until you fix"
+            " the policies, and Karpenter still deletes nodes when they expire. To see what to change, run"
+            " `kubectl describe rotationpolicies` and read the Ready conditions.",
         ),
     ),
 ]
@@ -103,9 +112,11 @@ def test_a_near_deadline_that_needs_nobody_is_not_told(tmp_path: Path, figures: 
 
 NO_PASS = Fired(
     "NodeRotationNoPass",
-    "No NodePool has been looked after for 15 minutes.",
-    "The hook server has answered no call for a NodePool, or its metrics can't be scraped. Nothing starts and"
-    " nothing in flight gets on; the other alerts are blind meanwhile.",
+    "noderotation has not synced any NodePool for at least 15 minutes.",
+    "The noderotation hook server has not completed a NodePool sync for at least 15 minutes, or"
+    " Prometheus cannot scrape the server. Without syncs, no rotation starts or makes progress. The other"
+    " NodeRotation alerts are unreliable until this alert resolves. First check the server's Pods:"
+    " `kubectl get pods -n node-rotation-system`.",
     labels={},
 )
 

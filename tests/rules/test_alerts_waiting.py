@@ -1,4 +1,4 @@
-"""Alerts on what doesn't happen: candidates that are left, and windows in which nothing is completed."""
+"""Tests the alerts on missing progress: a backlog of due nodes, and a window without a completed rotation."""
 
 from __future__ import annotations
 
@@ -27,10 +27,11 @@ from tests.rules.alerting import (
 def left(reason: str, span: str) -> Fired:
     return Fired(
         "NodeRotationCandidatesLeft",
-        "NodePool api still has nodes to rotate after two windows.",
-        f"For {span} NodePool api has had candidates without a break, which is longer than from one window to"
-        " the next but one. What isn't rotated before its deadline is deleted by Karpenter, without a"
-        f" successor. Reason of the last pass: {reason}.",
+        "NodePool api still has nodes to rotate after two maintenance windows.",
+        f"NodePool api has had nodes waiting for rotation for {span}, which spans at least two maintenance"
+        " windows. If a node is not rotated before it expires, Karpenter deletes the node without"
+        f" provisioning a replacement first. The latest sync of the NodePool reported the reason {reason}."
+        " To see which nodes will not be rotated in time, run `noderotation plan`.",
     )
 
 
@@ -74,9 +75,11 @@ def test_a_window_that_never_closes_counts_as_one_a_day(tmp_path: Path) -> None:
 def stalled(reason: str, span: str) -> Fired:
     return Fired(
         "NodeRotationNothingCompleted",
-        "The window of NodePool api is open, and nothing is completed.",
-        f"For {span} NodePool api has had an open window and nodes to rotate, and no rotation was completed:"
-        f" none begins, or one takes longer than it may. Reason of the last pass: {reason}.",
+        "NodePool api has completed no rotation in its open maintenance window.",
+        f"NodePool api has had an open maintenance window and nodes to rotate for {span}, but no rotation"
+        " has completed in that time. Either no rotation can start, or a rotation is taking too long. The"
+        f" latest sync of the NodePool reported the reason {reason}. To see what noderotation is waiting"
+        " for, run `noderotation status api`.",
     )
 
 

@@ -1,4 +1,4 @@
-"""What `kubectl kustomize` makes of the monitoring overlay, alone and as the docs show it."""
+"""Checks how `kubectl kustomize` renders the monitoring overlay, alone and in the example of the docs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any
 import yaml
 
 from tests.manifest_files import ROOT
-from tests.monitoring_files import DASHBOARD, OBSERVABILITY
+from tests.monitoring_files import DASHBOARD, MONITORING
 from tests.rules.promtool import rendered
 
 Named = dict[tuple[str, str], dict[str, Any]]
@@ -35,7 +35,8 @@ def test_it_brings_four_objects_and_the_dashboard_arrives_whole() -> None:
 
 
 def test_the_overlay_of_the_docs_stands_on_both_and_changes_what_it_says(tmp_path: Path) -> None:
-    (overlay,) = [block.split("```")[0] for block in OBSERVABILITY.split("```yaml\n")[1:]]
+    blocks = [block.split("```")[0] for block in MONITORING.split("```yaml\n")[1:]]
+    (overlay,) = [block for block in blocks if "kind: Kustomization" in block]
     for name in ("manifests", "crds"):
         shutil.copytree(ROOT / name, tmp_path / name)
     (tmp_path / "ours").mkdir()

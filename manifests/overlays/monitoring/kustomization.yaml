@@ -1,6 +1,7 @@
-# Scraping, alerts and a dashboard, for clusters with the Prometheus operator. Stands beside
-# `manifests`, not on it: kustomize lets no root name the one that contains it, and so it also goes
-# together with the other overlays. Apply both, or name both under `resources:` of your own.
+# Adds scraping, alerts and a dashboard to a cluster that runs the Prometheus operator. See docs/monitoring.md.
+#
+# This overlay does not include `manifests`, because kustomize does not let a directory include its parent. Apply
+# both, or list both under `resources:` in your own overlay. You can combine this overlay with the other overlays.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -8,7 +9,7 @@ resources:
   - networkpolicy.yaml
   - prometheusrule.yaml
 configMapGenerator:
-  # Grafana's sidecar loads each ConfigMap with this label, of any namespace that it watches.
+  # Grafana's sidecar loads every ConfigMap that has the label grafana_dashboard, in the namespaces that it watches.
   - name: noderotation-dashboard
     namespace: node-rotation-system
     files:

@@ -1,5 +1,5 @@
-# Lets Prometheus in, beside what the servers' own policies let in: policies add up. Another namespace,
-# or an agent with another label: docs/observability.md.
+# Allows Prometheus to reach the metrics port of both servers, in addition to the traffic that their own
+# NetworkPolicies allow. If your Prometheus has another namespace or label, see docs/monitoring.md.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,6 +1,8 @@
-# Each alert has a section of its own name in docs/runbook.md. Two replicas answer: gauges are taken
-# as the highest of both (one that no pass comes to shows what it last knew, for ten minutes at most),
-# counters as their sum.
+# Each alert has a section of the same name in docs/runbook.md.
+#
+# Either replica of the hook server can handle a sync, so the rules combine the replicas' series. They take the
+# maximum of a gauge and the sum of a counter. A replica that receives no sync for a NodePool keeps exporting its last
+# values for up to ten minutes.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -15,8 +17,9 @@ spec:
     - name: noderotation.records
       interval: 1m
       rules:
-        # What ended in the last hour. A series that is seen with its first count already in it has no
-        # increase; one that wasn't there an hour ago counts whole (15m: a scrape may have failed).
+        # The number of rotation attempts that ended in the last hour, by outcome. increase() misses a count that
+        # happened before the first scrape of a series, so a series that did not exist an hour ago counts with its
+        # full value. The 15m range allows for failed scrapes.
         - record: nodepool_outcome:noderotation_completed:increase1h
           expr: |
             sum by (nodepool, outcome) (
@@ -24,10 +27,11 @@ spec:
               or
               (noderotation_completed_total > 0 unless last_over_time(noderotation_completed_total[15m] offset 1h))
             )
-        # The next two remember a time: now while the condition holds, else what they said before. No
-        # range reaches as far back as two windows may be apart. After an hour without it they begin anew.
+        # The next two rules each record the last time that a condition was true. While the condition is false, the
+        # rule repeats its own previous value. A range query would not work, because two maintenance windows can be
+        # weeks apart. After a gap of an hour in the recorded series, the rule starts again from the current time.
         #
-        # When a pool last had nothing to do: no candidate, and none in flight.
+        # The last time that a NodePool had no node waiting for rotation and no rotation in progress.
         - record: nodepool:noderotation_nothing_to_do:timestamp
           expr: |
             (max by (nodepool) (noderotation_candidates) + max by (nodepool) (noderotation_in_progress) == 0) * 0 + time()
@@ -36,9 +40,10 @@ spec:
               and on (nodepool) max by (nodepool) (noderotation_candidates)
             or
             max by (nodepool) (noderotation_candidates) * 0 + time()
-        # When a pool last got on, or wasn't meant to: its window was shut, it had nothing to do, a rotation
-        # completed, the cooldown after one held, or somebody wants it to wait. A verification or a canary
-        # that is within its time is a normal wait too. A halt and unknown health have their own alerts.
+        # The last time that a NodePool made progress or was not expected to. No progress is expected while the window
+        # is closed, no node is due, a cooldown runs, a user has paused rotations, or a Pod is protected. The same
+        # applies to a canary, and to a verification that is not overdue. A halt and unknown health are excluded
+        # because they have their own alerts.
         - record: nodepool:noderotation_getting_on:timestamp
           expr: |
             (
@@ -68,20 +73,22 @@ spec:
       interval: 1m
       rules:
         - alert: NodeRotationHalted
-          # The details are looked up instead of being labels of the alert. A new first deadline would
-          # otherwise resolve the alert and fire another.
+          # The description queries the details of the halt. If the details were labels of the alert, each change of
+          # the first deadline would resolve the alert and fire a new one.
           expr: max by (nodepool) (noderotation_halted) == 1
           labels:
             severity: critical
           annotations:
-            summary: Rotations of NodePool {{ $labels.nodepool }} are halted after a failed verification.
+            summary: NodePool {{ $labels.nodepool }} is halted because workloads or a new node became unhealthy.
             description: >-
-              After a rotation in NodePool {{ $labels.nodepool }}, workloads did not recover or the new node turned
+              noderotation has stopped rotating nodes in NodePool {{ $labels.nodepool }}, because the workloads of a
+              rotated node did not recover or the new node turned
               NotReady.{{ with query (printf "max by (workloads, new_image, last_good_image, first_deadline) (noderotation_halt_info{nodepool=%q})" $labels.nodepool) | sortByLabel "first_deadline" }}{{ with first . }}
-              Affected workloads: {{ .Labels.workloads }}. The new image is {{ .Labels.new_image }}, and the last good
-              image is {{ .Labels.last_good_image }}. First deadline that will be missed:
-              {{ .Labels.first_deadline }}.{{ end }}{{ end }} The halt stops neither expiry nor scale-ups, and both
-              use the new image. Fix the image or the template, or run `noderotation resume {{ $labels.nodepool }}`.
+              Affected workloads: {{ .Labels.workloads }}. The new node image is {{ .Labels.new_image }}, and the last
+              good image is {{ .Labels.last_good_image }}. Next node expiry:
+              {{ .Labels.first_deadline }}.{{ end }}{{ end }} Karpenter still replaces expired nodes and scales up with
+              the new image. First find out why the Pods of the affected workloads are not Ready. If the image is the
+              cause, pin the last good image in the node class.
             runbook_url: docs/runbook.md#noderotationhalted
 
         - alert: NodeRotationDriftLoop
@@ -89,11 +96,12 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: New nodes of NodePool {{ $labels.nodepool }} are Drifted from their creation.
+            summary: Karpenter marks new nodes of NodePool {{ $labels.nodepool }} as Drifted right after launch.
             description: >-
-              A node of NodePool {{ $labels.nodepool }} drifted right after its creation, and so did the node that
-              replaced it. Unless safety.workloadChecks is Warn, no more nodes are rotated for drift. Fix the cause of
-              the drift, and then run `noderotation resume {{ $labels.nodepool }}`.
+              A node of NodePool {{ $labels.nodepool }} became Drifted within 10 minutes of its creation, and so did the
+              node that replaced it. noderotation has stopped rotating drifted nodes in this NodePool, unless the
+              RotationPolicy sets safety.workloadChecks to Warn. To find the cause, read the Drifted condition of the
+              newest NodeClaim. After you fix the cause, run `noderotation resume {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationdriftloop
 
         - alert: NodeRotationLastChance
@@ -106,10 +114,12 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: A node of NodePool {{ $labels.nodepool }} was drained on its last chance.
+            summary: A node of NodePool {{ $labels.nodepool }} was drained despite a risk to its Pods.
             description: >-
-              In the last hour {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} were drained although
-              the drain could harm a Pod, because they would otherwise have expired. The LastChance Events name the Pods.
+              In the last hour, noderotation drained {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }}
+              although the drain could harm a Pod. Waiting any longer would have let a node expire. Check the workloads of
+              the Pods that the LastChance Events name: `kubectl get events -n default --field-selector
+              reason=LastChance`.
             runbook_url: docs/runbook.md#noderotationlastchance
 
         - alert: NodeRotationHealthUnknown
@@ -118,11 +128,12 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The health of a workload in NodePool {{ $labels.nodepool }} is unknown.
+            summary: noderotation cannot check the health of a workload in NodePool {{ $labels.nodepool }}.
             description: >-
-              For 15 minutes, noderotation has been unable to determine the health of a workload in NodePool
-              {{ $labels.nodepool }}, so a rotation waits. The HealthUnknown Events name the cause, such as a missing
-              permission or a PodDisruptionBudget whose status is out of date.
+              A rotation in NodePool {{ $labels.nodepool }} has been waiting for at least 15 minutes, because noderotation
+              cannot determine whether a workload is healthy. Common causes are a missing RBAC permission and a
+              PodDisruptionBudget whose status is out of date. To see the workload and the error, run `kubectl get events
+              -n default --field-selector reason=HealthUnknown`.
             runbook_url: docs/runbook.md#noderotationhealthunknown
 
         - alert: NodeRotationFailed
@@ -130,11 +141,12 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Rotating a node of NodePool {{ $labels.nodepool }} failed.
+            summary: An attempt to rotate a node of NodePool {{ $labels.nodepool }} failed.
             description: >-
-              In the last hour {{ printf "%.0f" $value }} attempt(s) in NodePool {{ $labels.nodepool }} found
-              no successor within readyTimeout, or were aborted. They were rolled back: the old node serves as
-              before, and is tried again after a backoff.
+              In the last hour, {{ printf "%.0f" $value }} rotation attempt(s) in NodePool {{ $labels.nodepool }} failed,
+              because no replacement node was ready within surge.readyTimeout or because a user aborted the attempt. The
+              old node keeps running its Pods, and noderotation will try again later. To see why the attempt failed, run
+              `kubectl get events -n default --field-selector reason=RotationFailed`.
             runbook_url: docs/runbook.md#noderotationfailed
 
         - alert: NodeRotationExpired
@@ -142,16 +154,17 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: A node of NodePool {{ $labels.nodepool }} went in the middle of its rotation.
+            summary: A node of NodePool {{ $labels.nodepool }} was deleted before its replacement was ready.
             description: >-
-              In the last hour {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} were deleted
-              by somebody else (Karpenter at expireAfter, an interruption, or by hand) before a successor was
-              ready. Their Pods may have had nowhere to go.
+              In the last hour, {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} were deleted while
+              noderotation was still preparing to replace them. The cause is Karpenter's expireAfter, an interruption of
+              the instance, or a manual deletion. The evicted Pods may have no node to run on. First check for Pending
+              Pods: `kubectl get pods -A --field-selector status.phase=Pending`.
             runbook_url: docs/runbook.md#noderotationexpired
 
         - alert: NodeRotationCandidatesLeft
-          # Windows that open more often than once a day, or never close, count as one a day. The alert
-          # NodeRotationHalted already names the first deadline of a halted NodePool.
+          # The threshold is at least two days, even if windows open more often than daily or never close. A halted
+          # NodePool is excluded, because NodeRotationHalted already reports it.
           expr: |
             time() - nodepool:noderotation_nothing_to_do:timestamp
               > 2 * clamp_min(max by (nodepool) (noderotation_window_period_seconds), 86400)
@@ -159,18 +172,19 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: NodePool {{ $labels.nodepool }} still has nodes to rotate after two windows.
+            summary: NodePool {{ $labels.nodepool }} still has nodes to rotate after two maintenance windows.
             description: >-
-              For {{ humanizeDuration $value }} NodePool {{ $labels.nodepool }} has had candidates without a
-              break, which is longer than from one window to the next but one. What isn't rotated before its
-              deadline is deleted by Karpenter, without a successor. Reason of the last
-              pass:{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
-              {{ .Labels.reason }}{{ end }}.
+              NodePool {{ $labels.nodepool }} has had nodes waiting for rotation for {{ humanizeDuration $value }}, which
+              spans at least two maintenance windows. If a node is not rotated before it expires, Karpenter deletes the
+              node without provisioning a replacement first. The latest sync of the NodePool reported the
+              reason{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
+              {{ .Labels.reason }}{{ end }}. To see which nodes will not be rotated in time, run `noderotation plan`.
             runbook_url: docs/runbook.md#noderotationcandidatesleft
 
         - alert: NodeRotationNothingCompleted
-          # One in flight has the time that it may take, which may be longer than any window: a
-          # terminationGracePeriod counts in it. Where none is, half an hour is enough.
+          # While a rotation is in progress, the threshold is the longest time that a rotation can take, and at least
+          # an hour. That time includes the terminationGracePeriod, so it can exceed a whole window. If no rotation is
+          # in progress, the threshold is 30 minutes.
           expr: |
             time() - nodepool:noderotation_getting_on:timestamp
               > clamp_min(max by (nodepool) (noderotation_t_rot_bound_seconds), 3600)
@@ -180,12 +194,14 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The window of NodePool {{ $labels.nodepool }} is open, and nothing is completed.
+            summary: NodePool {{ $labels.nodepool }} has completed no rotation in its open maintenance window.
             description: >-
-              For {{ humanizeDuration $value }} NodePool {{ $labels.nodepool }} has had an open window and
-              nodes to rotate, and no rotation was completed: none begins, or one takes longer than it may. Reason
-              of the last pass:{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
-              {{ .Labels.reason }}{{ end }}.
+              NodePool {{ $labels.nodepool }} has had an open maintenance window and nodes to rotate for
+              {{ humanizeDuration $value }}, but no rotation has completed in that time. Either no rotation can start, or
+              a rotation is taking too long. The latest sync of the NodePool reported the
+              reason{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
+              {{ .Labels.reason }}{{ end }}. To see what noderotation is waiting for, run `noderotation status
+              {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationnothingcompleted
 
         - alert: NodeRotationDrainStuck
@@ -193,11 +209,12 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: A node of NodePool {{ $labels.nodepool }} doesn't get drained.
+            summary: The drain of a node in NodePool {{ $labels.nodepool }} is stuck.
             description: >-
-              Karpenter has been draining a node of NodePool {{ $labels.nodepool }} for longer than its
-              terminationGracePeriod and two minutes (an hour, if it has none). The node is half empty, and no
-              other one of this pool is rotated until it is gone.
+              Karpenter has been draining a node of NodePool {{ $labels.nodepool }} for more than 2 minutes beyond the
+              node's terminationGracePeriod, or for more than 62 minutes if the node has none. With the default
+              surge.parallelism of 1, no other node of this NodePool is rotated until the drain ends. To see what blocks
+              the drain, run `kubectl get events -n default --field-selector reason=DrainStuck`.
             runbook_url: docs/runbook.md#noderotationdrainstuck
 
         - alert: NodeRotationShortLead
@@ -206,15 +223,18 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Nodes of NodePool {{ $labels.nodepool }} may expire before a window comes.
+            summary: Nodes of NodePool {{ $labels.nodepool }} may expire before they can be rotated.
             description: >-
-              {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} carry an expireAfter of their
-              own that leaves them fewer windows than minRotationChances asks for.
+              {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} have such a short expireAfter that
+              they may get fewer maintenance windows than the RotationPolicy's minRotationChances requires. These nodes
+              may expire before noderotation can rotate them. To see which nodes will not be rotated in time, run
+              `noderotation plan`.
             runbook_url: docs/runbook.md#noderotationshortlead
 
         - alert: NodeRotationDeadlineNear
-          # The last word, whatever the cause: also nodes that no other alert counts, since an operator has
-          # opted them out. Without any deadline the slack is 0; a pool that nobody governs has no t_rot.
+          # This alert fires whatever the cause, so it also covers nodes that a user has excluded from rotation. The
+          # filters drop NodePools whose nodes never expire (the slack is 0) and NodePools without a valid
+          # RotationPolicy (the bound is 0).
           expr: |
             (
               min by (nodepool) (noderotation_deadline_slack_seconds != 0)
@@ -225,11 +245,12 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: A node of NodePool {{ $labels.nodepool }} is about to expire without a successor.
+            summary: A node of NodePool {{ $labels.nodepool }} is about to expire and is not being rotated.
             description: >-
-              The nearest deadline in NodePool {{ $labels.nodepool }} is {{ humanizeDuration $value }} away, which is
-              less than a rotation may take, and none is in flight. Karpenter deletes the node then, at whatever
-              hour that is.
+              A node of NodePool {{ $labels.nodepool }} reaches its expireAfter in {{ humanizeDuration $value }}, and no
+              rotation is in progress. A rotation can take longer than the time that is left. When the node expires,
+              Karpenter deletes it without provisioning a replacement first, even outside a maintenance window. To see why
+              no rotation starts, run `noderotation status {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationdeadlinenear
 
         - alert: NodeRotationRetries
@@ -237,10 +258,11 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: A node of NodePool {{ $labels.nodepool }} fails to be rotated again and again.
+            summary: The rotation of one node in NodePool {{ $labels.nodepool }} keeps failing.
             description: >-
-              One node of NodePool {{ $labels.nodepool }} has had {{ printf "%.0f" $value }} failed attempts, each
-              with a longer backoff. It won't go away by itself.
+              noderotation has failed {{ printf "%.0f" $value }} times to rotate the same node of NodePool
+              {{ $labels.nodepool }}. The node may expire before an attempt succeeds. To see why the attempts fail, run
+              `kubectl get events -n default --field-selector reason=RotationFailed`.
             runbook_url: docs/runbook.md#noderotationretries
 
         - alert: NodeRotationForcefulFallback
@@ -253,11 +275,12 @@ spec:
           labels:
             severity: info
           annotations:
-            summary: A node of NodePool {{ $labels.nodepool }} was deleted without a successor, in its window.
+            summary: A node of NodePool {{ $labels.nodepool }} was deleted without waiting for a replacement.
             description: >-
-              In the last hour {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} were so close
-              to their deadline that no successor could be ready in time; forcefulFallback allows to delete them
-              all the same.
+              In the last hour, noderotation deleted {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }}
+              without provisioning a replacement first, because they were about to expire. The RotationPolicy allows this
+              with surge.forcefulFallback. Check that the evicted Pods have found a node: `kubectl get pods -A
+              --field-selector status.phase=Pending`.
             runbook_url: docs/runbook.md#noderotationforcefulfallback
 
         - alert: NodeRotationPolicyConflict
@@ -266,24 +289,29 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: NodePool {{ $labels.nodepool }} isn't rotated, because of its policies.
+            summary: NodePool {{ $labels.nodepool }} has conflicting or invalid RotationPolicies.
             description: >-
-              Two policies claim NodePool {{ $labels.nodepool }} with equally many constraints, or the one that
-              wins can't be read. Nothing is rotated until that is mended, and Karpenter's expiry goes on.
+              Either several RotationPolicies select NodePool {{ $labels.nodepool }} with equally specific selectors, or
+              the RotationPolicy that applies is invalid. No rotation starts in this NodePool until you fix the policies,
+              and Karpenter still deletes nodes when they expire. To see what to change, run `kubectl describe
+              rotationpolicies` and read the Ready conditions.
             runbook_url: docs/runbook.md#noderotationpolicyconflict
 
         - alert: NodeRotationNoPass
-          # Without this one, silence would look like peace: all others need a server that answers.
+          # The other alerts need metrics from a working hook server, so they stay silent when the server is down.
+          # This alert covers that case.
           expr: |
             (sum(rate(noderotation_hook_duration_seconds_count{hook="/sync/nodepool",status="200"}[10m])) or vector(0)) == 0
           for: 15m
           labels:
             severity: critical
           annotations:
-            summary: No NodePool has been looked after for 15 minutes.
+            summary: noderotation has not synced any NodePool for at least 15 minutes.
             description: >-
-              The hook server has answered no call for a NodePool, or its metrics can't be scraped. Nothing starts
-              and nothing in flight gets on; the other alerts are blind meanwhile.
+              The noderotation hook server has not completed a NodePool sync for at least 15 minutes, or Prometheus cannot
+              scrape the server. Without syncs, no rotation starts or makes progress. The other NodeRotation alerts are
+              unreliable until this alert resolves. First check the server's Pods: `kubectl get pods -n
+              node-rotation-system`.
             runbook_url: docs/runbook.md#noderotationnopass
 
         - alert: GracefulDrainTimeout
@@ -296,22 +324,27 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The successor of a Deployment's only Pod wasn't ready in time.
+            summary: The replacement Pod of a single-replica Deployment was not ready in time.
             description: >-
-              In the last hour {{ printf "%.0f" $value }} rollout(s) that an eviction had begun were not complete
-              within their timeout, so the old Pod is let go without a successor. The Events GracefulDrainTimeout
-              name the Deployments.
+              In the last hour, {{ printf "%.0f" $value }} rollout(s) that noderotation started to replace a Deployment's
+              only Pod before its eviction did not finish within the timeout. The old Pod can now be evicted without a
+              ready replacement, so the Deployment may be down. To find the Deployments, run `kubectl get events -A
+              --field-selector reason=GracefulDrainTimeout`.
             runbook_url: docs/runbook.md#gracefuldraintimeout
 
         - alert: GracefulDrainCertificateEnds
-          # Of two replicas the one whose certificate ends first. The server's log warns by the same 7 days.
+          # The expression selects the replica whose certificate expires first. The webhook server also logs a warning
+          # from 7 days before the expiry.
           expr: max(time() - gracefuldrain_certificate_not_after_timestamp) > -7 * 24 * 3600
           for: 15m
           labels:
             severity: critical
           annotations:
-            summary: The certificate of the eviction webhook ends in less than 7 days, or has ended.
+            summary: The TLS certificate of the eviction webhook expires within 7 days, or has expired.
             description: >-
-              It ended {{ humanizeDuration $value }} ago (if negative: it ends in so long). Without it the API
-              server lets evictions through without asking, and nothing else tells that graceful drains are off.
+              The TLS certificate of noderotation's eviction webhook {{ if lt $value 0.0 }}expires in
+              {{ humanizeDuration $value | reReplaceAll "^-" "" }}{{ else }}expired {{ humanizeDuration $value }}
+              ago{{ end }}. With an expired certificate, the API server skips the webhook, and Pods of single-replica
+              Deployments are evicted before their replacements are ready. Renew the certificate in Secret
+              node-rotation-system/noderotation-eviction-tls.
             runbook_url: docs/runbook.md#gracefuldraincertificateends

@@ -1,5 +1,5 @@
-# Each replica of both servers is scraped: whichever answered counted it. The webhook's is there only
-# with a drain overlay.
+# Scrapes every replica of the hook server and of the eviction webhook, because each replica counts only the requests
+# that it handled. The webhook exists only if the graceful drain is installed.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:

@@ -1,0 +1,48 @@
+"""Checks that the runbook and the monitoring guide cover every alert, and what an on-call engineer needs."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.docs.pages import PAGES, section
+from tests.monitoring_files import ALERTS, DASHBOARD
+
+RUNBOOK = PAGES[Path("docs/runbook.md")]
+GUIDE = PAGES[Path("docs/monitoring.md")]
+
+
+@pytest.mark.parametrize(
+    "phrase",
+    [
+        "For anything older, use the log",
+        "kubectl events --namespace default --for nodepool/POOL",
+        "`FailedScheduling` Event on the placeholder Pod",
+        "noderotation sets no finalizers. Check the controller that owns the finalizer",
+        "## A NodePool was deleted",
+        "## Release a Node by hand",
+    ],
+)
+def test_the_runbook_answers_the_common_questions_of_an_incident(phrase: str) -> None:
+    assert phrase in " ".join(RUNBOOK.split())
+
+
+def test_the_runbook_lists_events_in_chronological_order() -> None:
+    commands = re.findall(r"^kubectl .*get events.*", RUNBOOK, re.MULTILINE)
+    assert commands
+    assert [command for command in commands if "--sort-by" not in command] == []
+
+
+def test_the_guide_lists_every_alert_with_its_severity_and_its_runbook_section() -> None:
+    rows = re.findall(r"^\| \[(\w+)\]\((.*?)\) \| (\w+) \|", section(GUIDE, "Alerts"), re.MULTILINE)
+    assert rows == [
+        (name, f"runbook.md#{name.lower()}", rule["labels"]["severity"])
+        for name, rule in ALERTS.items()
+    ]
+
+
+def test_the_guide_lists_every_row_of_the_dashboard() -> None:
+    _header, *rows = re.findall(r"^\| (.*?) \|", section(GUIDE, "The dashboard"), re.MULTILINE)
+    assert rows == [panel["title"] for panel in DASHBOARD["panels"] if panel["type"] == "row"]
