@@ -33,6 +33,9 @@ metacontroller:
   # The namespace in which Metacontroller runs. The NetworkPolicy allows only this namespace to call the
   # hooks.
   namespace: metacontroller
+  # Set this to false if Metacontroller has no permission to read Secrets. Metacontroller must then get the
+  # token as docs/security.md describes.
+  readsSecrets: true
 
 # The replicas and resources of the hook server, which performs the rotations.
 replicas: 2

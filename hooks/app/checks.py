@@ -5,6 +5,7 @@ The caller is always checked before any of the body is read.
 
 from __future__ import annotations
 
+import base64
 import hmac
 from dataclasses import dataclass
 from pathlib import Path
@@ -58,13 +59,27 @@ def check_token(token: HookToken) -> None:
 
     Raise ServiceUnavailable if the server cannot load its own token.
     """
-    scheme, _, presented = request.headers.get("Authorization", "").partition(" ")
     try:
-        admitted = token.admits(presented.strip().encode("latin-1", "replace"))
+        admitted = token.admits(_presented_token())
     except (OSError, ValueError) as error:
         raise ServiceUnavailable(f"The server cannot load its own bearer token: {error}") from error
-    if scheme.lower() != "bearer" or not admitted:
+    if not admitted:
         raise Unauthorized("The bearer token is missing or wrong.")
+
+
+def _presented_token() -> bytes:
+    """Return the token that the current request carries, or nothing if it carries none."""
+    scheme, _, bearer = request.headers.get("Authorization", "").partition(" ")
+    if scheme.lower() == "bearer":
+        return bearer.strip().encode("latin-1", "replace")
+    # A Metacontroller without access to Secrets can send the token only as the password of its HTTP
+    # proxy (docs/security.md).
+    scheme, _, encoded = request.headers.get("Proxy-Authorization", "").partition(" ")
+    try:
+        credentials = base64.b64decode(encoded.strip(), validate=True)
+    except ValueError:
+        return b""
+    return credentials.partition(b":")[2] if scheme.lower() == "basic" else b""
 
 
 def check_content_type() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+from base64 import b64encode
 from pathlib import Path
 from typing import Any
 
@@ -50,6 +51,26 @@ def test_without_the_token_nothing_of_the_body_is_read(world: World, presented: 
 @pytest.mark.parametrize("presented", ["bearer s3cret", "BEARER  s3cret "])
 def test_scheme_and_white_space_do_not_matter(world: World, presented: str) -> None:
     assert world.post(headers=headers(Authorization=presented))[0] == 200
+
+
+@pytest.mark.parametrize(
+    ("presented", "status"),
+    [
+        (f"Basic {b64encode(b'metacontroller:s3cret').decode()}", 200),
+        (f"Basic {b64encode(b'metacontroller:wrong').decode()}", 401),
+        (f"Basic {b64encode(b's3cret:').decode()}", 401),
+        (f"Basic {b64encode(b's3cret').decode()}", 401),
+        (f"Digest {b64encode(b'metacontroller:s3cret').decode()}", 401),
+        ("Basic s3cret", 401),
+        ("Basic é", 401),
+        ("Basic", 401),
+    ],
+)
+def test_the_token_is_accepted_as_a_proxy_password(
+    world: World, presented: str, status: int
+) -> None:
+    sent = headers(Authorization=None) | {"Proxy-Authorization": presented}
+    assert world.post(headers=sent)[0] == status
 
 
 def test_a_new_token_counts_at_once(world: World) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import base64
 import random
+import re
 import shutil
 import sys
 import threading
@@ -40,7 +41,7 @@ WITH_HOSTS = 'mount --bind "$1" /etc/hosts; shift; exec "$@"'
 
 
 class Kubelet:
-    """``running`` has, by service account, the name of the Pod that is run, and its process."""
+    """``running`` has, by service account, the UID of the Pod that is run, and its process."""
 
     def __init__(self, plane: ControlPlane, image: Image, kubectl: Path) -> None:
         self.running: dict[str, tuple[str, Child]] = {}
@@ -81,8 +82,8 @@ class Kubelet:
             for pod in sorted(pods, key=lambda pod: pod["metadata"]["creationTimestamp"])
             if "deletionTimestamp" not in pod["metadata"]
         }
-        for account, (name, child) in list(self.running.items()):
-            wanted = account in newest and newest[account]["metadata"]["name"] == name
+        for account, (uid, child) in list(self.running.items()):
+            wanted = account in newest and newest[account]["metadata"]["uid"] == uid
             if not (wanted and child.running):
                 del self.running[account]
                 child.kill()
@@ -90,10 +91,10 @@ class Kubelet:
             pod = newest[account]
             # As on a node, a Pod waits for its Secret, its account and its image.
             with suppress(Failed):
-                child = self._engine() if account == ENGINE else self._server(pod)
-                self.running[account] = pod["metadata"]["name"], child
+                child = self._engine(pod) if account == ENGINE else self._server(pod)
+                self.running[account] = pod["metadata"]["uid"], child
 
-    def _engine(self) -> Child:
+    def _engine(self, pod: Object) -> Child:
         plane, token = self._plane, self._token(ENGINE, ENGINE)
         hosts, token_file = plane.logs / "hosts", plane.logs / "engine.token"
         hosts.write_text(f"{self.hooks} {HOOKS}.{SYSTEM}.svc\n")
@@ -115,7 +116,22 @@ class Kubelet:
                 "--controller=rotation-policy",
                 "--controller=graceful-drain",
             ]
+        variables = self._engine_variables(pod["spec"]["containers"][0])
+        command = ["env", *(f"{name}={value}" for name, value in variables.items()), *command]
         return Child(ENGINE, _unshared(WITH_HOSTS, str(hosts), *command), plane.logs)
+
+    def _engine_variables(self, container: Object) -> dict[str, str]:
+        """Return Metacontroller's environment, with Secrets and ``$(NAME)`` references resolved."""
+        found: dict[str, str] = {}
+        for one in container.get("env", ()):
+            if source := one.get("valueFrom", {}).get("secretKeyRef"):
+                encoded = self._field(f"secret/{source['name']}", f".data.{source['key']}", ENGINE)
+                found[one["name"]] = base64.b64decode(encoded).decode()
+            else:
+                found[one["name"]] = re.sub(
+                    r"\$\((\w+)\)", lambda name: found[name[1]], one["value"]
+                )
+        return found
 
     def _server(self, pod: Object) -> Child:
         spec = pod["spec"]
@@ -169,8 +185,8 @@ class Kubelet:
                 shutil.copyfile(self._plane.ca, folder / "ca.crt")
         return run
 
-    def _field(self, thing: str, path: str) -> str:
-        return output(*self._kubectl, "get", thing, f"-n={SYSTEM}", f"-o=jsonpath={{{path}}}")
+    def _field(self, thing: str, path: str, namespace: str = SYSTEM) -> str:
+        return output(*self._kubectl, "get", thing, f"-n={namespace}", f"-o=jsonpath={{{path}}}")
 
     def _token(self, namespace: str, account: str) -> str:
         return output(

@@ -62,6 +62,21 @@ def test_it_has_the_objects_of_the_manifests(
     assert found == expected
 
 
+def test_without_secret_access_no_controller_object_refers_to_the_token(shell: Shell) -> None:
+    overlay = {
+        "resources": ["../manifests", "../manifests/overlays/drain-cert-manager"],
+        "components": ["../manifests/overlays/without-secret-access"],
+    }
+    script = "mkdir -p bare; cat >bare/kustomization.yaml; kubectl kustomize bare"
+    expected = by_name(shell.run(script, yaml.safe_dump(overlay)))
+    found = render(shell, {"drain": ON, "metacontroller": {"readsSecrets": False}})
+    controllers = [name for name in found if "Controller/" in name]
+    assert len(controllers) == 3
+    for name in controllers:
+        assert found[name] == expected[name]
+        assert "secretRef" not in yaml.safe_dump(found[name])
+
+
 def test_its_package_stands_alone(shell: Shell, tmp_path: Path) -> None:
     shell.run(f"helm package {CHART} --destination {tmp_path}")
     values = {"drain": ON, "monitoring": ON, "token": {"create": False}}

@@ -13,11 +13,13 @@ from simulator.verdict.queries import ANCHOR, annotation
 from tests.e2e.programs import source
 from tests.e2e.world import World
 from tests.manifest_files import HOOKS, SYSTEM
-from tests.shipped.kubelet import Kubelet
+from tests.shipped.kubelet import ENGINE, Kubelet
 from tests.shipped.shell import PAGES, Failed, Shell, blocks
 from tests.support.waiting import wait_until
 
 START, HELM, INSTALL = "docs/getting-started.md", "docs/helm.md", "docs/install.md"
+SECURITY = "docs/security.md"
+AS_ENGINE = "--as system:serviceaccount:metacontroller:metacontroller"
 LONGEST = 180.0
 CRD = "crd/rotationpolicies.noderotation.io"
 
@@ -89,7 +91,7 @@ def test_by_helm_a_rotation_outlasts_gitops_an_upgrade_and_a_rollback(trial: Tri
     install = blocks(START, "sh", "Install it")[2].strip()
     policies = {"policies": yaml.safe_load(*blocks(HELM, "yaml", "Values"))["policies"]}
     user.run("cat >values.yaml", yaml.safe_dump(policies))
-    with pytest.raises(Failed, match="install with --set policies=null"):
+    with pytest.raises(Failed, match="Install with --set policies=null"):
         user.run(f"{install} -f values.yaml")
     user.run(f"{install} -f values.yaml --set policies=null")
     old = trial.begin()
@@ -154,9 +156,8 @@ def upgrade_and_roll_back(user: Shell) -> None:
 
 
 def test_metacontroller_is_no_administrator(trial: Trial) -> None:
-    who = "--as system:serviceaccount:metacontroller:metacontroller"
     for asked in ("create pods -n default", "delete nodeclaims", "update nodes", "create roles"):
-        assert trial.user.run(f"kubectl auth can-i {asked} {who} || true") == "no"
+        assert trial.user.run(f"kubectl auth can-i {asked} {AS_ENGINE} || true") == "no"
 
 
 def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
@@ -165,6 +166,7 @@ def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user.follow(INSTALL, "Does it work?")
     old = trial.begin()
     user.follow(INSTALL, "Upgrading")
+    take_secret_access_away(trial)
     user.follow(START, "Stop it")
     wait_until("the rollback", lambda: not trial.anchor(), LONGEST)
     assert trial.world.claims() == [old]
@@ -183,6 +185,24 @@ def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user.follow(INSTALL, "Removing Metacontroller")
     assert trial.leftovers() == []
     assert "noderotation" not in user.run("kubectl get crds,clusterroles,priorityclasses -o name")
+
+
+def take_secret_access_away(trial: Trial) -> None:
+    """Follow the security page. The rest of the test then shows that the hooks are still called."""
+    user, heading = trial.user, "Run Metacontroller without access to Secrets"
+    before = trial.kubelet.running[ENGINE][0]
+    (components,) = (yaml.safe_load(one)["components"] for one in blocks(SECURITY, "yaml", heading))
+    user.run(
+        f"echo 'components: {json.dumps(components)}' >>ours/kustomization.yaml; kubectl apply -k ours"
+    )
+    user.follow(SECURITY, heading)
+    wait_until(
+        "a new Metacontroller",
+        lambda: trial.kubelet.running.get(ENGINE, (before,))[0] != before,
+        LONGEST,
+    )
+    for verb in ("get", "list", "watch"):
+        assert user.run(f"kubectl auth can-i {verb} secrets -A {AS_ENGINE} || true") == "no"
 
 
 def admit(user: Shell, block: str) -> None:

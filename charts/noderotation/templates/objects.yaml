@@ -57,6 +57,13 @@
     {{- $_ := set $peer.namespaceSelector.matchLabels "kubernetes.io/metadata.name" $values.monitoring.prometheus.namespace }}
     {{- $_ = set $peer.podSelector.matchLabels "app.kubernetes.io/name" $values.monitoring.prometheus.name }}
 
+  {{- else if has .kind (list "DecoratorController" "CompositeController") }}
+    {{- if not (dig "readsSecrets" true $values.metacontroller) }}
+      {{- range .spec.hooks }}
+        {{- $_ := unset .webhook "authorization" }}
+      {{- end }}
+    {{- end }}
+
   {{- else if has .kind (list "ServiceMonitor" "PrometheusRule") }}
     {{- $_ := merge .metadata.labels ($values.monitoring.labels | default dict) }}
   {{- end }}

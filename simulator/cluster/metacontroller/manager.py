@@ -8,9 +8,11 @@ can't be started gets a CreateError Event and is tried again.
 from __future__ import annotations
 
 import logging
+import os
 import threading
 import time
 from datetime import UTC, datetime
+from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from simulator.cluster.errors import ClusterError
@@ -24,6 +26,7 @@ from simulator.cluster.metacontroller.controllerspec import read_controller
 from simulator.cluster.metacontroller.hooks import connect
 from simulator.cluster.metacontroller.kinds import CONTROLLERS, engine
 from simulator.cluster.metacontroller.syncloop import ControllerContext
+from simulator.cluster.metacontroller.webhook import HttpTransport
 from simulator.cluster.objects import Obj, name_of
 
 if TYPE_CHECKING:
@@ -58,7 +61,8 @@ class RunningController:
         self._started = False
         self._reflectors: list[Reflector] = []
         spec = read_controller(obj)
-        hooks, self._transports = connect(spec, api)
+        dial = partial(HttpTransport, proxy=os.environ.get("HTTP_PROXY", ""))
+        hooks, self._transports = connect(spec, api, dial=dial)
         context = ControllerContext(api, discovery, recorder, self._open_informer, time.monotonic)
         self._engine = engine(spec, hooks, context)
 
