@@ -10,7 +10,7 @@ RUN /build/release/install /opt/noderotation $TARGETARCH
 # The platform is spelt out, or buildah 1.28 takes the base of the stage above.
 FROM --platform=$TARGETPLATFORM $BASE
 LABEL org.opencontainers.image.title="noderotation" \
-      org.opencontainers.image.description="Renews Karpenter's nodes in maintenance windows, the successor first" \
+      org.opencontainers.image.description="Rotates Karpenter nodes in maintenance windows, and provisions each new node first" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /opt/noderotation /opt/noderotation
 ENV PATH=/opt/noderotation/bin:/usr/local/bin:/usr/bin:/bin PYTHONUNBUFFERED=1 PYTHONDONTWRITEBYTECODE=1
