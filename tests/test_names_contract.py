@@ -208,6 +208,8 @@ def test_the_runbook_and_the_docs_look_for_events_that_there_are() -> None:
     of_others = {"SyncError", *names.DRAIN_EVENTS}
     looked = re.findall(r"involvedObject\.kind=(\w+)(?:,\S*?reason=(\w+))?", RUNBOOK + REASONS_PAGE)
     for kind, reason in looked:
+        if (kind, reason) == ("DecoratorController", ""):
+            continue  # Metacontroller emits Events on this object when it cannot start the controller.
         assert kind in {names.NODEPOOL_KIND, names.NODECLAIM_KIND}
         assert not reason or kind in names.EVENTS[reason]
     named = set(re.findall(r"reason=(\w+)", RUNBOOK + REASONS_PAGE))
