@@ -1,5 +1,6 @@
-"""The demo: a whole pool rotated through two windows on the embedded cluster, in about a minute.
+"""The demo rotates a NodePool on the embedded cluster, and compares the result with Karpenter alone.
 
-``run`` is all of it together: a ``scenario`` with ``faults`` on a cluster made of ``manifests``. Its
-``progress`` is read off the changes and shown by ``view``, its ``report`` by ``reportview``.
+``run`` plays a ``scenario`` with ``faults`` on the cluster that ``shop`` builds. ``progress`` follows the
+changes, and ``view`` shows them. ``baseline`` runs the same cluster without noderotation, ``comparison``
+measures both runs, and ``reportview`` prints the closing ``report``.
 """

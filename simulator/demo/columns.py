@@ -1,7 +1,4 @@
-"""Leaves columns of a table out where a terminal is too narrow for all of them.
-
-Which node a line is about counts more than all that it says: cut names tell nobody anything.
-"""
+"""Drops optional columns from a table when the terminal is too narrow, so that no name is cut off."""
 
 from __future__ import annotations
 
@@ -13,10 +10,10 @@ if TYPE_CHECKING:
 
 
 WIDEST: Final = 100
-"""Beyond it the eye loses the line between a name and its state."""
+"""The widest that a table gets. In a wider table, the eye loses the line between a name and its state."""
 
 
 def fit(table: Table, width: int, needs: Mapping[str, int]) -> Table:
-    """Keep the columns whose need, by their title, the width meets; those without one stay."""
+    """Drop each column that needs a wider terminal. ``needs`` maps titles to minimum widths."""
     table.columns = [one for one in table.columns if width >= needs.get(str(one.header), 0)]
     return table

@@ -1,7 +1,4 @@
-"""``noderotation demo``: a whole pool rotated on an embedded cluster, and the verdict on it.
-
-Owns the flags, where everything is written to, and the end by a signal.
-"""
+"""The command ``noderotation demo``: its flags, its output files, and its handling of signals."""
 
 from __future__ import annotations
 
@@ -32,28 +29,36 @@ _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
 
 
 @click.command(name="demo")
-@click.option("--seed", type=int, default=0, show_default=True, help="Chance begins with it.")
 @click.option(
-    "--no-page", is_flag=True, help=f"Don't write the plan to {PAGE}; JSON output never does."
+    "--seed",
+    type=int,
+    default=0,
+    show_default=True,
+    help="Seed for the simulation's random names and delays. The same seed gives the same run.",
+)
+@click.option(
+    "--no-page",
+    is_flag=True,
+    help=f"Do not write the rotation plan to {PAGE}. With --output json, that file is never written.",
 )
 @click.option(
     "--history",
     type=_FILE,
     metavar="FILE",
-    help="Write every change of the cluster's objects, and what operators marked, as JSON lines.",
+    help="Write every change in the simulated cluster to FILE, as JSON lines.",
 )
 @click.option(
     "--log",
     type=_FILE,
     metavar="FILE",
-    help="Write the log of the hook server there; otherwise it is dropped.",
+    help="Write the log of noderotation's hook server to FILE. By default, the log is discarded.",
 )
 @click.option(
     "--output",
     type=click.Choice(["text", "json"]),
     default="text",
     show_default=True,
-    help="For people or for programs.",
+    help="Show the demo as text, or print only the final report as JSON.",
 )
 @click.option(
     "--pace",
@@ -61,18 +66,20 @@ _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
     default=1.0,
     show_default=True,
     metavar="FACTOR",
-    help="How much time to take for showing it; 0 is as fast as it goes.",
+    help="Multiply the demo's duration by FACTOR. Use 2 for more time to read, or 0 to run without pauses.",
 )
 def command(
     *, seed: int, no_page: bool, history: Path | None, log: Path | None, output: str, pace: float
 ) -> None:
-    """Rotate a pool of twelve nodes through two windows, on a cluster in memory.
+    """Watch noderotation rotate a simulated NodePool, in about a minute.
 
-    Then a bad image is rolled out. One canary node is drained, its Pods never become Ready, and the
-    pool halts until the image is rolled back.
+    The demo needs no cluster and does not touch yours. It rotates twelve nodes in two maintenance
+    windows, while it injects faults and announces each of them. Then it rolls out a bad node image,
+    and noderotation halts after one node. Finally, the demo runs the same NodePool with Karpenter
+    alone and compares the two runs.
 
-    Nothing is needed but this program, and no cluster of yours is touched. A checker that knows only
-    the history of the cluster's objects gives the verdict: exit status 0 for pass, 1 for fail.
+    The demo checks the recorded changes of the cluster against noderotation's guarantees. The exit
+    status is 0 if all checks pass, and 1 if a check fails.
     """
     with ExitStack() as stack:
         file = None if history is None else stack.enter_context(_claim(history))
@@ -97,23 +104,23 @@ def command(
             raise
         except OSError as error:
             _give_up_stdout()
-            raise click.ClickException(f"the demo can't go on: {error.strerror}") from error
+            raise click.ClickException(f"The demo cannot continue: {error.strerror}.") from error
     if not outcome.report.verdict.is_pass:
         raise click.exceptions.Exit(1)
 
 
 def _leave_page(outcome: Outcome) -> None:
-    """The verdict doesn't depend on whether this folder can be written."""
+    """Write the plan as an HTML page. A failure is reported, but does not change the exit status."""
     try:
         PAGE.write_text(page(outcome.history), encoding="utf-8")
     except OSError as error:
-        click.echo(f"No page: {PAGE}: {error.strerror}", err=True)
+        click.echo(f"Cannot write {PAGE}: {error.strerror}.", err=True)
     else:
-        click.echo(f"Its plan as a page: {PAGE.absolute().as_uri()}")
+        click.echo(f"\nOpen {PAGE} in a browser to see this NodePool's rotation plan.")
 
 
 def _kept(demo: Demo, file: HistoryFile | None) -> Outcome:
-    """Run it; what there is of its history is written, however it ends."""
+    """Run the demo, and write its history even if the demo is interrupted."""
     try:
         return demo.run()
     finally:
@@ -122,14 +129,16 @@ def _kept(demo: Demo, file: HistoryFile | None) -> Outcome:
 
 
 def _claim(path: Path) -> HistoryFile:
-    """Take the file now: nobody wants to hear a minute later that it can't be written."""
+    """Reserve the history file now, so that an unwritable path is reported before the demo runs."""
     if str(path) == "-":
-        message = "the history needs a file of its own; stdout is for the demo"
+        message = "The history cannot be written to standard output. Specify a file."
         raise click.BadParameter(message, param_hint="--history")
     try:
         return HistoryFile(path)
     except OSError as error:
-        message = str(error) if error.strerror is None else f"{path}: {error.strerror}"
+        message = (
+            str(error) if error.strerror is None else f"Cannot write {path}: {error.strerror}."
+        )
         raise click.BadParameter(message, param_hint="--history") from error
 
 
@@ -150,7 +159,7 @@ def _logging_to(path: Path | None) -> Iterator[None]:
             try:
                 stream = stack.enter_context(path.open("w", encoding="utf-8"))
             except OSError as error:
-                message = f"{path}: {error.strerror}"
+                message = f"Cannot write {path}: {error.strerror}."
                 raise click.BadParameter(message, param_hint="--log") from error
         configure("error" if path is None else "info", stream)
         handler = logging.StreamHandler(stream)
@@ -179,6 +188,6 @@ def _ended_by_signals() -> Iterator[None]:
 
 
 def _give_up_stdout() -> None:
-    """Nothing more can be written there, and at the exit nobody is to try."""
+    """Redirect the broken standard output, so that Python does not try to flush it at exit."""
     with suppress(OSError):
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -1,7 +1,4 @@
-"""The file that a demo's history goes to: the old one stays until the new one is complete.
-
-Owns the temporary name beside it, and the refusal of what can't be written.
-"""
+"""Writes the demo's history atomically: an existing file stays until the new one is complete."""
 
 from __future__ import annotations
 
@@ -17,30 +14,30 @@ from simulator.verdict.record import write_record
 
 
 class HistoryFile:
-    """A place for one history; what :meth:`keep` didn't finish leaves no trace."""
+    """The file for one history. If :meth:`keep` does not finish, no temporary file remains."""
 
     def __init__(self, path: Path) -> None:
-        """Take the place at once; raises OSError when nothing can be written there."""
+        """Create the temporary file. Raise OSError if the path cannot be written."""
         path = path.resolve()
         if path.exists() and not path.is_file():
-            raise OSError(f"{path} isn't a regular file")
+            raise OSError(f"{path} is not a regular file.")
         handle, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
         os.close(handle)
         self._path = path
         self._beside = Path(name)
 
     def __enter__(self) -> Self:
-        """Nothing more to do."""
+        """Return this object."""
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Remove what wasn't finished."""
+        """Remove the temporary file if it still exists."""
         self._beside.unlink(missing_ok=True)
 
     def keep(self, changes: Iterable[Change], marks: Iterable[OperatorMark]) -> None:
-        """Write it, and put it into its place."""
+        """Write the history, and rename the temporary file to the final path."""
         write_record(changes, marks, self._beside)
-        # A temporary file is for its owner only; this one is as any other file of theirs.
+        # Only the owner can read a temporary file, so give the history the usual permissions.
         mask = os.umask(0)
         os.umask(mask)
         self._beside.chmod(0o666 & ~mask)

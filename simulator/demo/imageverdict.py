@@ -61,7 +61,9 @@ def bad_image_stopped(case: Case) -> list[str]:
     outcome = image_outcome(case)
     found = []
     if len(outcome.drained) != 1:
-        found.append(f"{len(outcome.drained)} nodes were drained onto the bad image, instead of 1")
+        found.append(
+            f"{len(outcome.drained)} nodes were drained while the image was bad, instead of 1"
+        )
     expected = (f" {manifests.NAMESPACE}/", manifests.BAD_IMAGE, manifests.GOOD_IMAGE)
     if not all(text in outcome.halt_message for text in expected):
         found.append("no RotationHalted Event named a workload and both images")

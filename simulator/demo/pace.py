@@ -1,7 +1,7 @@
-"""How fast the demo's time passes for the onlooker.
+"""Sets how fast the simulated time passes for the viewer.
 
-Owns the speeds: slow while a node is being replaced, faster in an open window, fast where nothing
-happens. The only place of the demo that knows real time.
+Time passes slowly during a rotation, faster in an open window, and fastest when nothing happens. It stands
+still for a moment after each announcement.
 """
 
 from __future__ import annotations
@@ -16,40 +16,57 @@ if TYPE_CHECKING:
     from simulator.demo.progress import Progress
     from simulator.demo.view import Screen
 
-UNDER_WAY: Final = 1.0 / 60
-IMAGE_UPDATE: Final = 0.35 / 60
+UNDER_WAY: Final = 0.5 / 60
+IMAGE_UPDATE: Final = 0.3 / 60
 """The speed of the demo's second part. It leaves some seconds in which to read why the NodePool halts."""
-OPEN: Final = 0.07 / 60
-CLOSED: Final = 0.015 / 60
+OPEN: Final = 0.03 / 60
+CLOSED: Final = 0.01 / 60
 BEFORE: Final = 1.0 / 1_700_000
-"""Real seconds for each second of the cluster: about a minute in all. The last one is for the twenty days
-before the installation."""
-PATIENCE: Final = 75.0
-"""Real seconds after which nothing is slow any more: a rotation that never ends would take a quarter of
-an hour."""
+"""The speeds are real seconds for each simulated second. This one applies to the twenty days before the
+installation."""
+READING: Final = 1.0 / 110
+"""The pause, in real seconds, for each character of an announcement. The text stays on screen afterwards."""
+MOST_PAUSES: Final = 40
+"""The number of announcements after which the demo no longer pauses. A correct run has about 25."""
+PATIENCE: Final = 45.0
+"""Real seconds after which rotations are no longer slowed down. Otherwise a rotation that never ends would
+take many minutes."""
 FRAME: Final = 0.1
 """Seconds between two pictures."""
 
 
 class Pacer:
-    """Lets real time pass; ``factor`` stretches it, 0 lets none pass."""
+    """Slows the demo down. ``factor`` multiplies every wait, and 0 turns the waits off."""
 
     def __init__(self, progress: Progress, screen: Screen, factor: float) -> None:
-        """Begin now."""
+        """Start to count real time."""
         self._progress = progress
         self._screen = screen
         self._factor = factor
         self._taken = 0.0
+        self._announced = 0
         self._due = time.monotonic()
 
+    def pause_for_announcements(self) -> None:
+        """Show the announcements that are new, and give the viewer time to read them."""
+        new = self._progress.announcements[self._announced :]
+        self._announced += len(new)
+        # Announcements of failing hooks can come by the dozen, and must not hold up the verdict.
+        if not new or self._factor <= 0 or self._announced > MOST_PAUSES:
+            return
+        until = time.monotonic() + sum(len(one.text) for one in new) * READING * self._factor
+        while (left := until - time.monotonic()) > 0:
+            time.sleep(min(left, FRAME))
+            self._screen.show(self._progress)
+
     def pass_from(self, before: datetime, after: datetime) -> None:
-        """Let the time between two moments of the cluster pass before the onlooker's eyes."""
+        """Wait while the view's clock runs from one simulated time to another."""
         if self._factor <= 0:
             return
         usual = (after - before).total_seconds() * self._speed()
         self._taken += usual
         real = usual * self._factor
-        # What the computing took is made up for, but never by a rush at the end.
+        # Computing time counts towards the wait, but the demo never rushes to catch up.
         self._due = max(self._due, time.monotonic() - FRAME) + real
         while (left := self._due - time.monotonic()) > 0:
             time.sleep(min(left, FRAME))

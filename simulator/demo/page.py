@@ -1,4 +1,4 @@
-"""The page of the demo: what ``noderotation plan`` says of its cluster before the first window."""
+"""Renders the demo's HTML page: the output of ``noderotation plan`` before the first window."""
 
 from __future__ import annotations
 
@@ -18,11 +18,13 @@ from simulator.verdict.history import Change
 _KINDS: Final = frozenset(
     {"RotationPolicy", "NodePool", "NodeClaim", "Node", "Pod", "PodDisruptionBudget"}
 )
-_NOTE: Final = "this is the plan of the demo's cluster, made before its faults and operators came"
+_NOTE: Final = (
+    "This plan was made before the demo injected faults and before administrators changed any node."
+)
 
 
 def page(history: Sequence[Change]) -> str:
-    """The document, from the objects as they were when the software was installed."""
+    """Return the page, built from the objects as they were when noderotation was installed."""
     then = (schedule.INSTALLED - schedule.BEGIN).total_seconds()
     last = {(c.kind, c.name): c for c in history if c.at <= then and c.kind in _KINDS}
     read = parse_snapshot(

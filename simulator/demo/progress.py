@@ -1,7 +1,6 @@
-"""How far the demo is: each old node with its state, the clock and the window, what has happened.
+"""Follows the changes in the demo's cluster, and keeps the state that the live view shows.
 
-Owns reading these off the changes, one after the other. Leaves sentences to :mod:`.sentences` and
-all looks to :mod:`.view`.
+:mod:`.sentences` words the messages, and :mod:`.view` draws them.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ from datetime import datetime, timedelta
 from hooks import names
 from simulator.demo.rows import UNDER_WAY, Row, State
 from simulator.demo.schedule import Window
-from simulator.demo.sentences import Known, is_verifying_canary, sentences
+from simulator.demo.sentences import Known, announcement, is_verifying_canary, sentences
 from simulator.verdict.budgets import available, covers, wanted_by
 from simulator.verdict.deadlines import deadline_of
 from simulator.verdict.history import Change, Moment, Object, Replay
@@ -37,23 +36,27 @@ from simulator.verdict.times import parse_time
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """One sentence about what happened at a moment; ``aside`` when the demo itself did it."""
+    """What happened at one moment. Announcements are faults, administrators' actions and key Events."""
 
     at: datetime
     text: str
-    aside: bool = False
+    is_announcement: bool = False
 
 
 class Progress:
-    """How far it is; ``start`` is when the history's own clock showed nought."""
+    """The state of the demo. ``start`` is the time from which the history counts its seconds."""
 
     def __init__(self, pool: str, windows: Sequence[Window], start: datetime) -> None:
-        """Begin empty."""
+        """Start without nodes and messages."""
         self.pool = pool
         self.windows = tuple(windows)
         self.now = start
+        self.headline = ""
+        """What the viewer should watch in the current part of the demo."""
         self.rows: dict[str, Row] = {}
         self.messages: list[Message] = []
+        self.announcements: list[Message] = []
+        """The messages that are announcements."""
         self.services: dict[str, int] = {}
         """How many Pods of each Service are Ready."""
         self.activity = ""
@@ -66,7 +69,7 @@ class Progress:
     # --- Feeding ---
 
     def see(self, change: Change) -> None:
-        """Go on by one change."""
+        """Apply one change."""
         self.move_to(self._start + timedelta(seconds=change.at))
         moment = self._replay.see(change)
         turns = candidates(moment.world, self.pool)
@@ -91,21 +94,26 @@ class Progress:
             self._follow(row, moment)
         told = Known(self.pool, self.rows, begun=self._begun, now=self.now)
         for sentence in sentences(moment, told):
-            self.note(sentence)
+            self.messages.append(Message(self.now, sentence))
+        if text := announcement(moment):
+            self.announce(text)
 
     def move_to(self, now: datetime) -> None:
-        """Let time pass; windows that open or close meanwhile are told of."""
+        """Advance the clock, and add a message for each window that opens or closes meanwhile."""
         for window in self.windows:
             if self.now < window.start <= now:
-                self._note_at(window.start, f"The window opens; it closes at {window.closes}.")
+                self._note_at(
+                    window.start, f"A maintenance window opens and lasts until {window.closes}."
+                )
             if self.now < window.end <= now:
                 left = len(self.rows) - self.replaced
-                self._note_at(window.end, f"The window closes; {left} old nodes are left.")
+                self._note_at(window.end, f"The maintenance window closes. Old nodes left: {left}.")
         self.now = max(self.now, now)
 
-    def note(self, text: str, *, aside: bool = False) -> None:
-        """Add a sentence about now."""
-        self.messages.append(Message(self.now, text, aside))
+    def announce(self, text: str) -> None:
+        """Add a message that the viewer must not miss."""
+        self.announcements.append(Message(self.now, text, is_announcement=True))
+        self.messages.append(self.announcements[-1])
 
     # --- Reading ---
 
@@ -162,12 +170,12 @@ class Progress:
                 row.state = State.KEPT if kept else State.WAITING
 
     def _give_up(self, row: Row | None) -> None:
-        """Its turn is over; unless it drains, it waits for the next one."""
+        """Put a node back to waiting if its rotation ended before the drain."""
         if row is not None and row.state in UNDER_WAY - {State.DRAINING}:
             row.state, row.successor, row.begun = State.WAITING, "", None
 
     def _follow(self, row: Row, moment: Moment) -> None:
-        """How far the rotation of the anchored claim is, as the objects show it."""
+        """Update the state of a node that is being rotated from the cluster's objects."""
         claim = moment.world["NodeClaim"].get(("", row.claim))
         if claim is None:
             return
@@ -193,14 +201,14 @@ class Progress:
 
 def _activity(pool: Object) -> str:
     if annotation(pool, names.VERIFICATION_FAILED):
-        return "rotations are HALTED"
+        return "Rotations are HALTED"
     if claim := annotation(pool, names.ACTIVE_ROTATION):
-        return f"replacing {claim}"
-    return "waiting for the canary's Pods" if is_verifying_canary(pool, 1) else ""
+        return f"Rotating node {claim}"
+    return "Waiting for the moved Pods to become Ready" if is_verifying_canary(pool, 1) else ""
 
 
 def _blocker(world: World, node: str) -> str:
-    """The budget that lets none of the Pods on a node go; empty when there is none."""
+    """Return the PDB that blocks the eviction of a Pod on the node, or an empty string."""
     for pod in world["Pod"].values():
         if pod.get("spec", {}).get("nodeName") != node or is_leaving(pod):
             continue

@@ -1,7 +1,4 @@
-"""What the demo says at the end: the verdict, and each rotation with its times.
-
-Owns the figures and their JSON.
-"""
+"""The demo's closing report and its JSON form: the verdict, the rotations, and the comparison."""
 
 from __future__ import annotations
 
@@ -11,6 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from hooks.rotation.model.durations import format_timestamp
+from simulator.demo.comparison import Comparison
 from simulator.demo.imageverdict import ImageOutcome
 from simulator.demo.schedule import Window
 from simulator.verdict.calls import SYNC_ERROR
@@ -23,7 +21,7 @@ _SECOND = timedelta(seconds=1)
 
 @dataclass(frozen=True, slots=True)
 class RotationReport:
-    """One rotation as it went; a part that never came is None. Spans are whole seconds."""
+    """The times of one rotation, in whole seconds. A phase that never ended is None."""
 
     claim: str
     node: str
@@ -31,14 +29,14 @@ class RotationReport:
     start: datetime
     end: datetime | None
     surge: timedelta | None
-    """From the anchor until the successor was up, and stayed so."""
+    """The time from the start of the rotation until the successor was Ready and stayed Ready."""
     drain: timedelta | None
-    """From the deletion of the claim until it was gone."""
+    """The time from the deletion of the NodeClaim until it was gone."""
     total: timedelta | None
     window: Window | None
 
     def as_json(self) -> dict[str, Any]:
-        """One entry of ``rotations``."""
+        """Return one entry of ``rotations``."""
         return {
             "nodeClaim": self.claim,
             "node": self.node,
@@ -54,7 +52,7 @@ class RotationReport:
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """The end of a demo."""
+    """Everything that the demo reports at its end."""
 
     verdict: Verdict
     rotations: tuple[RotationReport, ...]
@@ -63,29 +61,32 @@ class Report:
     first_failure: str = ""
     image: ImageOutcome | None = None
     """The outcome of the demo's second part, or None if the first part failed."""
+    comparison: Comparison | None = None
+    """The comparison with Karpenter alone, or None if the verdict is a fail."""
 
     @property
     def replaced(self) -> int:
-        """How many nodes were replaced; one whose rotation was begun again counts once."""
+        """Return how many nodes were replaced. A node whose rotation started twice counts once."""
         return len({one.claim for one in self.rotations if one.end is not None})
 
     def as_json(self) -> dict[str, Any]:
-        """What ``--output json`` prints."""
+        """Return what ``--output json`` prints."""
         return {
             "verdict": "pass" if self.verdict.is_pass else "fail",
             "violations": [str(one) for one in self.verdict.violations],
             "failedSyncs": self.failed_syncs,
             "rotations": [rotation.as_json() for rotation in self.rotations],
             "badImage": None if self.image is None else self.image.as_json(),
+            "comparison": None if self.comparison is None else self.comparison.as_json(),
         }
 
 
 def report(
     verdict: Verdict, start: datetime, windows: Sequence[Window], changes: Sequence[Change] = ()
 ) -> Report:
-    """Put the rotations of a verdict into time; ``start`` is when the history's clock showed nought.
+    """Return the report on a verdict. ``start`` is the time from which the history counts its seconds.
 
-    ``changes`` may tell of calls of the hooks that failed.
+    ``changes`` is searched for hook calls that failed.
     """
     rotations = tuple(_rotation(one, start, windows) for one in verdict.rotations)
     failures: dict[str, int] = {}

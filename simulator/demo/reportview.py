@@ -1,6 +1,6 @@
-"""The report of the demo on a terminal or off it: the rotations with their times, and the verdict.
+"""Prints the demo's closing report: the table of rotations, and then the summary.
 
-Owns its looks; frames are only drawn on terminals. What it says comes from :mod:`.report`.
+The summary of a pass contains the verdict and the comparison, and fits on a screen of 80 by 24.
 """
 
 from __future__ import annotations
@@ -10,63 +10,96 @@ from datetime import timedelta
 from types import MappingProxyType
 from typing import Final
 
-from rich import box
-from rich.console import Console, RenderableType
-from rich.panel import Panel
+from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
 from hooks.rotation.model.durations import format_human_duration
-from simulator.demo.columns import WIDEST, fit
+from simulator.demo.baseline import DEFAULT_BUDGET
+from simulator.demo.columns import fit
+from simulator.demo.comparison import Comparison, Figures
 from simulator.demo.report import Report, RotationReport
+from simulator.demo.wrapping import text_width, wrapped
 
 MOST_OF_A_KIND: Final = 3
-"""Violations of one check that people are told; programs get all."""
-_NEEDS: Final = MappingProxyType({"window": 72, "surge": 60, "drain": 60, "began": 48})
-"""From which width of a terminal on there is room for a column."""
+"""How many violations of one check are printed. The JSON output has all of them."""
+_NEEDS: Final = MappingProxyType({"window": 76, "successor wait": 64, "drain": 64, "started": 48})
+"""The terminal width from which each optional column is shown."""
 
 PASSED: Final = (
-    "PASS: {} replaced before their deadlines, inside the windows, those with the nearest deadline "
-    "first, one at a time with the cooldown between, each one's successor first, with room for all "
-    "its Pods; the only Pod of a Deployment went after its successor was Ready; no budget was "
-    "broken, no mark is left, and what operators had marked was left alone. Not judged: the "
-    "protection of a successor before the old node's deletion, and pauses after failures."
+    "PASS: noderotation replaced {} before expiry, inside the maintenance windows, and each only "
+    "after its successor node was Ready. No PodDisruptionBudget was violated."
 )
 IMAGE_STOPPED: Final = (
-    "A bad image was then stopped after one node, and rotations resumed after its rollback."
+    "noderotation then halted the bad image after one node, and resumed after the rollback."
+)
+HOW_COMPARED: Final = (
+    "Both runs simulate the same NodePool, workloads and seed. noderotation ran with its optional "
+    "graceful drain. With Karpenter alone, the nodes expired, and the bad image was the only injected "
+    f"fault. Karpenter rolled out that image with its default disruption budget of {DEFAULT_BUDGET}."
 )
 
 
 def show_report(console: Console, end: Report) -> None:
-    """Print the rotations and the verdict."""
-    if console.is_terminal:
-        console.print(_rotations(end, console.width, framed=True), width=WIDEST)
-        # The live table may have had no room for the whole message.
-        if end.image is not None and end.image.halt_message:
-            halt = Text(end.image.halt_message)
-            console.print(Panel(halt, title="the bad image", title_align="left"), width=WIDEST)
-        console.print(_verdict(end, framed=True), width=WIDEST)
-        return
-    with console.capture() as capture:
-        console.print(_rotations(end, console.width, framed=False))
-    # Tables fill their columns; in a file nobody wants the blanks at the end.
-    lines = [line.rstrip() for line in capture.get().splitlines()]
-    console.print(Text("\n".join(lines)), soft_wrap=True)
-    console.print(_verdict(end, framed=False), soft_wrap=True)
+    """Print the rotations, the verdict, and the comparison if there is one."""
+    width = text_width(console)
+    _print_table(console, _rotations(end, width))
+    if end.failed_syncs:
+        often = "once" if end.failed_syncs == 1 else f"{end.failed_syncs} times"
+        failed = (
+            f"Calls to the hook server failed {often}. The first error was: {end.first_failure}"
+        )
+        console.out("\n".join(wrapped(failed, width)))
+    console.out("\n".join(_verdict(end, width)), style="green" if end.verdict.is_pass else "red")
+    if end.comparison is not None:
+        _print_table(console, _comparison(end.comparison))
+        console.out("\n".join(wrapped(HOW_COMPARED, width)))
 
 
-def _rotations(end: Report, width: int, *, framed: bool) -> RenderableType:
-    table = Table(
-        box=box.SIMPLE_HEAD if framed else None,
-        expand=framed,
-        padding=(0, 1, 0, 0),
-        show_edge=False,
-    )
-    table.add_column("node", ratio=1 if framed else None, no_wrap=True, overflow="ellipsis")
-    table.add_column("successor", ratio=1 if framed else None, no_wrap=True, overflow="ellipsis")
-    for title in ("surge", "drain", "total"):
+def _print_table(console: Console, table: Table) -> None:
+    """Print a table between two empty lines, without spaces at the ends of its lines."""
+    console.out("")
+    for segments in console.render_lines(table, console.options.update_width(text_width(console))):
+        line = Text.assemble(*((one.text, one.style or "") for one in segments))
+        line.rstrip()
+        console.print(line, soft_wrap=True)
+    console.out("")
+
+
+def _comparison(comparison: Comparison) -> Table:
+    table = Table(box=None, padding=(0, 0, 0, 2), pad_edge=False)
+    table.add_column("Comparison")
+    table.add_column("noderotation", justify="right", no_wrap=True)
+    table.add_column("Karpenter alone", justify="right", no_wrap=True)
+    alone = _figures(comparison.karpenter_alone)
+    for title, figure in _figures(comparison.noderotation).items():
+        table.add_row(title, figure, alone[title])
+    return table
+
+
+def _figures(run: Figures) -> dict[str, str]:
+    minutes = timedelta(minutes=round(run.replacement_seconds / 60))
+    return {
+        "Nodes drained inside a maintenance window": str(run.drained_in_window),
+        "Nodes drained before a replacement was Ready": str(run.drained_without_replacement),
+        "Seconds that Pods waited for a node, in total": str(round(run.unscheduled_pod_seconds)),
+        "Seconds the single-replica Deployment was down": str(
+            round(run.single_replica_down_seconds)
+        ),
+        "New nodes launched": str(run.nodes_created),
+        "Time to replace all nodes": format_human_duration(minutes),
+        "Bad image: nodes drained before the rollback": str(run.bad_image_drains),
+        "Bad image: most Pods unavailable at once": str(run.bad_image_unavailable_pods),
+    }
+
+
+def _rotations(end: Report, width: int) -> Table:
+    table = Table(box=None, padding=(0, 0, 0, 1), pad_edge=False)
+    table.add_column("old node", no_wrap=True, overflow="ellipsis")
+    table.add_column("successor", no_wrap=True, overflow="ellipsis")
+    for title in ("successor wait", "drain", "total"):
         table.add_column(title, no_wrap=True, justify="right")
-    table.add_column("began", no_wrap=True)
+    table.add_column("started", no_wrap=True)
     table.add_column("window", no_wrap=True)
     for rotation in end.rotations:
         table.add_row(
@@ -76,7 +109,7 @@ def _rotations(end: Report, width: int, *, framed: bool) -> RenderableType:
             Text(f"{rotation.start:%a %H:%M}"),
             Text(_hours(rotation)),
         )
-    return fit(table, width, _NEEDS) if framed else table
+    return fit(table, width, _NEEDS)
 
 
 def _hours(rotation: RotationReport) -> str:
@@ -89,34 +122,22 @@ def _span(span: timedelta | None) -> str:
     return "-" if span is None else format_human_duration(span)
 
 
-def _verdict(end: Report, *, framed: bool) -> RenderableType:
+def _verdict(end: Report, width: int) -> list[str]:
     if end.verdict.is_pass:
-        text = Text(PASSED.format(_nodes(end.replaced)))
-        text.append("" if end.image is None else f"\n{IMAGE_STOPPED}")
-    else:
-        count = len(end.verdict.violations)
-        text = Text(f"FAIL: {count} violation{'s' if count != 1 else ''} of what was promised")
-        for line in _violations(end):
-            text.append(f"\n- {line}")
-    if end.failed_syncs:
-        often = "once" if end.failed_syncs == 1 else f"{end.failed_syncs} times"
-        text = Text(f"The hooks failed {often}: {end.first_failure}\n").append(text)
-    if not framed:
-        return text
-    style = "green" if end.verdict.is_pass else "red"
-    return Panel(text, title="verdict", title_align="left", border_style=style)
-
-
-def _nodes(count: int) -> str:
-    return "1 node was" if count == 1 else f"{count} nodes were"
+        passed = PASSED.format("1 node" if end.replaced == 1 else f"{end.replaced} nodes")
+        return wrapped(passed if end.image is None else f"{passed} {IMAGE_STOPPED}", width)
+    count = len(end.verdict.violations)
+    found = "1 violation" if count == 1 else f"{count} violations"
+    lines = wrapped(f"FAIL: The demo found {found} of noderotation's guarantees.", width)
+    return lines + [line for one in _violations(end) for line in wrapped(one, width, "- ")]
 
 
 def _violations(end: Report) -> Iterator[str]:
-    """The first violations of each check, and how many more there are."""
+    """Yield the first violations of each check, and the number of the others."""
     kinds: dict[str, list[str]] = {}
     for one in end.verdict.violations:
         kinds.setdefault(one.check, []).append(str(one))
     for check, found in kinds.items():
         yield from found[:MOST_OF_A_KIND]
         if len(found) > MOST_OF_A_KIND:
-            yield f"{check}: and {len(found) - MOST_OF_A_KIND} more"
+            yield f"{check}: {len(found) - MOST_OF_A_KIND} more. Use --output json to list them all."

@@ -1,7 +1,7 @@
-"""The old nodes of the demo's pool, and how far each of them is on its way.
+"""The old nodes of the demo's NodePool, and the states that they pass through.
 
-Owns the words for that. Leaves reading it off the changes to :mod:`.progress`. People are told the name
-of the NodeClaim: Karpenter's provider gives Nodes names that fill a line.
+:mod:`.progress` derives the states from the changes. The demo calls each node by the name of its
+NodeClaim, because the KWOK provider gives Nodes very long names.
 """
 
 from __future__ import annotations
@@ -13,17 +13,17 @@ from typing import Final
 
 
 class State(StrEnum):
-    """Where a node of before the first rotation is on its way."""
+    """How far the rotation of an old node has progressed."""
 
     WAITING = "waiting"
-    KEPT = "kept by operator"
-    NEXT = "its turn"
+    KEPT = "do-not-disrupt"
+    NEXT = "rotation started"
     CORDONED = "cordoned"
-    COMING = "successor coming"
-    READY = "successor ready"
+    COMING = "awaits successor"
+    READY = "successor Ready"
     DRAINING = "draining"
     REPLACED = "replaced"
-    LOST = "lost"
+    LOST = "gone, not rotated"
 
 
 UNDER_WAY: Final = frozenset(
@@ -33,10 +33,10 @@ UNDER_WAY: Final = frozenset(
 
 @dataclass(slots=True)
 class Row:
-    """One node of before the first rotation; ``not_ready`` while its Node says so.
+    """One old node.
 
-    ``succeeded`` once it was deleted in its rotation, with its successor up;
-    ``blocked_by`` is the budget that lets none of its Pods go while it drains.
+    ``succeeded`` is true if a rotation deleted the node while its successor was Ready.
+    ``blocked_by`` names the PDB that blocks the node's drain.
     """
 
     claim: str

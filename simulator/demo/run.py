@@ -1,7 +1,7 @@
-"""The demo itself: cluster, hook server and scenario on one virtual clock, until all is over.
+"""Runs the demo: the cluster, the hook server and the scenario share one simulated clock.
 
-Owns the order of things, the end, and the history. The clock is slowed down where there is something
-to see; what is slowed down is the onlooker's time, never the cluster's.
+This module orders the parts of the demo and records the history. Pacing only adds real time for the viewer,
+and never changes what happens in the cluster.
 """
 
 from __future__ import annotations
@@ -15,11 +15,12 @@ from hashlib import sha256
 from typing import TYPE_CHECKING, Final
 
 from hooks import names
-from simulator.cluster.controller import Pace
-from simulator.cluster.embedded import EmbeddedCluster, RestlessError
-from simulator.cluster.objects import Obj, annotations_of
-from simulator.cluster.store.kinds import NODEPOOLS, SERVED
+from simulator.cluster.embedded import RestlessError
+from simulator.cluster.objects import annotations_of
+from simulator.cluster.store.kinds import NODEPOOLS
 from simulator.demo import manifests, schedule
+from simulator.demo.baseline import run_karpenter_alone
+from simulator.demo.comparison import Comparison, measure
 from simulator.demo.imageupdate import ImageUpdate
 from simulator.demo.imageverdict import image_outcome, judge_image_update
 from simulator.demo.installation import SERVICE, installation
@@ -28,6 +29,7 @@ from simulator.demo.progress import Progress
 from simulator.demo.report import Report, report
 from simulator.demo.rows import State
 from simulator.demo.scenario import Scenario
+from simulator.demo.shop import create, shop_cluster
 from simulator.hookserver import EvictionServer, HookServer
 from simulator.recording import changes_of
 from simulator.verdict.case import Case, OperatorMark
@@ -37,37 +39,35 @@ from simulator.verdict.history import Change
 if TYPE_CHECKING:
     from simulator.demo.view import Screen
 
-MACHINES: Final = Pace(
-    launch=timedelta(seconds=4),
-    register=timedelta(seconds=30),
-    node_ready=timedelta(seconds=10),
-    pod_start=timedelta(seconds=12),
-    pod_stop=timedelta(seconds=15),
-    instance_stop=timedelta(seconds=20),
-)
 AFTERMATH: Final = timedelta(minutes=20)
-"""How long the cluster is watched after the end, for whatever shouldn't happen any more. Longer than the
-policy's cooldownAfter: a new node that is taken for an old one gets its turn only then."""
-AT_THE_LATEST: Final = schedule.LAST_DEADLINE + timedelta(minutes=45)
-MOST_AT_ONCE: Final = 1000
-"""Steps at one moment; a good run has thirty."""
+"""How long the cluster keeps running after the last rotation. This is longer than the policy's
+cooldownAfter, so that a new node that is mistaken for an old one would be rotated."""
+AT_THE_LATEST: Final = schedule.ALL_EXPIRED
 TIMED_OUT: Final = "Client.Timeout exceeded"
-"""What Metacontroller says of a hook that doesn't answer."""
+"""The text in Metacontroller's Event about a hook that does not answer."""
 MOST_UNANSWERED: Final = 6
-"""Calls that may time out: each takes ten seconds of the onlooker's time, and hooks that hang would take
-hours. More than :mod:`simulator.verdict.calls` forgives."""
+"""The number of hook calls that may time out before the demo ends. Each takes ten real seconds, so hooks
+that hang would take hours. The number is higher than :mod:`simulator.verdict.calls` forgives."""
 UNTOLD: Final = frozenset({"Secret", "DecoratorController", "CompositeController"})
-"""Kinds that stay out of the history: a token has no place in a file, nor has this run's port."""
+"""The kinds that are left out of the history, because they contain the token or this run's port."""
 PROMISED: Final = (*ANSWERS, *SUPPOSED, *ROOM, *SINGLETONS)
-"""What the verdict is to look at besides what always holds."""
+"""The checks that the verdict runs in addition to its standard checks."""
 SETTINGS: Final = {"NODEROTATION_ROLLOUT_TIMEOUT": "5m"}
-"""Of both servers: an eviction waits for less than the pool's terminationGracePeriod."""
-_KINDS: Final = {resource.kind: resource for resource in SERVED}
+"""The settings of both servers. An eviction waits for less than the NodePool's terminationGracePeriod."""
+WATCH_ROTATIONS: Final = (
+    f"Watch noderotation replace {manifests.SIZE} nodes before they expire: only in maintenance "
+    "windows, and each only after its replacement (the successor node) is Ready."
+)
+WATCH_IMAGE: Final = (
+    "Now watch a bad node image being rolled out: noderotation should halt after one node, and "
+    "resume when the image is rolled back."
+)
+WATCH_BASELINE: Final = "The demo now runs the same NodePool with Karpenter alone, for comparison."
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What is left of a demo: its report, and the history that the verdict was given on."""
+    """The result of a demo: the report, and the history that the verdict is based on."""
 
     report: Report
     history: list[Change] = field(repr=False)
@@ -75,13 +75,11 @@ class Outcome:
 
 
 class Demo:
-    """One run; the same seed gives the same history."""
+    """One run of the demo. The same seed gives the same history."""
 
     def __init__(self, seed: int, screen: Screen, pace: float) -> None:
-        """Make the cluster; ``pace`` is how many times slower than usual it goes, 0 at once."""
-        self._cluster = EmbeddedCluster(
-            schedule.BEGIN, seed=seed, pace=MACHINES, most_at_once=MOST_AT_ONCE
-        )
+        """Create the cluster. ``pace`` multiplies the waits for the viewer, and 0 turns them off."""
+        self._cluster = shop_cluster(seed)
         self._seed = seed
         self._screen = screen
         self._progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN)
@@ -93,17 +91,15 @@ class Demo:
         self._unanswered = 0
 
     def run(self) -> Outcome:
-        """Run it to its end."""
+        """Run all parts of the demo."""
         cluster = self._cluster
         cluster.store.listeners.append(self._scenario.on_event)
         with self._hooks() as server:
-            cluster.at(schedule.BEGIN, self._build)
-            for number, grown in enumerate(schedule.GROWTH[1:], start=2):
-                cluster.at(schedule.BEGIN + grown, partial(self._grow, number))
             install = partial(self._install, server)
             cluster.at(schedule.INSTALLED, install)
             self._scenario.begin()
             with self._screen:
+                self._watch(WATCH_ROTATIONS)
                 self._go_on(self._is_over)
                 verdict = judge(self.history, manifests.POOL, self.marks, also=PROMISED)
                 image = None
@@ -112,36 +108,48 @@ class Demo:
                     case = self._update_image()
                     image = image_outcome(case)
                     verdict = replace(verdict, violations=tuple(judge_image_update(case)))
+                comparison = self._compare() if verdict.is_pass else None
         end = report(verdict, schedule.BEGIN, schedule.WINDOWS, self.history)
-        return Outcome(replace(end, image=image), self.history, self.marks)
+        return Outcome(replace(end, image=image, comparison=comparison), self.history, self.marks)
 
     def _update_image(self) -> Case:
         """Run the second part of the demo, and return the history of both parts."""
         update = ImageUpdate(self._cluster.store, self._cluster.at, self._say)
         update.begin()
+        self._watch(WATCH_IMAGE)
         self._progress.windows += (schedule.IMAGE_WINDOW,)
         self._go_on(lambda: self._unanswered > MOST_UNANSWERED or update.is_over())
         return Case(self.history, manifests.POOL, self.marks)
 
+    def _compare(self) -> Comparison | None:
+        self._watch(WATCH_BASELINE)
+        return Comparison(measure(self._history), measure(run_karpenter_alone(self._seed)))
+
+    def _watch(self, headline: str) -> None:
+        self._progress.headline = headline
+        self._screen.show(self._progress)
+
     @property
     def history(self) -> list[Change]:
-        """Every change until now."""
+        """Return every change so far."""
         return list(self._history)
 
     @property
     def marks(self) -> tuple[OperatorMark, ...]:
-        """What operators have marked until now."""
+        """Return the cordons and annotations that administrators have set so far."""
         return tuple(self._scenario.marks)
 
     # --- Going on ---
 
     def _go_on(self, until: Callable[[], bool]) -> None:
-        # Who never rests has written so much that the verdict names it.
+        # A controller that never stops writing leaves so many changes that the verdict reports it.
         with suppress(RestlessError):
             while not until():
                 if self._cluster.step():
                     continue
                 self._look()
+                # _say cannot pause, because it may run inside a hook's API call, which would time out.
+                self._pacer.pause_for_announcements()
                 before = self._cluster.clock.now()
                 self._cluster.jump(AT_THE_LATEST)
                 self._pacer.pass_from(before, self._cluster.clock.now())
@@ -160,7 +168,8 @@ class Demo:
 
     def _say(self, text: str) -> None:
         self._look()
-        self._progress.note(text, aside=True)
+        self._progress.announce(text)
+        self._screen.show(self._progress)
 
     def _is_over(self) -> bool:
         if self._unanswered > MOST_UNANSWERED:
@@ -179,7 +188,7 @@ class Demo:
 
     @contextmanager
     def _hooks(self) -> Iterator[HookServer]:
-        # Of the seed, so that the same seed gives the same objects. It opens nothing but this demo.
+        # The token derives from the seed, so that runs are repeatable. It is valid only for this demo.
         token = sha256(f"noderotation demo {self._seed}".encode()).hexdigest()
         cluster, now = self._cluster, self._cluster.clock.now
         with cluster.api_server() as api_server, cluster.api_server() as other_api_server:
@@ -191,34 +200,12 @@ class Demo:
             finally:
                 cluster.close()
 
-    def _build(self) -> None:
-        self._create(
-            manifests.namespace(manifests.NAMESPACE),
-            manifests.node_class(),
-            manifests.node_pool(),
-            manifests.agent(),
-            *map(manifests.budget, manifests.WORKLOADS),
-            *(manifests.workload_object(workload, 1) for workload in manifests.WORKLOADS),
-        )
-
-    def _grow(self, replicas: int) -> None:
-        def change(obj: Obj) -> None:
-            obj["spec"]["replicas"] = replicas
-
-        for workload in manifests.WORKLOADS:
-            kind = _KINDS[workload.kind]
-            self._cluster.store.modify(kind, manifests.NAMESPACE, workload.name, change)
-        if replicas == len(schedule.GROWTH):
-            self._create(*manifests.singleton())
-
     def _install(self, server: HookServer) -> None:
-        self._create(manifests.policy(), *installation(server.url, server.token))
-        hours = ", ".join(f"{start}-{end}" for start, end in schedule.HOURS)
+        create(self._cluster, manifests.policy(), *installation(server.url, server.token))
+        hours = " and ".join(f"{start}-{end}" for start, end in schedule.HOURS)
         first = schedule.BEGIN + schedule.LIFETIME
-        self._say("Cluster, Karpenter and clock are simulated; the hooks are real.")
-        self._say(f"{manifests.SIZE} nodes will expire from {first:%a %H:%M} on, if nobody acts.")
-        self._say(f"noderotation is installed; windows {hours}.")
-
-    def _create(self, *objects: Obj) -> None:
-        for one in objects:
-            self._cluster.store.create(_KINDS[one["kind"]], one)
+        self._say(
+            "The cluster, Karpenter and the clock are simulated. noderotation runs its real code."
+        )
+        self._say(f"The first of the {manifests.SIZE} nodes will expire on {first:%a %H:%M}.")
+        self._say(f"An administrator installs noderotation, with the maintenance windows {hours}.")

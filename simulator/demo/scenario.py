@@ -1,12 +1,15 @@
-"""What happens to the demo's cluster while its nodes are replaced; nothing of it may do any harm.
+"""Decides when faults are injected and what administrators do while the demo's nodes are rotated.
 
-Owns what operators do and when each fault comes, and remembers which marks are an operator's. Leaves
-to :mod:`.faults` how they are done. Some bugs of the software show only then: a successor that isn't
-looked at again before the delete (the placeholder that is lost between two writes, the host that falls
-silent or is cordoned there), a cordon that stays when a rotation is given up (the policy that is
-missing), an operator's ban that is overlooked (the node that is looked into), and an operator's mark
-that is taken for ours (the protected and cordoned host). The first silent kubelet and the budget that
-blocks are for the onlooker: the mutants of ``tests/support`` are found without either.
+:mod:`.faults` injects the faults. Each of these events exposes one kind of bug in noderotation:
+
+- The lost placeholder, the NotReady successor and the cordoned successor expose a delete that does not
+  check the successor again.
+- The deleted policy exposes a cordon that remains after a rotation is cancelled.
+- The old node that an administrator protects exposes a do-not-disrupt annotation that is ignored.
+- The successor that an administrator protects and cordons exposes the removal of an administrator's marks.
+
+The first NotReady node and the blocking PDB are only for the viewer. The mutants of ``tests/support`` are
+found without them.
 """
 
 from __future__ import annotations
@@ -35,26 +38,26 @@ if TYPE_CHECKING:
     from simulator.cluster.store.store import ObjectStore, StoreEvent
 
 SILENT, LOST, HOSTED, BLOCKED, FALTERING, UNGOVERNED, CLOSED = 1, 2, 3, 4, 5, 6, 9
-"""Whose turn it is when the kubelet falls silent, the placeholder is lost, an operator protects and
-cordons its host, the budget blocks, the successor's kubelet falls silent, the policy is missing, and
+"""The number of the rotation in which the old node turns NotReady, the placeholder is deleted, an
+administrator marks the successor, the PDB blocks, the successor turns NotReady, the policy is deleted, and
 the successor is cordoned."""
 SUSPECT: Final = 5
-"""Which node, in the order of deadlines, an operator looks into."""
+"""The position, in the order of deadlines, of the node that an administrator investigates."""
 BLOCKADE: Final = timedelta(minutes=6)
-"""Shorter than the terminationGracePeriod of the pool."""
+"""How long the PDB blocks the drain. This is shorter than the NodePool's terminationGracePeriod."""
 UNDER_WAY: Final = timedelta(seconds=20)
-"""How long after its turn the policy goes: the machine is on its way."""
+"""How long after the start of the rotation the policy is deleted. The successor is launching then."""
 LOOKED_INTO: Final = schedule.WINDOWS[0].start - timedelta(minutes=15)
 LET_GO: Final = schedule.WINDOWS[1].start - timedelta(minutes=30)
 KEPT: Final = schedule.WINDOWS[0].end + timedelta(hours=2)
-"""When an operator protects one of the new nodes, for good."""
+"""When an administrator permanently protects one of the new nodes."""
 
 
 class Scenario:
-    """What happens in one demo; ``say`` is told of it in sentences."""
+    """The events of one demo. ``say`` receives the announcement of each."""
 
     def __init__(self, store: ObjectStore, later: Later, say: Callable[[str], None]) -> None:
-        """Nothing happens before the store tells of changes and :meth:`begin` is called."""
+        """Create the scenario. It acts only through :meth:`begin` and :meth:`on_event`."""
         self.marks: list[OperatorMark] = []
         self._faults = Faults(store, later, say)
         self._store = store
@@ -66,13 +69,13 @@ class Scenario:
         self._suspect = ""
 
     def begin(self) -> None:
-        """Plan what operators will do."""
+        """Schedule the administrators' actions."""
         self._later(LOOKED_INTO, self._look_into)
         self._later(LET_GO, self._let_go)
         self._later(KEPT, self._keep)
 
     def on_event(self, event: StoreEvent) -> None:
-        """Look at a change, before whoever made it hears that it was made."""
+        """React to a change before the client that made it gets the response."""
         if event.resource == NODEPOOLS and event.type == "MODIFIED":
             self._on_pool(event)
         elif event.resource == NODECLAIMS and name_of(event.obj) in self._turns:
@@ -87,7 +90,7 @@ class Scenario:
         if anchor is None or anchor in self._turns:
             return
         self._turns.append(anchor)
-        # At this moment still, but once the write is over.
+        # Inject the fault at the same simulated time, but after the write has completed.
         if len(self._turns) == SILENT:
             self._later(event.at, partial(self._faults.silence, anchor))
         elif len(self._turns) == UNGOVERNED:
@@ -107,7 +110,7 @@ class Scenario:
             self._later(event.at + BLOCKADE, self._faults.unblock)
 
     def _between_the_two_writes(self, turn: int, claim: str) -> None:
-        """The claim is taken, and will be deleted if its successor is still fit."""
+        """Inject a fault after the NodeClaim is marked as draining, and before it is deleted."""
         if turn == LOST:
             self._faults.lose_placeholder(claim)
         elif turn == FALTERING:
@@ -116,24 +119,27 @@ class Scenario:
             self._faults.cordon_host(claim)
 
     def _on_new_node(self, event: StoreEvent) -> None:
-        """Whoever comes up now will be the host; soon it would carry our own mark."""
+        """Protect the new node, which will be the successor, before noderotation protects it."""
         if self._host or labels_of(event.obj).get(names.NODEPOOL_LABEL) != manifests.POOL:
             return
         self._host = name_of(event.obj)
         self._later(event.at, self._protect_host)
 
     def _is_first(self, fault: int) -> bool:
-        """Whether it hasn't happened yet; from now on it has."""
+        """Return whether the fault has not been injected yet, and record it as injected."""
         is_new = fault not in self._happened
         self._happened.add(fault)
         return is_new
 
-    # --- What operators do ---
+    # --- What administrators do ---
 
     def _look_into(self) -> None:
         claim = claims(self._store)[SUSPECT - 1]
         node = node_of(self._store, claim)
-        self._say(f"An operator cordons {claim} and forbids to disrupt it.")
+        self._say(
+            f"An administrator cordons node {claim} and annotates it with do-not-disrupt. "
+            "noderotation must skip this node."
+        )
         self._suspect = node
         self._mark(node, CORDON)
         self._mark(node, DO_NOT_DISRUPT)
@@ -149,25 +155,34 @@ class Scenario:
             annotations_of(obj).pop(names.DO_NOT_DISRUPT, None)
 
         if self._store.find(NODES, "", mark.node) is None:
-            self._say("The node that the operator wants to let go isn't there any more.")
+            self._say("The node that the administrator protected no longer exists.")
         elif self._store.modify(NODES, "", mark.node, change):
             self.marks[index] = replace(mark, until=self._revision_of(mark.node))
             claim = claim_of(self._store, mark.node)
-            self._say(f"The operator lets {claim} go, and leaves the cordon.")
+            self._say(
+                f"The administrator removes do-not-disrupt from node {claim}, so noderotation may "
+                "rotate the node."
+            )
 
     def _keep(self) -> None:
         fresh = [claim for claim in claims(self._store) if claim not in self._turns]
         fresh = [claim for claim in fresh if self._is_new(claim)]
         if fresh:
-            self._say(f"An operator protects the new node {fresh[0]} for good.")
+            self._say(f"An administrator annotates the new node {fresh[0]} with do-not-disrupt.")
             self._mark(node_of(self._store, fresh[0]), DO_NOT_DISRUPT)
 
     def _protect_host(self) -> None:
-        self._say("An operator protects the machine that just came up, for good.")
+        self._say(
+            "An administrator annotates the successor node with do-not-disrupt. "
+            "noderotation must not remove that annotation."
+        )
         self._mark(self._host, DO_NOT_DISRUPT)
 
     def _cordon_host(self) -> None:
-        self._say(f"An operator cordons the new node {claim_of(self._store, self._host)} for good.")
+        self._say(
+            f"An administrator cordons the new node {claim_of(self._store, self._host)}. "
+            "noderotation must not uncordon it."
+        )
         self._mark(self._host, CORDON)
 
     def _mark(self, node: str, what: str) -> None:

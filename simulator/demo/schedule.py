@@ -1,7 +1,7 @@
-"""When things happen in the demo: the nodes' lives, the installation, and the windows.
+"""The demo's timetable: the nodes' lifetimes, the installation, and the maintenance windows.
 
-The nodes come up on a Monday in May and live twenty days; each night has two windows, before and
-after a nightly batch, and this software is installed before the last two windows of their lives.
+The nodes are created on a Monday in May and expire after twenty days. Each night has two windows, and
+noderotation is installed before the last two windows of the nodes' lives.
 """
 
 from __future__ import annotations
@@ -11,26 +11,26 @@ from datetime import UTC, datetime, time, timedelta
 from typing import Final
 
 BEGIN: Final = datetime(2026, 5, 18, 8, 0, tzinfo=UTC)
-"""A Monday: the first nodes come up."""
+"""The Monday on which the first nodes are created."""
 LIFETIME: Final = timedelta(hours=480)
 GROWTH: Final = tuple(timedelta(hours=hours) for hours in range(4))
-"""When each workload gets one replica more, and so a node more: the nodes' ages differ. With the last
-ones comes the singleton."""
+"""When each workload gets another replica, and therefore another node, so that the nodes' ages differ.
+The single-replica Deployment is created in the last step."""
 INSTALLED: Final = datetime(2026, 6, 6, 21, 30, tzinfo=UTC)
-"""The Saturday evening on which the controllers and the policy come."""
+"""The Saturday evening on which noderotation and the policy are installed."""
 HOURS: Final = (("22:00", "24:00"), ("04:00", "06:00"))
 
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """One window: open from ``start`` until ``end``."""
+    """A maintenance window that is open from ``start`` until ``end``."""
 
     start: datetime
     end: datetime
 
     @property
     def closes(self) -> str:
-        """The time of day at which it ends; midnight as policies spell it."""
+        """Return the time of day at which the window ends. Midnight is 24:00, as in a policy."""
         return "24:00" if self.end.time() == time() else f"{self.end:%H:%M}"
 
 
@@ -40,6 +40,8 @@ WINDOWS: Final = (
 )
 """The windows of one night; all deadlines come in the morning after it."""
 LAST_DEADLINE: Final = BEGIN + GROWTH[-1] + LIFETIME + timedelta(minutes=5)
+ALL_EXPIRED: Final = LAST_DEADLINE + timedelta(minutes=45)
+"""By this time, Karpenter has replaced every old node that was not rotated."""
 IMAGE_WINDOW: Final = Window(
     datetime(2026, 6, 7, 6, 30, tzinfo=UTC), datetime(2026, 6, 7, 8, tzinfo=UTC)
 )

@@ -1,7 +1,4 @@
-"""What a change means, in plain sentences.
-
-Owns the words. A change that means nothing to an onlooker has no sentence.
-"""
+"""Turns the changes in the demo's cluster into sentences. Most changes need no sentence."""
 
 from __future__ import annotations
 
@@ -9,7 +6,6 @@ import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from textwrap import wrap
 
 from hooks import names
 from hooks.rotation.model.durations import format_human_duration
@@ -37,14 +33,12 @@ from simulator.verdict.spares import is_spare
 from simulator.verdict.times import SLACK
 
 _SECOND = timedelta(seconds=1)
-_LINE_LENGTH = 63
-"""The length of a message that fits into the live table on a terminal with 80 columns."""
 _QUOTED_EVENTS = frozenset({names.ROTATION_HALTED, names.ROTATION_RESUMED})
 
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """What sentences may speak of: the pool, its old nodes, and whether there is a policy yet."""
+    """The context of a sentence: the NodePool, its old nodes, and whether a policy exists yet."""
 
     pool: str
     rows: Mapping[str, Row]
@@ -53,7 +47,7 @@ class Known:
 
 
 def sentences(moment: Moment, known: Known) -> Iterator[str]:
-    """All that is to be said of a change; nothing before the installation."""
+    """Yield the sentences that describe a change. There are none before the installation."""
     if not known.begun:
         return
     match moment.change.kind:
@@ -70,8 +64,6 @@ def sentences(moment: Moment, known: Known) -> Iterator[str]:
             yield from _of_deployment(moment)
         case "EndpointSlice":
             yield from _of_service(moment)
-        case "Event" if not moment.before:
-            yield from _of_event(moment.change.object)
         case _:
             pass
 
@@ -82,12 +74,16 @@ def is_verifying_canary(pool: Object | None, lane: int) -> bool:
     return record is not None and bool(json.loads(record).get("canary"))
 
 
-def _of_event(event: Object) -> Iterator[str]:
+def announcement(moment: Moment) -> str:
+    """Return the text of a new Event that the viewer must not miss, or an empty string."""
+    event = moment.change.object
+    if moment.change.kind != "Event" or moment.before:
+        return ""
     if event.get("reason") == SYNC_ERROR:
-        yield "The hooks fail: nothing is decided until they answer again."
-    elif event.get("reason") in _QUOTED_EVENTS:
-        text = f"Event {event['reason']}: {event['message']}"
-        yield from wrap(text, _LINE_LENGTH, subsequent_indent="  ", break_on_hyphens=False)
+        return "A call to noderotation's hook server failed. Rotations wait until a call succeeds."
+    if event.get("reason") in _QUOTED_EVENTS:
+        return f"Event {event['reason']}: {event['message']}"
+    return ""
 
 
 def _of_lane(moment: Moment, known: Known, lane: int) -> Iterator[str]:
@@ -96,48 +92,57 @@ def _of_lane(moment: Moment, known: Known, lane: int) -> Iterator[str]:
     if now is not None and now != then:
         row = known.rows.get(now)
         if has_condition(moment.world["NodeClaim"].get(("", now), {}), "Drifted"):
-            yield f"{now} is next; it has drifted."
+            yield f"noderotation starts to rotate node {now}, which has drifted."
         elif row is not None and row.deadline is not None:
-            yield f"{now} is next; Karpenter would expire it {row.deadline:%a %H:%M}."
+            yield f"noderotation starts to rotate node {now}, which would expire on {row.deadline:%a %H:%M}."
     if is_verifying_canary(pool, lane) and not is_verifying_canary(before, lane):
-        yield "That was a canary. Other nodes wait until its Pods are Ready."
+        yield (
+            "This rotation is a canary that tests the new node's image. "
+            "Other nodes wait until the moved Pods are Ready."
+        )
     decided = lane_key(lane, names.ACTIVE_ROTATION_STATE)
     if now == then and annotation(before, decided) and not annotation(pool, decided):
-        yield f"The successor isn't sure any more: {now} isn't touched."
+        yield (
+            f"noderotation postpones the drain of node {now}, because the capacity on the "
+            "successor node is no longer certain."
+        )
     ended = lane_key(lane, names.LAST_ROTATION_AT)
     if now is None and annotation(pool, ended) == annotation(before, ended):
-        yield f"The rotation of {then} ended without success."
+        yield f"The rotation of node {then} ended without replacing the node."
 
 
 def _of_claim(moment: Moment, known: Known) -> Iterator[str]:
     claim, name = moment.change.object, moment.change.name
     if moment.change.type == "ADDED":
-        yield f"Karpenter starts a new machine for NodeClaim {name}."
+        yield f"Karpenter launches the new node {name}."
     elif moment.change.type == "DELETED":
         row = known.rows.get(name)
         took = None if row is None or row.begun is None else known.now - row.begun
         after = (
             ""
             if took is None
-            else f", {format_human_duration(took // _SECOND * _SECOND)} after its turn came"
+            else f", {format_human_duration(took // _SECOND * _SECOND)} after its rotation started"
         )
-        yield f"{name} is gone{after}."
+        yield f"Node {name} is gone{after}."
     elif is_leaving(claim) and not is_leaving(moment.before):
         if is_recreated(moment.world, known.pool, name):
-            yield f"{name} drains; its replacement comes afterwards, as the policy says."
+            yield (
+                f"Karpenter drains node {name}. The policy specifies that the replacement is "
+                "launched afterwards."
+            )
         elif name in candidates(moment.world, known.pool):
             missing = missing_successor(moment.world, known.pool, name, node_of(claim))
             yield (
-                f"{name} drains although {missing}."
+                f"Karpenter drains node {name} although {missing}."
                 if missing
-                else f"{name} drains; its successor was there first."
+                else f"The successor is Ready, so Karpenter now drains node {name}."
             )
         elif is_spare(moment, known.pool):
-            yield f"{name} isn't needed any more; nothing runs there."
+            yield f"The spare node {name} is deleted, because it is empty."
         elif _has_expired(claim, known.now):
-            yield f"Karpenter expires {name}: nobody replaced it in time."
+            yield f"Node {name} expires, because it was not rotated in time."
         else:
-            yield f"{name} is deleted although its turn hasn't come."
+            yield f"Node {name} is deleted outside of a rotation."
 
 
 def _has_expired(claim: Object, now: datetime) -> bool:
@@ -151,11 +156,11 @@ def _of_node(moment: Moment, known: Known) -> Iterator[str]:
         return
     ours = annotation(node, names.CORDONED)
     if ours is not None and annotation(moment.before, names.CORDONED) is None:
-        yield f"{claim_of(moment.world, name)} is cordoned: nothing new goes there."
+        yield f"noderotation cordons node {claim_of(moment.world, name)}."
     of_pool = label(node, names.NODEPOOL_LABEL) == known.pool
     is_new = name not in {row.node for row in known.rows.values()}
     if of_pool and is_new and is_ready(node) and not _was_ready(moment.before):
-        yield f"{claim_of(moment.world, name)} is up and Ready."
+        yield f"The new node {claim_of(moment.world, name)} is Ready."
 
 
 def _of_pod(moment: Moment) -> Iterator[str]:
@@ -168,11 +173,11 @@ def _of_pod(moment: Moment) -> Iterator[str]:
         return
     where = pod.get("spec", {}).get("nodeName", "")
     if is_leaving(pod) and not is_leaving(moment.before):
-        yield f"Pod {name} has to leave {claim_of(moment.world, where)}."
+        yield f"Pod {name} is removed from node {claim_of(moment.world, where)}."
     elif is_ready(pod) and not _was_ready(moment.before):
-        yield f"Pod {name} is Ready on {claim_of(moment.world, where)}."
+        yield f"Pod {name} is Ready on node {claim_of(moment.world, where)}."
     elif _phase(pod) == "Running" != _phase(moment.before) and _has_bad_image(moment, where):
-        yield f"Pod {name} is not Ready on {claim_of(moment.world, where)}."
+        yield f"Pod {name} is not Ready on node {claim_of(moment.world, where)}."
 
 
 def _has_bad_image(moment: Moment, node: str) -> bool:
@@ -184,10 +189,10 @@ def _of_placeholder(moment: Moment) -> Iterator[str]:
     pod = moment.change.object
     claim = moment.change.name.removeprefix(names.PLACEHOLDER_PREFIX)
     if moment.change.type == "ADDED":
-        yield f"A placeholder asks for room for the Pods of {claim}."
+        yield f"A placeholder Pod requests capacity for the Pods of {claim}."
     elif moment.change.type != "DELETED" and _phase(pod) == "Running" != _phase(moment.before):
         host = claim_of(moment.world, pod["spec"]["nodeName"])
-        yield f"The placeholder runs on {host}: the room is there."
+        yield f"The placeholder Pod reserves that capacity on node {host}."
 
 
 def _of_deployment(moment: Moment) -> Iterator[str]:
@@ -195,9 +200,12 @@ def _of_deployment(moment: Moment) -> Iterator[str]:
     was_tracked = annotation(moment.before, names.DRAIN_RESTARTED_AT) is not None
     is_tracked = annotation(moment.change.object, names.DRAIN_RESTARTED_AT) is not None
     if is_tracked and not was_tracked:
-        yield f"The only Pod of {name} stays until its successor is Ready."
+        yield (
+            f"Deployment {name} has only one Pod, so the graceful drain delays the eviction until a "
+            "second Pod is Ready."
+        )
     elif was_tracked and not is_tracked:
-        yield f"The rollout of {name} is over; nothing holds its Pods any more."
+        yield f"Deployment {name} has finished moving its Pod."
 
 
 def _of_service(moment: Moment) -> Iterator[str]:

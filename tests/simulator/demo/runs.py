@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Collection
@@ -43,6 +44,13 @@ class Ran:
         return json.loads(self.stdout)
 
     @property
+    def messages(self) -> list[tuple[str, bool, str]]:
+        """Return each printed message, unwrapped, with its time and whether it is an announcement."""
+        joined = self.stdout.replace("\n" + " " * len("Sat 22:00:00 * "), " ")
+        found = re.findall(r"^(\w{3} \d\d:\d\d:\d\d) ([* ]) (.*)$", joined, re.MULTILINE)
+        return [(at, mark == "*", text) for at, mark, text in found]
+
+    @property
     def changes(self) -> tuple[Change, ...]:
         """The history that it wrote."""
         return read(self.history)
@@ -71,7 +79,7 @@ def run(
         cwd=folder,
         env={
             **os.environ,
-            "COLUMNS": "80",
+            "COLUMNS": "200",
             "PYTHONHASHSEED": chance,
             "PYTHONPATH": str(package),
         },

@@ -56,7 +56,7 @@ def test_a_history_that_cannot_be_written_is_refused_before_the_demo(tmp_path: P
     file = tmp_path / "missing" / "history.jsonl"
     done = CliRunner().invoke(group, ["demo", "--pace", "0", "--history", str(file)])
     assert (done.exit_code, done.stdout) == (2, "")
-    assert f"{file}: No such file or directory" in " ".join(done.stderr.split())
+    assert f"Cannot write {file}: No such file or directory" in " ".join(done.stderr.split())
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
@@ -68,7 +68,8 @@ def test_a_demo_that_is_ended_leaves_its_history_and_nothing_else(
     with begin(tmp_path, *flags, stdout=subprocess.PIPE) as demo:
         assert demo.stdout is not None
         assert demo.stderr is not None
-        assert "are simulated" in demo.stdout.readline()
+        assert demo.stdout.readline().startswith("Watch noderotation replace 12 nodes")
+        assert any("are simulated" in line for line in demo.stdout)
         demo.send_signal(number)
         assert (demo.wait(LONGEST / 2), demo.stderr.read()) == (128 + number, "")
     assert len(read_record(file)[0]) > 100
@@ -82,7 +83,10 @@ def test_an_output_that_is_full_is_told_of(tmp_path: Path) -> None:
         with begin(tmp_path, *flags, stdout=full.fileno()) as demo:
             assert demo.stderr is not None
             said = demo.stderr.read()
-    assert (demo.returncode, said) == (1, "Error: the demo can't go on: No space left on device\n")
+    assert (demo.returncode, said) == (
+        1,
+        "Error: The demo cannot continue: No space left on device.\n",
+    )
     assert list((tmp_path / "tmp").iterdir()) == []
 
 

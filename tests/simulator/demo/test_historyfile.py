@@ -46,5 +46,5 @@ def test_a_link_stays_a_link(tmp_path: Path) -> None:
 def test_what_is_no_regular_file_is_refused(tmp_path: Path) -> None:
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
-    with pytest.raises(OSError, match="isn't a regular file"):
+    with pytest.raises(OSError, match="is not a regular file"):
         HistoryFile(pipe)

@@ -79,12 +79,13 @@ def test_hooks_that_fail_are_named_before_all_that_follows(tmp_path: Path) -> No
     log = tmp_path / "hooks.log"
     ran = run(tmp_path, "--no-page", "--log", str(log), package=mutate(BROKEN, tmp_path / "copy"))
     assert (ran.status, ran.stderr) == (1, "")
-    told = [line[15:] for line in ran.stdout.splitlines() if line[:3] in {"Sat", "Sun"}]
-    expired = [line for line in told if line.startswith("Karpenter expires shop-")]
+    told = [text for _, _, text in ran.messages]
+    expired = [one for one in told if one.endswith(" expires, because it was not rotated in time.")]
     assert len(expired) == manifests.SIZE
-    assert any("The hooks fail" in line for line in told)
-    end = ran.stdout.splitlines()
-    first = next(number for number, line in enumerate(end) if line.startswith("FAIL: "))
-    assert end[first - 1].startswith("The hooks failed ")
-    assert "500" in end[first - 1]
+    assert any("A call to noderotation's hook server failed" in line for line in told)
+    before, failed, _ = ran.stdout.rpartition("\n\n")[2].partition("\nFAIL: ")
+    assert failed
+    assert before.startswith("Calls to the hook server failed ")
+    assert "500" in before
+    assert max(map(len, ran.stdout.splitlines())) <= 80
     assert "RuntimeError" in log.read_text()

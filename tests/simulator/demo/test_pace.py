@@ -74,7 +74,7 @@ def test_a_rotation_that_never_ends_is_not_slow_for_ever(naps: Naps) -> None:
         before = naps.now
         pacer.pass_from(progress.now, progress.now + timedelta(minutes=20))
         took.append(round(naps.now - before))
-    assert took == [20, 20, 20, 20, 0, 0, 0, 0, 0, 0]
+    assert took == [10, 10, 10, 10, 10, 0, 0, 0, 0, 0]
 
 
 def test_as_fast_as_it_goes_no_time_passes() -> None:
@@ -85,6 +85,27 @@ def test_as_fast_as_it_goes_no_time_passes() -> None:
 
 def test_a_halt_is_shown_long_enough_to_be_read(naps: Naps) -> None:
     progress = Progress(manifests.POOL, (schedule.IMAGE_WINDOW,), schedule.IMAGE_WINDOW.start)
-    progress.activity = "rotations are HALTED"
+    progress.activity = "Rotations are HALTED"
     Pacer(progress, Screen(), 1).pass_from(progress.now, progress.now + timedelta(minutes=18))
     assert 5 < naps.now < 10
+
+
+@pytest.mark.parametrize(("factor", "seconds"), [(0, 0), (1, 1), (3, 3)])
+def test_the_clock_stands_still_once_for_each_announcement(
+    naps: Naps, factor: int, seconds: int
+) -> None:
+    progress, seen = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN), Seen()
+    pacer = Pacer(progress, seen, factor)
+    progress.announce("x" * round(1 / pace.READING))
+    pacer.pause_for_announcements()
+    pacer.pause_for_announcements()
+    assert naps.now == pytest.approx(seconds)
+    assert set(seen.times) == ({schedule.BEGIN} if factor else set())
+
+
+def test_a_flood_of_announcements_does_not_hold_up_the_demo(naps: Naps) -> None:
+    progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN)
+    for _ in range(pace.MOST_PAUSES + 1):
+        progress.announce("A call failed.")
+    Pacer(progress, Screen(), 1).pause_for_announcements()
+    assert naps.now == 0

@@ -58,18 +58,18 @@ def test_the_others_wait_or_are_kept_by_an_operator() -> None:
 
 def test_what_happened_is_told_in_plain_sentences() -> None:
     assert [one.text for one in told().messages] == [
-        "The window opens; it closes at 24:00.",
-        "shop-aaaaa is next; Karpenter would expire it Sun 08:00.",
-        "shop-aaaaa is cordoned: nothing new goes there.",
-        "A placeholder asks for room for the Pods of shop-aaaaa.",
-        "Karpenter starts a new machine for NodeClaim shop-ddddd.",
-        "shop-ddddd is up and Ready.",
-        "The placeholder runs on shop-ddddd: the room is there.",
-        "shop-aaaaa drains; its successor was there first.",
-        "Pod web-1 is Ready on shop-aaaaa.",
-        "Pod web-1 has to leave shop-aaaaa.",
-        "Pod web-2 is Ready on shop-ddddd.",
-        "shop-aaaaa is gone, 3m after its turn came.",
+        "A maintenance window opens and lasts until 24:00.",
+        "noderotation starts to rotate node shop-aaaaa, which would expire on Sun 08:00.",
+        "noderotation cordons node shop-aaaaa.",
+        "A placeholder Pod requests capacity for the Pods of shop-aaaaa.",
+        "Karpenter launches the new node shop-ddddd.",
+        "The new node shop-ddddd is Ready.",
+        "The placeholder Pod reserves that capacity on node shop-ddddd.",
+        "The successor is Ready, so Karpenter now drains node shop-aaaaa.",
+        "Pod web-1 is Ready on node shop-aaaaa.",
+        "Pod web-1 is removed from node shop-aaaaa.",
+        "Pod web-2 is Ready on node shop-ddddd.",
+        "Node shop-aaaaa is gone, 3m after its rotation started.",
     ]
 
 
@@ -93,11 +93,11 @@ def test_a_claim_that_goes_without_its_turn_is_told_of() -> None:
         labels=labels,
         deletionTimestamp="2026-06-07T07:00:00Z",
     )
-    assert last_sentence(leaving) == "shop-bbbbb is deleted although its turn hasn't come."
+    assert last_sentence(leaving) == "Node shop-bbbbb is deleted outside of a rotation."
     shown = told()
     shown.see(later("NodeClaim", "DELETED", name=OLD[1], labels=labels))
     assert shown.rows[OLD[1]].state is State.LOST
-    assert shown.messages[-1].text == "shop-bbbbb is gone."
+    assert shown.messages[-1].text == "Node shop-bbbbb is gone."
 
 
 def test_a_claim_that_karpenter_expires_is_told_of_also_before_the_first_rotation() -> None:
@@ -111,17 +111,17 @@ def test_a_claim_that_karpenter_expires_is_told_of_also_before_the_first_rotatio
     leaving = {**claim, "metadata": claim["metadata"] | {"deletionTimestamp": "x"}}
     after = (schedule.BEGIN + schedule.LIFETIME - BEGIN).total_seconds()
     shown.see(Change(after, 13, "NodeClaim", "MODIFIED", leaving))
-    assert shown.messages[-1].text == "Karpenter expires shop-aaaaa: nobody replaced it in time."
+    assert shown.messages[-1].text == "Node shop-aaaaa expires, because it was not rotated in time."
     shown.see(Change(after + 60, 14, "NodeClaim", "DELETED", leaving))
-    assert shown.messages[-1].text == "shop-aaaaa is gone."
+    assert shown.messages[-1].text == "Node shop-aaaaa is gone."
     assert (shown.rows[OLD[0]].state, shown.replaced) == (State.LOST, 0)
 
 
 def test_a_node_whose_successor_was_missing_was_not_replaced() -> None:
     shown = told("noderotation-surge-shop-aaaaa")
     said = [one.text for one in shown.messages]
-    assert "shop-aaaaa drains although there is no placeholder." in said
-    assert "shop-aaaaa drains; its successor was there first." not in said
+    assert "Karpenter drains node shop-aaaaa although there is no placeholder." in said
+    assert "The successor is Ready, so Karpenter now drains node shop-aaaaa." not in said
     assert (shown.rows[FIRST].state, shown.replaced) == (State.LOST, 0)
 
 
@@ -131,7 +131,12 @@ def test_hooks_that_fail_are_told_of_once_for_each_message() -> None:
     shown.see(Change(500, 500, "Event", "ADDED", failed))
     shown.see(Change(510, 510, "Event", "MODIFIED", failed | {"count": 2}))
     said = [one.text for one in shown.messages]
-    assert said.count("The hooks fail: nothing is decided until they answer again.") == 1
+    assert (
+        said.count(
+            "A call to noderotation's hook server failed. Rotations wait until a call succeeds."
+        )
+        == 1
+    )
     assert len(said) == len(told().messages) + 1
 
 
@@ -143,9 +148,12 @@ def test_a_rotation_that_goes_back_or_ends_in_vain_is_told_of() -> None:
         stays = {"noderotation.io/last-rotation-at": "now"}
         shown.see(later("NodePool", "MODIFIED", name=manifests.POOL, annotations=step | stays))
     assert [one.text for one in shown.messages[-3:]] == [
-        "shop-bbbbb is next; Karpenter would expire it Sun 09:00.",
-        "The successor isn't sure any more: shop-bbbbb isn't touched.",
-        "The rotation of shop-bbbbb ended without success.",
+        "noderotation starts to rotate node shop-bbbbb, which would expire on Sun 09:00.",
+        (
+            "noderotation postpones the drain of node shop-bbbbb, because the capacity on "
+            "the successor node is no longer certain."
+        ),
+        "The rotation of node shop-bbbbb ended without replacing the node.",
     ]
     assert (shown.rows[OLD[1]].state, shown.under_way) == (State.WAITING, [])
 
@@ -158,9 +166,9 @@ def test_windows_open_and_close_while_nothing_changes() -> None:
     shown.move_to(schedule.WINDOWS[1].end + timedelta(days=1))
     assert (shown.open_window, shown.next_window) == (None, None)
     assert [(one.at, one.text) for one in shown.messages[-3:]] == [
-        (schedule.WINDOWS[0].end, "The window closes; 2 old nodes are left."),
-        (schedule.WINDOWS[1].start, "The window opens; it closes at 06:00."),
-        (schedule.WINDOWS[1].end, "The window closes; 2 old nodes are left."),
+        (schedule.WINDOWS[0].end, "The maintenance window closes. Old nodes left: 2."),
+        (schedule.WINDOWS[1].start, "A maintenance window opens and lasts until 06:00."),
+        (schedule.WINDOWS[1].end, "The maintenance window closes. Old nodes left: 2."),
     ]
 
 
@@ -168,9 +176,9 @@ def test_nothing_is_said_before_the_installation() -> None:
     shown = progress()
     for change in rotation()[:10]:
         shown.see(change)
-    shown.note("An aside.", aside=True)
-    assert [(one.text, one.aside) for one in shown.messages] == [
-        ("The window opens; it closes at 24:00.", False),
+    shown.announce("An aside.")
+    assert [(one.text, one.is_announcement) for one in shown.messages] == [
+        ("A maintenance window opens and lasts until 24:00.", False),
         ("An aside.", True),
     ]
 
@@ -183,8 +191,11 @@ def test_a_singleton_that_stays_and_a_service_that_is_down_are_told() -> None:
     assert ready == [None, None, 0, 1, 1, 2, 2, 1, 0, 1]
     assert [one.text for one in shown.messages if "opens" not in one.text] == [
         "Service till is up: one of its Pods is Ready.",
-        "The only Pod of till stays until its successor is Ready.",
-        "The rollout of till is over; nothing holds its Pods any more.",
+        (
+            "Deployment till has only one Pod, so the graceful drain delays the eviction until a "
+            "second Pod is Ready."
+        ),
+        "Deployment till has finished moving its Pod.",
         "Service till is DOWN: none of its Pods is Ready.",
         "Service till is up: one of its Pods is Ready.",
     ]

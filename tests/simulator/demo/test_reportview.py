@@ -5,7 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
+
 from simulator.demo import manifests, schedule
+from simulator.demo.comparison import Comparison, Figures
 from simulator.demo.imageverdict import ImageOutcome
 from simulator.demo.report import Report, report
 from simulator.demo.reportview import PASSED as PASSED_TEXT
@@ -20,27 +23,44 @@ from tests.simulator.demo.histories import BEGIN, FAILED, PASSED, rotation
 def test_the_report_of_a_pass() -> None:
     on = console(terminal=False)
     show_report(on, report(PASSED, BEGIN, schedule.WINDOWS))
-    assert [line.rstrip() for line in written(on).splitlines()] == [
-        "node       successor  surge drain total began     window",
-        "shop-aaaaa shop-ddddd 1m20s 1m10s    3m Sat 22:01 22:00-24:00",
-        PASSED_TEXT.format("1 node was"),
+    assert written(on).splitlines() == [
+        "",
+        "old node   successor  successor wait drain total started   window",
+        "shop-aaaaa shop-ddddd          1m20s 1m10s    3m Sat 22:01 22:00-24:00",
+        "",
+        "PASS: noderotation replaced 1 node before expiry, inside the maintenance",
+        "windows, and each only after its successor node was Ready. No",
+        "PodDisruptionBudget was violated.",
     ]
 
 
-def test_lines_in_a_file_have_no_blanks_at_their_end_and_are_not_wrapped() -> None:
-    on = console(terminal=False)
-    show_report(on, report(PASSED, BEGIN, schedule.WINDOWS))
-    lines = written(on).splitlines()
-    assert [line for line in lines if line != line.rstrip()] == []
-    assert len(lines) == 3
+@pytest.mark.parametrize("width", [40, 200])
+def test_lines_in_a_file_are_wrapped_at_80_columns_and_have_no_trailing_spaces(width: int) -> None:
+    standard, other = console(terminal=False), console(width, terminal=False)
+    for on in (standard, other):
+        show_report(on, report(PASSED, BEGIN, schedule.WINDOWS))
+    assert written(other) == written(standard)
+    assert [line for line in written(other).splitlines() if line != line.rstrip()] == []
 
 
-def test_a_terminal_shows_the_message_of_the_halt_again_at_the_end() -> None:
+def test_the_comparison_shows_the_figures_of_each_run_in_its_own_column() -> None:
     image = ImageOutcome(("shop-ddddd",), "Rotations are halted.", resumed=True)
-    on = console(terminal=True)
-    show_report(on, replace(report(PASSED, BEGIN, schedule.WINDOWS), image=image))
-    assert "Rotations are halted." in written(on)
-    assert "A bad image was then stopped" in written(on)
+    both = Comparison(Figures(1, 2, 3.4, 4.6, 5, 3600, 7, 8), Figures(9, 8, 7, 6, 5, 90, 3, 2))
+    on = console(terminal=False)
+    show_report(on, replace(report(PASSED, BEGIN, schedule.WINDOWS), image=image, comparison=both))
+    _, verdict, table, _ = written(on).split("\n\n")
+    assert "then halted the bad image after one node" in " ".join(verdict.split())
+    assert table.splitlines() == [
+        "Comparison                                      noderotation  Karpenter alone",
+        "Nodes drained inside a maintenance window                  1                9",
+        "Nodes drained before a replacement was Ready               2                8",
+        "Seconds that Pods waited for a node, in total              3                7",
+        "Seconds the single-replica Deployment was down             5                6",
+        "New nodes launched                                         5                5",
+        "Time to replace all nodes                                 1h               2m",
+        "Bad image: nodes drained before the rollback               7                3",
+        "Bad image: most Pods unavailable at once                   8                2",
+    ]
 
 
 def test_a_node_counts_once_however_often_its_rotation_began() -> None:
@@ -50,7 +70,7 @@ def test_a_node_counts_once_however_often_its_rotation_began() -> None:
     other = Report(Verdict((), ()), (first, replace(first, claim="shop-bbbbb")))
     on = console(terminal=False)
     show_report(on, other)
-    assert PASSED_TEXT.format("2 nodes were") in written(on)
+    assert PASSED_TEXT.format("2 nodes") in " ".join(written(on).split())
 
 
 def test_failed_calls_of_the_hooks_come_first() -> None:
@@ -65,15 +85,15 @@ def test_failed_calls_of_the_hooks_come_first() -> None:
     on = console(terminal=False)
     show_report(on, told)
     lines = written(on).splitlines()
-    assert lines[2] == "The hooks failed 4 times: Sync error: a"
-    assert lines[3].startswith("FAIL: 2 violations")
+    assert lines[4] == "Calls to the hook server failed 4 times. The first error was: Sync error: a"
+    assert lines[5].startswith("FAIL: The demo found 2 violations")
 
 
 def test_the_report_of_a_fail_names_each_violation() -> None:
     on = console(terminal=False)
     show_report(on, Report(FAILED, ()))
     assert written(on).splitlines()[-3:] == [
-        "FAIL: 2 violations of what was promised",
+        "FAIL: The demo found 2 violations of noderotation's guarantees.",
         "- one_at_a_time: a and b are being deleted at once",
         "- x: y",
     ]
@@ -84,11 +104,11 @@ def test_the_report_tells_three_violations_of_a_kind_and_counts_the_others() -> 
     on = console(terminal=False)
     show_report(on, Report(many, ()))
     assert written(on).splitlines()[-5:] == [
-        "FAIL: 5 violations of what was promised",
+        "FAIL: The demo found 5 violations of noderotation's guarantees.",
         "- x: 0",
         "- x: 1",
         "- x: 2",
-        "- x: and 2 more",
+        "- x: 2 more. Use --output json to list them all.",
     ]
 
 
@@ -98,6 +118,7 @@ def test_the_report_as_json() -> None:
         "violations": ["one_at_a_time: a and b are being deleted at once", "x: y"],
         "failedSyncs": 0,
         "badImage": None,
+        "comparison": None,
         "rotations": [
             {
                 "nodeClaim": "shop-aaaaa",
@@ -121,7 +142,7 @@ def test_a_rotation_that_never_ended_is_reported() -> None:
     assert (told.end, told.surge, told.drain, told.total, told.window) == (None,) * 5
     on = console(terminal=False)
     show_report(on, Report(PASSED, (told,)))
-    assert written(on).splitlines()[1].split() == [
+    assert written(on).splitlines()[2].split() == [
         "shop-aaaaa",
         "none",
         "-",

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import json
 import re
+from collections import deque
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta
+from itertools import groupby
+from operator import itemgetter
 from typing import Any, NoReturn
 
 import pytest
@@ -14,15 +17,26 @@ import pytest
 from simulator.cluster.errors import HookCallError
 from simulator.cluster.metacontroller.webhook import HttpTransport
 from simulator.demo import manifests, schedule
+from simulator.demo.comparison import measure
 from simulator.demo.imageverdict import (
     bad_image_stopped,
     before_the_update,
     judge_image_update,
     rollback_recovers,
 )
-from simulator.demo.run import MOST_UNANSWERED, PROMISED, TIMED_OUT, UNTOLD, Demo
+from simulator.demo.progress import Progress
+from simulator.demo.reportview import IMAGE_STOPPED
+from simulator.demo.run import (
+    MOST_UNANSWERED,
+    PROMISED,
+    TIMED_OUT,
+    UNTOLD,
+    WATCH_IMAGE,
+    WATCH_ROTATIONS,
+    Demo,
+)
 from simulator.demo.scenario import BLOCKADE, BLOCKED, SUSPECT, UNGOVERNED
-from simulator.demo.view import Screen
+from simulator.demo.view import Screen, picture
 from simulator.verdict.case import Case
 from simulator.verdict.checks import judge
 from simulator.verdict.history import Change, replay
@@ -32,11 +46,10 @@ from simulator.verdict.singletons import ready_endpoints
 from tests.compatibility.promise import broken
 from tests.compatibility.releases import files
 from tests.compatibility.surface.outputs import shape
+from tests.simulator.demo.consoles import console, written
 from tests.simulator.demo.runs import LONGEST, Ran, run
 
 pytestmark = pytest.mark.timeout(2 * LONGEST)
-LINE = 80 - len("Sat 22:00:00 ") - len("  ") * 2
-"""What a sentence may be long to stand in one line of the moving picture."""
 
 
 @pytest.fixture(scope="module")
@@ -84,14 +97,13 @@ def test_a_bad_image_is_stopped_after_one_node(text: Ran, data: Ran) -> None:
         f"Rotations are halted. After the rotation of NodeClaim {canary}, StatefulSet shop/orders did"
         " not recover. The new image is image-v2, and the last good image is image-v1."
     )
-    lines = text.stdout.partition("The image becomes image-v2")[2].splitlines()
-    shown = " ".join(line[15:].strip() for line in lines if line.startswith("Sun"))
+    shown = " ".join(one for _, _, one in text.messages).partition("the bad image image-v2")[2]
     steps = [
-        f"{canary} drains",
+        f"drains node {canary}",
         "Pod orders-0 is not Ready",
-        "That was a canary",
+        "This rotation is a canary",
         outcome["haltMessage"],
-        "rolls the image back to image-v1",
+        "rolls the node image back to image-v1",
         "Event RotationResumed",
         "Pod orders-0 is Ready",
     ]
@@ -108,7 +120,7 @@ def test_a_second_drain_onto_the_bad_image_fails_the_verdict(data: Ran) -> None:
     changes = data.changes
     *_, rollback = (one for one in changes if one.kind == "KWOKNodeClass")
     found = image_violations([one for one in changes if one is not rollback])
-    assert "2 nodes were drained onto the bad image, instead of 1" in found
+    assert "2 nodes were drained while the image was bad, instead of 1" in found
 
 
 def test_a_halt_without_events_fails_the_verdict(data: Ran) -> None:
@@ -179,16 +191,18 @@ def test_one_rotation_is_given_up_and_begun_again(data: Ran) -> None:
 
 
 def test_the_singletons_pod_goes_when_its_successor_is_there(text: Ran) -> None:
-    of_till = [line[15:] for line in text.stdout.splitlines() if "till" in line]
-    told = [re.sub(r"till-\S+|shop-\S+", "…", line) for line in of_till]
+    told = [re.sub(r"till-\S+|shop-\S+", "…", one) for _, _, one in text.messages if "till" in one]
     assert len(told) >= 4
     assert len(told) % 4 == 0
     for first in range(0, len(told), 4):
         assert told[first : first + 4] == [
-            "The only Pod of till stays until its successor is Ready.",
-            "Pod … is Ready on …",
-            "Pod … has to leave …",
-            "The rollout of till is over; nothing holds its Pods any more.",
+            (
+                "Deployment till has only one Pod, so the graceful drain delays the eviction until a "
+                "second Pod is Ready."
+            ),
+            "Pod … is Ready on node …",
+            "Pod … is removed from node …",
+            "Deployment till has finished moving its Pod.",
         ]
 
 
@@ -203,67 +217,136 @@ def test_its_service_always_has_a_ready_endpoint(data: Ran) -> None:
 
 
 def test_everything_in_the_scenario_happened(text: Ran) -> None:
-    asides = [line.split(" * ", 1)[1] for line in text.stdout.splitlines() if " * " in line]
-    words = [
-        "are simulated",
-        "will expire",
-        "is installed",
-        "operator cordons",
-        "falls silent",
-        "is back",
-        "deletes the placeholder",
-        "just came up",
-        "cordons the new node",
-        "release",
-        "is over",
-        "falls silent",
-        "is back",
-        "deletes the policy",
-        "is there again",
-        "protects",
-        "lets",
-        "by mistake",
-        "isn't cordoned",
-        "added this window",
-        "image becomes",
-        "rolls the image back",
+    announced = [one for _, is_announcement, one in text.messages if is_announcement]
+    beginnings = [
+        "The cluster, Karpenter and the clock are simulated",
+        "The first of the 12 nodes will expire",
+        "An administrator installs",
+        "An administrator cordons node",
+        "Injected fault: The kubelet",
+        "Fault ended: Node",
+        "Injected fault: The placeholder Pod",
+        "An administrator annotates the successor",
+        "An administrator cordons the new node",
+        "Injected fault: The PodDisruptionBudget",
+        "Fault ended: The PodDisruptionBudget",
+        "Injected fault: The kubelet",
+        "Fault ended: Node",
+        "Injected fault: The RotationPolicy",
+        "Fault ended: The RotationPolicy",
+        "An administrator annotates the new node",
+        "The administrator removes do-not-disrupt",
+        "Injected fault: The successor node",
+        "Fault ended: Node",
+        "An administrator adds this window",
+        "Injected fault: The node class now uses the bad image",
+        "Event RotationHalted",
+        "The administrator rolls the node image back",
+        "Event RotationResumed",
     ]
-    assert len(asides) == len(words)
-    assert [word for word, told in zip(words, asides, strict=True) if word not in told] == []
+    assert [
+        one[: len(start)] for one, start in zip(announced, beginnings, strict=True)
+    ] == beginnings
 
 
-def test_every_sentence_has_room_in_a_narrow_terminal(text: Ran) -> None:
-    told = [line for line in text.stdout.splitlines() if line[:3] in {"Sat", "Sun"}]
-    start = len("Sat 22:00:00   ")
-    assert [line for line in told if len(line[start:]) > LINE] == []
-    assert len(told) > 100
+def test_a_fault_is_announced_at_the_time_of_its_injection(text: Ran) -> None:
+    deleted = next(c for c in text.changes if (c.kind, c.type) == ("RotationPolicy", "DELETED"))
+    bad = next(c for c in text.changes if (c.kind, c.type) == ("KWOKNodeClass", "MODIFIED"))
+    for change, words in ((deleted, "fault: The RotationPolicy"), (bad, "fault: The node class")):
+        assert [at for at, _, one in text.messages if words in one] == [time_of(change)]
+
+
+def time_of(change: Change) -> str:
+    """Return the time of a change as the demo prints it."""
+    return f"{schedule.BEGIN + timedelta(seconds=change.at):%a %H:%M:%S}"
+
+
+def test_it_opens_with_what_to_watch(text: Ran) -> None:
+    assert " ".join(text.stdout.split()).startswith(WATCH_ROTATIONS)
+
+
+def test_piped_output_is_wrapped_at_80_columns(text: Ran) -> None:
+    assert [line for line in text.stdout.splitlines() if len(line) > 80] == []
+    assert len(text.messages) > 100
+
+
+def test_the_live_view_shows_each_announcement_completely_within_80_by_24(text: Ran) -> None:
+    progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN)
+    changes = deque(text.changes)
+    announced = [(at, one) for at, is_announcement, one in text.messages if is_announcement]
+    for at, group in groupby(announced, key=itemgetter(0)):
+        sentences = [one for _, one in group]
+        now = datetime.strptime(
+            f"2026-06-0{6 + at.startswith('Sun')} {at}Z", "%Y-%m-%d %a %H:%M:%S%z"
+        )
+        while changes and changes[0].at < (now - schedule.BEGIN).total_seconds() + 1:
+            progress.see(changes.popleft())
+        progress.move_to(now)
+        progress.headline = WATCH_ROTATIONS if now < schedule.IMAGE_WINDOW.start else WATCH_IMAGE
+        for one in sentences:
+            if not one.startswith("Event "):
+                progress.announce(one)
+        on = console(terminal=False)
+        on.print(picture(progress, 24, 80))
+        lines, words = written(on).splitlines(), " ".join(written(on).split())
+        assert len(lines) < 24, "the cursor needs a row too"
+        assert max(map(len, lines)) <= 80
+        assert "…" not in words
+        assert [
+            one for one in (progress.headline, *sentences, *progress.rows) if one not in words
+        ] == []
+    assert len(progress.rows) == manifests.SIZE
 
 
 def test_the_lines_are_in_the_order_of_time(text: Ran) -> None:
-    told = [line[:12] for line in text.stdout.splitlines() if line[:3] in {"Sat", "Sun"}]
+    told = [at for at, _, _ in text.messages]
     assert told == sorted(told)
 
 
 def test_it_ends_with_the_file_of_its_page(text: Ran, data: Ran) -> None:
     page = text.history.with_name("noderotation-demo.html")
-    assert text.stdout.endswith(f"{page.resolve().as_uri()}\n")
+    assert text.stdout.splitlines()[-1].startswith(f"Open {page.name} in a browser")
     assert "12 nodes in 1 NodePool; 12 rotations" in page.read_text(encoding="utf-8")
     assert not data.history.with_name(page.name).exists()
 
 
-def test_the_report_comes_before_that(text: Ran) -> None:
-    *lines, image, _page = text.stdout.splitlines()
-    assert image.startswith("A bad image was then stopped after one node")
-    assert lines[-manifests.SIZE - 3].split() == [
-        "node",
-        "successor",
-        "surge",
-        "drain",
-        "total",
-        "began",
-        "window",
-    ]
-    assert lines[-1].startswith("PASS: 12 nodes were replaced before their deadlines")
+def test_the_summary_follows_the_rotations_and_fits_on_one_screen(text: Ran) -> None:
+    *_, rotations, verdict, comparison, _, _ = text.stdout.split("\n\n")
+    heading, *rows = rotations.splitlines()
+    assert (
+        " ".join(heading.split()) == "old node successor successor wait drain total started window"
+    )
+    assert len(rows) == manifests.SIZE + 1
+    assert verdict.startswith("PASS: noderotation replaced 12 nodes before expiry")
+    assert " ".join(verdict.split()).endswith(IMAGE_STOPPED)
+    assert comparison.startswith("Comparison")
+    assert len(text.stdout[text.stdout.index("PASS: ") :].splitlines()) < 24, "and the prompt"
+
+
+def test_the_comparison_is_measured_from_the_history(data: Ran) -> None:
+    ours = data.said["comparison"]["noderotation"]
+    assert ours == measure(data.changes).as_json()
+    assert (ours["nodesDrainedInWindow"], ours["nodesDrainedWithoutReplacement"]) == (12, 0)
+    assert (ours["singleReplicaDownSeconds"], ours["badImageNodesDrained"]) == (0, 1)
+    assert ours["nodesCreated"] == len(data.said["rotations"])
+
+
+def test_karpenter_alone_expires_the_nodes_and_keeps_rolling_out_the_bad_image(data: Ran) -> None:
+    alone = data.said["comparison"]["karpenterAlone"]
+    assert (alone["nodesDrainedInWindow"], alone["nodesDrainedWithoutReplacement"]) == (0, 12)
+    assert min(alone["unscheduledPodSeconds"], alone["singleReplicaDownSeconds"]) > 0
+    assert min(alone["badImageNodesDrained"], alone["badImageUnavailablePods"]) > 1
+    assert alone["replacementSeconds"] == pytest.approx(
+        schedule.GROWTH[-1].total_seconds(), abs=120
+    )
+
+
+def test_the_text_and_the_json_have_the_same_comparison(text: Ran, data: Ran) -> None:
+    *_, table, _, _ = text.stdout.split("\n\n")
+    ours, alone = (data.said["comparison"][run] for run in ("noderotation", "karpenterAlone"))
+    for line, key in zip(table.splitlines()[1:], ours, strict=True):
+        if key != "replacementSeconds":
+            assert line.split()[-2:] == [str(ours[key]), str(alone[key])]
 
 
 def test_the_operators_protections_stand_at_the_end(data: Ran) -> None:
@@ -290,4 +373,5 @@ def test_hooks_that_hang_do_not_take_hours(monkeypatch: pytest.MonkeyPatch) -> N
     outcome = Demo(0, Screen(), 0).run()
     named = {one.check for one in outcome.report.verdict.violations}
     assert {"calls_answered", "all_replaced"} <= named
+    assert outcome.report.comparison is None
     assert outcome.report.failed_syncs < 3 * MOST_UNANSWERED

@@ -127,8 +127,8 @@ def test_the_first_nodes_kubelet_is_silent_for_a_while(stage: Stage) -> None:
     stage.run_to(now + SILENCE)
     assert stage.ready("node-of-old-1") == "True"
     assert stage.said == [
-        "The kubelet of old-1 falls silent: its Node isn't Ready.",
-        "The kubelet of old-1 is back: its Node is Ready again.",
+        "Injected fault: The kubelet of node old-1 stops reporting, so the node is NotReady.",
+        "Fault ended: Node old-1 is Ready again.",
     ]
 
 
@@ -151,7 +151,9 @@ def test_a_placeholder_is_lost_once_between_the_two_writes(stage: Stage) -> None
         if stage.store.find(PODS, names.NAMESPACE, placeholder) is not None:
             break
     assert stage.store.find(PODS, names.NAMESPACE, placeholder) is not None
-    assert stage.said == [f"Somebody deletes the placeholder of {claim} too early."]
+    assert stage.said == [
+        f"Injected fault: The placeholder Pod for node {claim} is deleted just before the drain."
+    ]
 
 
 def test_a_placeholder_that_is_not_there_is_not_lost(stage: Stage) -> None:
@@ -168,7 +170,9 @@ def test_the_successors_kubelet_falls_silent_between_the_two_writes(stage: Stage
     assert stage.ready("node-of-new-1") == "Unknown"
     stage.run_to(stage.clock.now() + SILENCE)
     assert stage.ready("node-of-new-1") == "True"
-    assert stage.said[:1] == ["The kubelet of new-1 falls silent: its Node isn't Ready."]
+    assert stage.said[:1] == [
+        "Injected fault: The kubelet of node new-1 stops reporting, so the node is NotReady."
+    ]
     stage.annotate(NODECLAIMS, claim, state="pending")
     stage.annotate(NODECLAIMS, claim, state="draining")
     assert stage.ready("node-of-new-1") == "True"
@@ -185,8 +189,11 @@ def test_the_successor_is_cordoned_between_the_two_writes_of_another_one(stage: 
     stage.run_to(stage.clock.now() + SILENCE)
     assert stage.store.get(NODES, "", node)["spec"] == {}
     assert [one for one in stage.said if "cordon" in one] == [
-        "Somebody cordons new-1 by mistake.",
-        "new-1 isn't cordoned any more.",
+        (
+            "Injected fault: The successor node new-1 is cordoned just before the old node "
+            "would be drained."
+        ),
+        "Fault ended: Node new-1 is no longer cordoned.",
     ]
 
 
@@ -198,9 +205,9 @@ def test_a_policy_is_missing_for_a_while(stage: Stage) -> None:
     stage.run_to(stage.clock.now() + MISSING)
     (again,) = stage.store.all(ROTATIONPOLICIES)
     assert again["spec"] == policy["spec"]
-    assert [one for one in stage.said if "policy" in one] == [
-        "Somebody deletes the policy nightly by mistake.",
-        "The policy nightly is there again.",
+    assert [one for one in stage.said if "Policy" in one] == [
+        "Injected fault: The RotationPolicy nightly is deleted in the middle of a rotation.",
+        "Fault ended: The RotationPolicy nightly exists again.",
     ]
 
 
@@ -223,9 +230,12 @@ def test_a_budget_blocks_one_drain_and_is_then_as_before(stage: Stage) -> None:
     assert stage.store.get(PODDISRUPTIONBUDGETS, manifests.NAMESPACE, "cart")["spec"] == during
     stage.run_to(begun + BLOCKADE)
     assert stage.store.get(PODDISRUPTIONBUDGETS, manifests.NAMESPACE, "cart")["spec"] == before
-    assert [one for one in stage.said if "release" in one] == [
-        "A release of cart begins: its budget lets no Pod go.",
-        "The release of cart is over: its budget is as before.",
+    assert [one for one in stage.said if "Budget" in one] == [
+        (
+            "Injected fault: The PodDisruptionBudget of cart now allows no eviction, which "
+            "blocks the drain."
+        ),
+        "Fault ended: The PodDisruptionBudget of cart allows evictions again.",
     ]
 
 
@@ -246,8 +256,14 @@ def test_operators_mark_a_node_and_let_it_go_later(stage: Stage) -> None:
         OperatorMark(node, DO_NOT_DISRUPT, revision, until=stage.store.revision),
     ]
     assert stage.said == [
-        f"An operator cordons old-{SUSPECT} and forbids to disrupt it.",
-        f"The operator lets old-{SUSPECT} go, and leaves the cordon.",
+        (
+            f"An administrator cordons node old-{SUSPECT} and annotates it with do-not-disrupt. "
+            "noderotation must skip this node."
+        ),
+        (
+            f"The administrator removes do-not-disrupt from node old-{SUSPECT}, "
+            "so noderotation may rotate the node."
+        ),
     ]
 
 
@@ -259,7 +275,7 @@ def test_operators_protect_a_new_node_for_good(stage: Stage) -> None:
     stage.run_to(KEPT)
     mark = stage.scenario.marks[-1]
     assert (mark.node, mark.what, mark.until) == ("node-of-new-1", DO_NOT_DISRUPT, None)
-    assert stage.said[-1] == "An operator protects the new node new-1 for good."
+    assert stage.said[-1] == "An administrator annotates the new node new-1 with do-not-disrupt."
 
 
 def test_a_node_that_is_gone_cannot_be_let_go(stage: Stage) -> None:
@@ -270,7 +286,7 @@ def test_a_node_that_is_gone_cannot_be_let_go(stage: Stage) -> None:
         stage.store.get(NODES, "", f"node-of-old-{SUSPECT}")
     said = len(stage.said)
     stage.run_to(LET_GO)
-    assert stage.said[said:] == ["The node that the operator wants to let go isn't there any more."]
+    assert stage.said[said:] == ["The node that the administrator protected no longer exists."]
 
 
 def test_an_operator_protects_the_host_before_the_software_marks_it(stage: Stage) -> None:
@@ -282,14 +298,20 @@ def test_an_operator_protects_the_host_before_the_software_marks_it(stage: Stage
     assert mark == OperatorMark("node-of-new-1", DO_NOT_DISRUPT, stage.store.revision)
     found = stage.store.get(NODES, "", mark.node)["metadata"]["annotations"]
     assert found == {names.DO_NOT_DISRUPT: "true"}
-    assert stage.said[-1] == "An operator protects the machine that just came up, for good."
+    assert stage.said[-1] == (
+        "An administrator annotates the successor node with do-not-disrupt. noderotation "
+        "must not remove that annotation."
+    )
     drained = {"conditions": [{"type": "Drained", "status": "True"}]}
     for _ in range(2):
         claim = f"old-{HOSTED}"
         stage.store.modify(NODECLAIMS, "", claim, lambda it: it["status"].update(drained), "status")
         stage.annotate(NODECLAIMS, claim, state="draining")
     stage.run_to(stage.clock.now())
-    assert stage.said[-1] == "An operator cordons the new node new-1 for good."
+    assert (
+        stage.said[-1]
+        == "An administrator cordons the new node new-1. noderotation must not uncordon it."
+    )
     assert stage.scenario.marks.pop().what == CORDON
     assert stage.store.get(NODES, "", mark.node)["spec"] == {"unschedulable": True}
     stage.scenario.begin()

@@ -35,23 +35,24 @@ def shown(width: int, changes: int | None = None) -> list[str]:
 
 def test_the_picture() -> None:
     assert shown(80, 21) == [
-        "Sat 2026-06-06 22:03:00 UTC                 window OPEN until 24:00 (1h57m left)",
-        "replacing shop-aaaaa: successor ready                      0 of 3 nodes replaced",
-        "node          zone     age  deadline   state                        successor",
-        "────────────────────────────────────────────────────────────────────────────────",
-        "shop-aaaaa    b     19d14h  Sun 08:00  successor ready              shop-ddddd",
-        "shop-bbbbb    b     19d13h  Sun 09:00  waiting",
-        "shop-ccccc    b     19d12h  Sun 10:00  kept by operator",
-        " ─ what happened ──────────────────────────────────────────────────────────────",
-        "  Sat 22:00:00 The window opens; it closes at 24:00.",
-        "  Sat 22:01:30 shop-aaaaa is next; Karpenter would expire it Sun 08:00.",
-        "  Sat 22:02:00 shop-aaaaa is cordoned: nothing new goes there.",
-        "  Sat 22:02:10 A placeholder asks for room for the Pods of shop-aaaaa.",
-        "  Sat 22:02:20 Karpenter starts a new machine for NodeClaim shop-ddddd.",
-        "  Sat 22:02:40 shop-ddddd is up and Ready.",
-        "  Sat 22:02:50 The placeholder runs on shop-ddddd: the room is there.",
-        *[""] * 7,
-        " ──────────────────────────────────────────────────────────────────────────────",
+        "Sat 2026-06-06 22:03:00 UTC                 Window OPEN until 24:00 (1h57m left)",
+        "Rotating node shop-aaaaa: successor Ready                   0 of 3 nodes rotated",
+        "old node       zone    age expires   state                        successor",
+        "shop-aaaaa     b    19d14h Sun 08:00 successor Ready              shop-ddddd",
+        "shop-bbbbb     b    19d13h Sun 09:00 waiting",
+        "shop-ccccc     b    19d12h Sun 10:00 do-not-disrupt",
+        "Faults, administrators and Events ".ljust(80, "─"),
+        *[""] * 5,
+        "Rotation steps ".ljust(80, "─"),
+        "Sat 22:00:00 A maintenance window opens and lasts until 24:00.",
+        "Sat 22:01:30 noderotation starts to rotate node shop-aaaaa, which would expire",
+        "             on Sun 08:00.",
+        "Sat 22:02:00 noderotation cordons node shop-aaaaa.",
+        "Sat 22:02:10 A placeholder Pod requests capacity for the Pods of shop-aaaaa.",
+        "Sat 22:02:20 Karpenter launches the new node shop-ddddd.",
+        "Sat 22:02:40 The new node shop-ddddd is Ready.",
+        "Sat 22:02:50 The placeholder Pod reserves that capacity on node shop-ddddd.",
+        *[""] * 2,
     ]
 
 
@@ -63,14 +64,14 @@ def test_no_line_is_wider_than_the_terminal(width: int) -> None:
 @pytest.mark.parametrize("width", [40, 50, 60, 70, 79])
 def test_a_narrow_terminal_still_tells_which_node_is_how_far(width: int) -> None:
     lines = shown(width, 21)
-    assert [line.split()[0] for line in lines[4:7]] == ["shop-aaaaa", "shop-bbbbb", "shop-ccccc"]
-    assert [state in line for state, line in zip(STATES, lines[4:7], strict=True)] == [True] * 3
+    assert [line.split()[0] for line in lines[3:6]] == ["shop-aaaaa", "shop-bbbbb", "shop-ccccc"]
+    assert [state in line for state, line in zip(STATES, lines[3:6], strict=True)] == [True] * 3
     on = console(width)
     show_report(on, report(PASSED, BEGIN, schedule.WINDOWS))
     assert "shop-aaaaa" in written(on).splitlines()[2]
 
 
-STATES = ("successor ready", "waiting", "kept by operator")
+STATES = ("successor Ready", "waiting", "do-not-disrupt")
 
 
 def test_a_node_that_is_not_ready_says_so() -> None:
@@ -79,11 +80,11 @@ def test_a_node_that_is_not_ready_says_so() -> None:
     on = console(terminal=False)
     on.print(picture(lost))
     assert "waiting" not in written(on)
-    assert "not Ready" in written(on)
+    assert "NotReady" in written(on)
     lost.rows["shop-ccccc"].state = State.COMING
     lost.rows["shop-ccccc"].not_ready = True
     on.print(picture(lost))
-    assert "successor coming, not Ready" in written(on)
+    assert "NotReady, awaits successor" in written(on)
 
 
 def test_a_drain_that_a_budget_blocks_names_it() -> None:
@@ -92,15 +93,15 @@ def test_a_drain_that_a_budget_blocks_names_it() -> None:
         blocked.see(change)
     on = console(terminal=False)
     on.print(picture(blocked))
-    assert "draining, budget web" in written(on)
+    assert "drain blocked by PDB web" in written(on)
 
 
 @pytest.mark.parametrize(
     ("changes", "line"),
     [
-        (4, "Service till is up: 1 Pod Ready"),
-        (6, "Service till is up: 2 Pods Ready"),
-        (9, "Service till is DOWN"),
+        (4, "Single-replica Service till is up: 1 Pod Ready"),
+        (6, "Single-replica Service till is up: 2 Pods Ready"),
+        (9, "Single-replica Service till is DOWN"),
     ],
 )
 def test_the_head_tells_of_each_service(changes: int, line: str) -> None:
@@ -117,9 +118,9 @@ def test_the_head_tells_of_each_service(changes: int, line: str) -> None:
 @pytest.mark.parametrize(
     ("at", "head"),
     [
-        (schedule.WINDOWS[0].end, "window closed, opens Sun 04:00"),
-        (schedule.WINDOWS[1].start, "window OPEN until 06:00 (2h left)"),
-        (schedule.WINDOWS[1].end, "window closed"),
+        (schedule.WINDOWS[0].end, "Window closed, opens Sun 04:00"),
+        (schedule.WINDOWS[1].start, "Window OPEN until 06:00 (2h left)"),
+        (schedule.WINDOWS[1].end, "Window closed"),
     ],
 )
 def test_the_head_tells_the_next_edge(at: datetime, head: str) -> None:
@@ -146,14 +147,25 @@ def test_without_a_terminal_there_are_plain_lines_and_no_control_characters() ->
         lines.show(progress())
     show_report(on, report(PASSED, BEGIN, schedule.WINDOWS))
     text = written(on)
-    assert text.splitlines()[:3] == [
-        "Sat 22:00:00   The window opens; it closes at 24:00.",
-        "Sat 22:01:30   shop-aaaaa is next; Karpenter would expire it Sun 08:00.",
-        "Sat 22:02:00   shop-aaaaa is cordoned: nothing new goes there.",
+    assert text.splitlines()[:4] == [
+        "Sat 22:00:00   A maintenance window opens and lasts until 24:00.",
+        "Sat 22:01:30   noderotation starts to rotate node shop-aaaaa, which would expire",
+        "               on Sun 08:00.",
+        "Sat 22:02:00   noderotation cordons node shop-aaaaa.",
     ]
-    assert len(text.splitlines()) == len(set(text.splitlines()))
+    filled = [line for line in text.splitlines() if line]
+    assert len(filled) == len(set(filled))
     assert [one for one in text if not one.isprintable() and one != "\n"] == []
-    assert max(map(len, text.splitlines()[:-1])) <= 80
+    assert max(map(len, filled)) <= 80
+
+
+def test_a_terminal_shows_the_announcements_again_when_the_live_view_ends() -> None:
+    on, halted = console(), progress()
+    with screen(on) as moving:
+        moving.show(halted)
+        halted.announce("Rotations are halted.")
+        moving.show(halted)
+    assert written(on).endswith(" * Rotations are halted.\n")
 
 
 def test_colours_are_left_out_when_they_are_not_wanted(monkeypatch: pytest.MonkeyPatch) -> None:
