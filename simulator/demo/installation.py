@@ -1,7 +1,6 @@
-"""What an installation brings to the demo's cluster, spelt as in ``manifests/``.
+"""The objects that an installation adds to the demo's cluster. They match those in ``manifests/``.
 
-Owns the controllers with their token, the webhook, and what they need. The servers themselves are none
-of the cluster's Pods here: :mod:`simulator.hookserver` runs them.
+The servers do not run as Pods of this cluster. :mod:`simulator.hookserver` runs them instead.
 """
 
 from __future__ import annotations
@@ -20,9 +19,9 @@ _PART_OF: Final = "noderotation"
 
 
 def installation(url: str, token: str) -> list[Obj]:
-    """What ``kubectl apply -k`` of a drain overlay brings, as far as an embedded cluster needs it.
+    """Return the objects of an installation with the graceful drain that the embedded cluster needs.
 
-    ``url`` is where the hooks are; ``token`` is what Metacontroller shows them.
+    ``url`` is the address of the hook server, and ``token`` is Metacontroller's bearer token for it.
     """
     secret = {
         "apiVersion": "v1",
@@ -42,7 +41,7 @@ def installation(url: str, token: str) -> list[Obj]:
 
 
 def controller(url: str) -> Obj:
-    """The DecoratorController of ``manifests/metacontroller``, with its hooks at ``url``."""
+    """Return the DecoratorController of ``manifests/metacontroller``, with its hooks at ``url``."""
     return {
         "apiVersion": "metacontroller.k8s.io/v1alpha1",
         "kind": "DecoratorController",
@@ -69,7 +68,7 @@ def controller(url: str) -> Obj:
 
 
 def policy_controller(url: str) -> Obj:
-    """The CompositeController of ``manifests/metacontroller``, with its hooks at ``url``."""
+    """Return the CompositeController of ``manifests/metacontroller``, with its hooks at ``url``."""
     return {
         "apiVersion": "metacontroller.k8s.io/v1alpha1",
         "kind": "CompositeController",
@@ -93,7 +92,7 @@ def policy_controller(url: str) -> Obj:
 
 
 def drain_controller(url: str) -> Obj:
-    """The DecoratorController of ``manifests/drain``, with its hook at ``url``."""
+    """Return the DecoratorController of ``manifests/drain``, with its hook at ``url``."""
     tracked = {"matchExpressions": [{"key": names.DRAIN_RESTARTED_AT, "operator": "Exists"}]}
     return {
         "apiVersion": "metacontroller.k8s.io/v1alpha1",
@@ -114,7 +113,7 @@ def drain_controller(url: str) -> Obj:
 
 
 def webhook() -> Obj:
-    """The ValidatingWebhookConfiguration of ``manifests/drain``; :data:`SERVICE` is whom it calls."""
+    """Return the ValidatingWebhookConfiguration of ``manifests/drain``, which calls :data:`SERVICE`."""
     namespace, name, port = SERVICE
     rule = {
         "apiGroups": [""],
@@ -173,7 +172,9 @@ def _own_namespace() -> Obj:
 
 
 def _priority_class() -> Obj:
-    what = "Pods that hold room for the successor of a node in rotation. Preempted by everything."
+    what = (
+        "For placeholder Pods, which reserve capacity on a new node. Any workload can preempt them."
+    )
     return {
         "apiVersion": "scheduling.k8s.io/v1",
         "kind": "PriorityClass",

@@ -1,6 +1,6 @@
-"""The objects of the demo: twelve nodes in three zones, a shop on them, and one policy.
+"""The objects of the demo: a NodePool with twelve nodes in three zones, a web shop, and a RotationPolicy.
 
-Owns them as an operator would apply them. Leaves what is installed to :mod:`.installation`.
+:mod:`.installation` has the objects of noderotation itself.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ ZONES: Final = ("test-zone-a", "test-zone-b", "test-zone-c")
 
 @dataclass(frozen=True, slots=True)
 class Workload:
-    """One part of the shop, with its budget; each Pod fills a node of its zone."""
+    """One workload of the shop, with its PDB. Each of its Pods fills a node in its zone."""
 
     name: str
     kind: str
@@ -36,15 +36,15 @@ WORKLOADS: Final = (
     Workload("orders", "StatefulSet", ZONES[2], {"minAvailable": 3}),
 )
 SINGLETON: Final = Workload("till", "Deployment", ZONES[0], {"maxUnavailable": 1})
-"""The part that has one Pod only, beside another one's. Its budget lets it go at any time, as budgets
-of one Pod have to: only the webhook keeps it until its successor is Ready."""
+"""The single-replica Deployment, whose Pod shares a node. Its PDB always allows the eviction, so only the
+graceful drain keeps the Pod until a second Pod is Ready."""
 WARMING_UP: Final = timedelta(seconds=20)
 """From the start of the singleton's Pod until it is Ready."""
 REQUESTS: Final = {"cpu": "2500m", "memory": "1Gi"}
 """More than half of a node with 4 CPUs: no two Pods, and no placeholder, share one with another."""
 LITTLE: Final = {"cpu": "500m", "memory": "256Mi"}
-"""What the singleton asks for: it finds room beside any other Pod, twice over, since Karpenter counts
-the Pod that goes and the one that comes."""
+"""The requests of the single-replica Deployment. Two of its Pods fit next to any other Pod, because
+Karpenter counts both the old Pod and the new Pod."""
 AGENT: Final = "agent"
 GOOD_IMAGE: Final = "image-v1"
 BAD_IMAGE: Final = "image-v2"
@@ -52,12 +52,12 @@ BAD_IMAGE: Final = "image-v2"
 
 
 def namespace(name: str) -> Obj:
-    """A namespace of the shop's own."""
+    """Return the shop's Namespace."""
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
 
 
 def node_class() -> Obj:
-    """The kind of machines, as Karpenter's KWOK provider has it."""
+    """Return the node class, in the format of Karpenter's KWOK provider."""
     return {
         "apiVersion": "karpenter.kwok.sh/v1alpha1",
         "kind": "KWOKNodeClass",
@@ -67,7 +67,7 @@ def node_class() -> Obj:
 
 
 def node_pool() -> Obj:
-    """The NodePool; its nodes live twenty days, and drain within ten minutes."""
+    """Return the NodePool. Its nodes expire after twenty days, and drain within ten minutes."""
     requirements = {
         "karpenter.kwok.sh/instance-cpu": ["4"],
         "kubernetes.io/arch": ["amd64"],
@@ -102,7 +102,7 @@ def node_pool() -> Obj:
 
 
 def budget(workload: Workload) -> Obj:
-    """The PodDisruptionBudget of a workload."""
+    """Return the PodDisruptionBudget of a workload."""
     return {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
@@ -114,7 +114,7 @@ def budget(workload: Workload) -> Obj:
 def workload_object(
     workload: Workload, replicas: int, requests: Mapping[str, str] = REQUESTS
 ) -> Obj:
-    """The Deployment or StatefulSet itself."""
+    """Return the Deployment or StatefulSet of a workload."""
     spec: dict[str, Any] = {"replicas": replicas}
     if workload.kind == "StatefulSet":
         spec |= {"serviceName": workload.name, "podManagementPolicy": "Parallel"}
@@ -123,7 +123,7 @@ def workload_object(
 
 
 def singleton() -> list[Obj]:
-    """All that belongs to the part with one Pod."""
+    """Return the single-replica Deployment with its PDB and its Service."""
     deployment = workload_object(SINGLETON, 1, LITTLE)
     template = deployment["spec"]["template"]["metadata"]
     template["annotations"] = {READY_AFTER: f"{WARMING_UP // timedelta(seconds=1)}s"}
@@ -140,12 +140,12 @@ def singleton() -> list[Obj]:
 
 
 def agent() -> Obj:
-    """The DaemonSet that runs on every node, as each cluster has some."""
+    """Return a DaemonSet that runs on every node."""
     return _workload("DaemonSet", AGENT, {"cpu": "100m", "memory": "64Mi"}, {}, {})
 
 
 def policy() -> Obj:
-    """The RotationPolicy: four hours each night; estimates as of this quick cluster."""
+    """Return the RotationPolicy, with two windows each night and estimates for this fast cluster."""
     days = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
     windows = [
         {"timezone": "UTC", "days": days, "start": start, "end": end} for start, end in HOURS

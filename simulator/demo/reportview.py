@@ -23,7 +23,7 @@ from simulator.demo.wrapping import text_width, wrapped
 
 MOST_OF_A_KIND: Final = 3
 """How many violations of one check are printed. The JSON output has all of them."""
-_NEEDS: Final = MappingProxyType({"window": 76, "successor wait": 64, "drain": 64, "started": 48})
+_NEEDS: Final = MappingProxyType({"window": 76, "provisioning": 64, "drain": 64, "started": 48})
 """The terminal width from which each optional column is shown."""
 
 PASSED: Final = (
@@ -97,7 +97,7 @@ def _rotations(end: Report, width: int) -> Table:
     table = Table(box=None, padding=(0, 0, 0, 1), pad_edge=False)
     table.add_column("old node", no_wrap=True, overflow="ellipsis")
     table.add_column("successor", no_wrap=True, overflow="ellipsis")
-    for title in ("successor wait", "drain", "total"):
+    for title in ("provisioning", "drain", "total"):
         table.add_column(title, no_wrap=True, justify="right")
     table.add_column("started", no_wrap=True)
     table.add_column("window", no_wrap=True)

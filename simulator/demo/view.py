@@ -64,7 +64,7 @@ class PlainLines(Screen):
         self._shown = len(progress.messages)
         if progress.headline != self._headline:
             lines = wrapped(progress.headline, text_width(self._console))
-            self._console.out("\n" * bool(self._headline) + "\n".join(lines) + "\n")
+            self._console.out("\n" * bool(self._headline) + "\n".join(lines))
             self._headline = progress.headline
 
 

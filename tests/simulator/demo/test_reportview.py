@@ -25,8 +25,8 @@ def test_the_report_of_a_pass() -> None:
     show_report(on, report(PASSED, BEGIN, schedule.WINDOWS))
     assert written(on).splitlines() == [
         "",
-        "old node   successor  successor wait drain total started   window",
-        "shop-aaaaa shop-ddddd          1m20s 1m10s    3m Sat 22:01 22:00-24:00",
+        "old node   successor  provisioning drain total started   window",
+        "shop-aaaaa shop-ddddd        1m20s 1m10s    3m Sat 22:01 22:00-24:00",
         "",
         "PASS: noderotation replaced 1 node before expiry, inside the maintenance",
         "windows, and each only after its successor node was Ready. No",

@@ -306,16 +306,16 @@ def test_the_lines_are_in_the_order_of_time(text: Ran) -> None:
 def test_it_ends_with_the_file_of_its_page(text: Ran, data: Ran) -> None:
     page = text.history.with_name("noderotation-demo.html")
     assert text.stdout.splitlines()[-1].startswith(f"Open {page.name} in a browser")
-    assert "12 nodes in 1 NodePool; 12 rotations" in page.read_text(encoding="utf-8")
+    assert re.search(
+        r"12 nodes in 1 NodePool [^.]* contains 12 rotations", page.read_text(encoding="utf-8")
+    )
     assert not data.history.with_name(page.name).exists()
 
 
 def test_the_summary_follows_the_rotations_and_fits_on_one_screen(text: Ran) -> None:
     *_, rotations, verdict, comparison, _, _ = text.stdout.split("\n\n")
     heading, *rows = rotations.splitlines()
-    assert (
-        " ".join(heading.split()) == "old node successor successor wait drain total started window"
-    )
+    assert " ".join(heading.split()) == "old node successor provisioning drain total started window"
     assert len(rows) == manifests.SIZE + 1
     assert verdict.startswith("PASS: noderotation replaced 12 nodes before expiry")
     assert " ".join(verdict.split()).endswith(IMAGE_STOPPED)
