@@ -108,7 +108,7 @@ def test_a_missing_permission_is_quoted() -> None:
     reader = reader_of(pod("db-0"), error=Refused(403, "statefulsets.apps is forbidden"))
     detail = (
         "The health of the workload of Pod shop/db-0 cannot be determined:"
-        " the API server refused it (403): statefulsets.apps is forbidden"
+        " the API server refused the request (403): statefulsets.apps is forbidden"
     )
     assert find_hazards(reader, Safety(), OLD, NOW) == [Hazard(Reason.HEALTH_UNKNOWN, detail)]
 

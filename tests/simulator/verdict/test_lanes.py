@@ -206,9 +206,12 @@ def test_the_demo_shows_and_tells_each_lane() -> None:
     shown = Progress(POOL, (), BEGIN)
     for change in pool.changes:
         shown.see(change)
-    assert {row.claim: row.state for row in shown.under_way} == {"a": "its turn", "b": "draining"}
+    assert {row.claim: row.state for row in shown.under_way} == {
+        "a": "rotation started",
+        "b": "draining",
+    }
     assert [message.text for message in shown.messages[-3:]] == [
-        "b is next; it has drifted.",
-        "b drains; its replacement comes afterwards, as the policy says.",
-        "The rotation of c ended without success.",
+        "noderotation starts to rotate node b, which has drifted.",
+        "Karpenter drains node b. The policy specifies that the replacement is launched afterwards.",
+        "The rotation of node c ended without replacing the node.",
     ]
