@@ -158,7 +158,7 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         Reason.POLICY_INVALID: (
             "the NodePool's RotationPolicy is invalid",
-            "Fix the problem that this plan reports as a fatal finding.",
+            "Correct the RotationPolicy. `noderotation check` says what to change.",
         ),
         Reason.POLICY_CONFLICT: (
             "several RotationPolicies select the NodePool with equally specific selectors",

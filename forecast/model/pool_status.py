@@ -126,7 +126,7 @@ def pool_status_of(
     blocker_messages += [
         f"NodeClaim {due_node.claim.name} cannot be rotated. {causes.describe_cause(due_node.skip_cause)}"
         for due_node in remaining
-        if due_node.skip_cause
+        if due_node.skip_cause and not due_node.claim.deleting
     ]
     ends = [node.rotation.end if node.rotation else None for node in remaining if not node.missed]
     return PoolStatusReport(

@@ -11,6 +11,7 @@ from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
+from forecast.model import causes
 from forecast.model.causes import with_period
 from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan, PoolPlan
@@ -207,6 +208,12 @@ def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
             yield ""
 
 
+_DETAIL_IS_A_NAME: Final = frozenset(
+    {Reason.POLICY_CONFLICT, Reason.POLICY_INVALID, Reason.EXCLUDED}
+)
+"""The reasons whose detail only names policies or an exclusion, and needs a sentence around it."""
+
+
 def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Iterator[str]:
     if show_policy and pool.policy is not None:
         state = "A window is open now." if pool.window_open else "No window is open now."
@@ -217,7 +224,10 @@ def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Ite
     yield from words.safety_lines(pool, now)
     skipped = pool.safety.skipped
     is_repeated = pool.reason is Reason.HALTED or (skipped and pool.reason in HAZARD_REASONS)
-    if pool.detail and not is_repeated:
+    if pool.detail and pool.reason in _DETAIL_IS_A_NAME:
+        cause = causes.as_sentence(f"{causes.meaning(pool.reason)}: {pool.detail}")
+        yield f"{cause} {causes.advice(pool.reason)}"
+    elif pool.detail and not is_repeated:
         yield with_period(pool.detail)
     yield from (words.skipped(node, now, UTC) for node in skipped[:_MAX_LISTED])
     if len(skipped) > _MAX_LISTED:

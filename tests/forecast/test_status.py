@@ -129,3 +129,10 @@ def test_a_surge_on_a_cluster() -> None:
             driver.brought(),
         )
         assert (surge["elapsedSeconds"], surge["boundSeconds"]) == (60, 300)
+
+
+def test_a_conflict_of_policies_is_explained_in_a_sentence() -> None:
+    other = policy()
+    other["metadata"]["name"] = "other"
+    printed = " ".join(run("status api", policy(), other, pool(), node("a", "20h")).stdout.split())
+    assert "with equally specific selectors: nightly, other. Make the nodePoolSelector" in printed

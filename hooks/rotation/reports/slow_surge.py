@@ -39,7 +39,7 @@ _NORMAL_AT_FIRST: Final = frozenset(
 Every new node needs time to be provisioned and to lose its startup taints. A workload can lack a Pod for
 a moment, for example during a rollout.
 """
-_NOT_CREATED_HINT: Final = (
+NOT_CREATED_HINT: Final = (
     "Check the NodePool's SyncError Events for a rejection by a ResourceQuota, a LimitRange or"
     " an admission policy"
 )
@@ -73,11 +73,11 @@ def report_surge_wait(
     # the Event is delayed.
     warning = why in names.EVENTS and now >= warning_starts_at(rotation, why, began)
     if why is Reason.SURGE_NOT_CREATED:
-        line = LogLine("placeholder not created", (("hint", _NOT_CREATED_HINT),), warning=True)
+        line = LogLine("placeholder not created", (("hint", NOT_CREATED_HINT),), warning=True)
         timeout = format_go_duration(PLACEHOLDER_CREATION_TIMEOUT)
         detail = (
             "The placeholder Pod, which reserves capacity for the node's Pods, has not been"
-            f" created within {timeout}. {_NOT_CREATED_HINT}"
+            f" created within {timeout}. {NOT_CREATED_HINT}"
         )
     elif why is Reason.SURGE_UNSCHEDULABLE and pod is not None:
         warning = warning and _is_still_unscheduled(rotation, pod)

@@ -42,6 +42,8 @@ def describe_failure(failures: Failures) -> str:
     if failures.node_failed:
         what = f"the new Node {move.successor} turned NotReady"
         what += f", which affects {workloads}" if workloads else ""
+    elif move.successor:
+        what += f" (the new Node is {move.successor})"
     return (
         f"After the rotation of NodeClaim {move.claim}, {what}. The new image is"
         f" {name_image(move.new)}, and the last good image is {name_image(move.old)}."
@@ -57,6 +59,7 @@ def describe_halt(pool: str, failures: Failures) -> str:
     )
     return (
         f"Rotations are halted. {describe_failure(failures)}{deadline} The halt stops neither expiry"
-        " nor scale-ups, and both use the new image. Fix the image or the template, or run"
+        " nor scale-ups, and both use the new image. Pin the last good image or fix the template, and"
+        " then delete the NodeClaims of broken nodes. If the cause was something else, run"
         f" `noderotation resume {pool}`."
     )

@@ -20,6 +20,7 @@ from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import backoff
 from hooks.rotation.reports import events
 from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, attempt_event, started_event
+from hooks.rotation.reports.slow_surge import NOT_CREATED_HINT
 from hooks.rotation.state.annotations import Changes, clear_rotation, record_attempt_end
 from hooks.rotation.steps.placeholder import placeholder_creation_deadline
 from hooks.rotation.steps.protect import record_freeze, record_successor, unprotect
@@ -265,6 +266,8 @@ def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
 
 def _advice_after_timeout(rotation: GovernedRotation) -> str:
     """Return where to look for the cause of a timeout, naming any DaemonSet that fails on the successor."""
+    if _placeholder_never_created(rotation):
+        return f"The placeholder Pod could not be created. {NOT_CREATED_HINT}"
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
     reader, hazard = rotation.reader.briefly(), None
     with suppress(ReadError):
@@ -284,11 +287,17 @@ def _was_frozen(rotation: GovernedRotation) -> bool:
 
 def _failed_for_capacity(rotation: GovernedRotation) -> bool:
     """Return whether the rotation attempt failed because no Node was available for the placeholder Pod."""
-    remembered = rotation.view.obs.none_missing_at is not None and rotation.view.pod is None
-    never_created = remembered and rotation.now > placeholder_creation_deadline(rotation)
     # Capacity was not the cause if the user aborted the attempt, if the placeholder Pod got a Node, or if
     # the Pod could not be created.
-    return not (rotation.aborted or rotation.claim.surge_claim or never_created)
+    return not (
+        rotation.aborted or rotation.claim.surge_claim or _placeholder_never_created(rotation)
+    )
+
+
+def _placeholder_never_created(rotation: GovernedRotation) -> bool:
+    """Return whether the placeholder Pod has been missing for longer than its creation can take."""
+    remembered = rotation.view.obs.none_missing_at is not None and rotation.view.pod is None
+    return remembered and rotation.now > placeholder_creation_deadline(rotation)
 
 
 def _failure_line(
