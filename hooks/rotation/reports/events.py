@@ -389,7 +389,7 @@ def drain_stuck_event(
     )
     note = (
         f"The drain of NodeClaim {claim.name} began at {format_timestamp(since)} and is taking"
-        f" too long. {blockers}. Karpenter's progress: {progress}. Remove what blocks the"
+        f" too long. {blockers}. The NodeClaim's conditions are: {progress}. Remove what blocks the"
         " drain, or look for the cause in Karpenter's log."
     )
     return claim_event(claim, name, Reason.DRAIN_STUCK, note, rotation.now)

@@ -55,11 +55,11 @@ def describe_halt(pool: str, failures: Failures) -> str:
     deadline = (
         ""
         if failures.deadline is None
-        else f" The first deadline that will be missed is {format_timestamp(failures.deadline)}."
+        else f" If the halt lasts, the first node will expire at {format_timestamp(failures.deadline)}."
     )
     return (
-        f"Rotations are halted. {describe_failure(failures)}{deadline} The halt stops neither expiry"
-        " nor scale-ups, and both use the new image. Pin the last good image or fix the template, and"
+        f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces expired"
+        " nodes and scales up with the new image. Pin the last good image or fix the template, and"
         " then delete the NodeClaims of broken nodes. If the cause was something else, run"
         f" `noderotation resume {pool}`."
     )
