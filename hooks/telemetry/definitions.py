@@ -26,7 +26,7 @@ def _gauge(name: str, meaning: str) -> Metric:
 
 
 CANDIDATES: Final = _gauge(
-    "candidates", "Number of NodeClaims that are due for rotation and eligible for it."
+    "candidates", "Number of NodeClaims that need to be rotated and are not being skipped."
 )
 IN_PROGRESS: Final = _gauge(
     "in_progress", "Number of rotations that are in progress in the NodePool."
@@ -45,7 +45,7 @@ AGE_THRESHOLD: Final = _gauge(
 )
 CHANCES: Final = _gauge(
     "rotation_chances",
-    "Number of maintenance windows that a node is guaranteed between becoming due and expiring.",
+    "Guaranteed number of maintenance windows in which a node can be rotated before it expires.",
 )
 CAPACITY: Final = _gauge(
     "throughput_capacity", "Number of rotations that can start in one maintenance window."
@@ -66,7 +66,7 @@ SHORT_LEAD: Final = _gauge(
 )
 DRAIN_STUCK: Final = _gauge(
     "drain_stuck",
-    "1 while a drain has outlasted the node's terminationGracePeriod (1h if unset) by over 2m.",
+    "1 while a drain is over 2 minutes past the node's terminationGracePeriod (1 hour if unset).",
 )
 RETRY_COUNT: Final = _gauge(
     "retry_count",
@@ -81,7 +81,8 @@ DEADLINE_SLACK: Final = _gauge(
     "Time until the next NodeClaim of the NodePool expires. Negative if that time has passed.",
 )
 HALTED: Final = _gauge(
-    "halted", "1 while the NodePool is halted because rotations failed verification."
+    "halted",
+    "1 while rotations are stopped because workloads did not recover or a new node turned NotReady.",
 )
 VERIFYING: Final = _gauge(
     "verifying",
@@ -89,11 +90,11 @@ VERIFYING: Final = _gauge(
 )
 VERIFICATIONS_OVERDUE: Final = _gauge(
     "verifications_overdue",
-    "Number of workload verifications that have lasted longer than recoveryTimeout and canarySoak.",
+    "Number of rotations whose check of workload recovery has outlasted its time limit.",
 )
 CANARY: Final = _gauge(
     "canary_active",
-    "1 while a canary (a rotation onto an unproven image or template) is running or being verified.",
+    "1 while a single rotation is testing a new node image or NodePool template.",
 )
 DRIFT_LOOP: Final = _gauge(
     "drift_loop",
