@@ -19,8 +19,9 @@ FAILED = Fired(
     "An attempt to rotate a node of NodePool api failed.",
     "In the last hour, 1 rotation attempt(s) in NodePool api failed, because no replacement node was"
     " ready within surge.readyTimeout or because a user aborted the attempt. The old node keeps running"
-    " its Pods, and noderotation will try again later. To see why the attempt failed, run `kubectl get"
-    " events -n default --field-selector reason=RotationFailed`.",
+    " its Pods, and noderotation will try again later. To find the NodeClaim, run `kubectl get"
+    " events -n default --field-selector reason=RotationFailed`. The cause is usually in the earlier"
+    " Events of that NodeClaim.",
     {"nodepool": POOL, "outcome": "failure"},
 )
 EXPIRY = Fired(
@@ -96,8 +97,8 @@ def test_what_was_counted_long_ago_is_not_told_again_after_failed_scrapes(
 TIMED_OUT = Fired(
     "GracefulDrainTimeout",
     "The replacement Pod of a single-replica Deployment was not ready in time.",
-    "In the last hour, 1 rollout(s) that noderotation started to replace a Deployment's only Pod before"
-    " its eviction did not finish within the timeout. The old Pod can now be evicted without a ready"
+    "Before a Deployment's only Pod is evicted, noderotation starts a rollout to replace that Pod. In the"
+    " last hour, 1 of these rollouts timed out. The old Pod can now be evicted without a ready"
     " replacement, so the Deployment may be down. To find the Deployments, run `kubectl get events -A"
     " --field-selector reason=GracefulDrainTimeout`.",
     labels={},

@@ -112,9 +112,10 @@ def test_a_near_deadline_that_needs_nobody_is_not_told(tmp_path: Path, figures: 
 
 NO_PASS = Fired(
     "NodeRotationNoPass",
-    "noderotation has not synced any NodePool for at least 15 minutes.",
-    "The noderotation hook server has not completed a NodePool sync for at least 15 minutes, or"
-    " Prometheus cannot scrape the server. Without syncs, no rotation starts or makes progress. The other"
+    "noderotation has not reconciled any NodePool for at least 15 minutes.",
+    "noderotation's server has not reconciled any NodePool for at least 15 minutes, or"
+    " Prometheus cannot scrape the server. If reconciliation has stopped, no rotation starts or makes"
+    " progress. The other"
     " NodeRotation alerts are unreliable until this alert resolves. First check the server's Pods:"
     " `kubectl get pods -n node-rotation-system`.",
     labels={},

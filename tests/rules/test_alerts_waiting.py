@@ -30,8 +30,9 @@ def left(reason: str, span: str) -> Fired:
         "NodePool api still has nodes to rotate after two maintenance windows.",
         f"NodePool api has had nodes waiting for rotation for {span}, which spans at least two maintenance"
         " windows. If a node is not rotated before it expires, Karpenter deletes the node without"
-        f" provisioning a replacement first. The latest sync of the NodePool reported the reason {reason}."
-        " To see which nodes will not be rotated in time, run `noderotation plan`.",
+        f" provisioning a replacement first. The NodePool's current state is {reason}, but the cause may"
+        " be visible only while a window is open. To see which nodes will not be rotated in time, and"
+        " why, run `noderotation plan`.",
     )
 
 
@@ -78,7 +79,7 @@ def stalled(reason: str, span: str) -> Fired:
         "NodePool api has completed no rotation in its open maintenance window.",
         f"NodePool api has had an open maintenance window and nodes to rotate for {span}, but no rotation"
         " has completed in that time. Either no rotation can start, or a rotation is taking too long. The"
-        f" latest sync of the NodePool reported the reason {reason}. To see what noderotation is waiting"
+        f" NodePool's current state is {reason}. To see what noderotation is waiting"
         " for, run `noderotation status api`.",
     )
 

@@ -88,7 +88,8 @@ spec:
               good image is {{ .Labels.last_good_image }}. Next node expiry:
               {{ .Labels.first_deadline }}.{{ end }}{{ end }} Karpenter still replaces expired nodes and scales up with
               the new image. First find out why the Pods of the affected workloads are not Ready. If the image is the
-              cause, pin the last good image in the node class.
+              cause, pin the last good image in the node class. Pinning does not repair existing nodes, so then delete the
+              NodeClaims of the broken nodes.
             runbook_url: docs/runbook.md#noderotationhalted
 
         - alert: NodeRotationDriftLoop
@@ -145,8 +146,9 @@ spec:
             description: >-
               In the last hour, {{ printf "%.0f" $value }} rotation attempt(s) in NodePool {{ $labels.nodepool }} failed,
               because no replacement node was ready within surge.readyTimeout or because a user aborted the attempt. The
-              old node keeps running its Pods, and noderotation will try again later. To see why the attempt failed, run
-              `kubectl get events -n default --field-selector reason=RotationFailed`.
+              old node keeps running its Pods, and noderotation will try again later. To find the NodeClaim, run
+              `kubectl get events -n default --field-selector reason=RotationFailed`. The cause is usually in the earlier
+              Events of that NodeClaim.
             runbook_url: docs/runbook.md#noderotationfailed
 
         - alert: NodeRotationExpired
@@ -176,9 +178,10 @@ spec:
             description: >-
               NodePool {{ $labels.nodepool }} has had nodes waiting for rotation for {{ humanizeDuration $value }}, which
               spans at least two maintenance windows. If a node is not rotated before it expires, Karpenter deletes the
-              node without provisioning a replacement first. The latest sync of the NodePool reported the
-              reason{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
-              {{ .Labels.reason }}{{ end }}. To see which nodes will not be rotated in time, run `noderotation plan`.
+              node without provisioning a replacement first. The NodePool's current state
+              is{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
+              {{ .Labels.reason }}{{ end }}, but the cause may be visible only while a window is open. To see which nodes
+              will not be rotated in time, and why, run `noderotation plan`.
             runbook_url: docs/runbook.md#noderotationcandidatesleft
 
         - alert: NodeRotationNothingCompleted
@@ -198,8 +201,8 @@ spec:
             description: >-
               NodePool {{ $labels.nodepool }} has had an open maintenance window and nodes to rotate for
               {{ humanizeDuration $value }}, but no rotation has completed in that time. Either no rotation can start, or
-              a rotation is taking too long. The latest sync of the NodePool reported the
-              reason{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
+              a rotation is taking too long. The NodePool's current state
+              is{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
               {{ .Labels.reason }}{{ end }}. To see what noderotation is waiting for, run `noderotation status
               {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationnothingcompleted
@@ -306,10 +309,10 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: noderotation has not synced any NodePool for at least 15 minutes.
+            summary: noderotation has not reconciled any NodePool for at least 15 minutes.
             description: >-
-              The noderotation hook server has not completed a NodePool sync for at least 15 minutes, or Prometheus cannot
-              scrape the server. Without syncs, no rotation starts or makes progress. The other NodeRotation alerts are
+              noderotation's server has not reconciled any NodePool for at least 15 minutes, or Prometheus cannot scrape the
+              server. If reconciliation has stopped, no rotation starts or makes progress. The other NodeRotation alerts are
               unreliable until this alert resolves. First check the server's Pods: `kubectl get pods -n
               node-rotation-system`.
             runbook_url: docs/runbook.md#noderotationnopass
@@ -326,8 +329,8 @@ spec:
           annotations:
             summary: The replacement Pod of a single-replica Deployment was not ready in time.
             description: >-
-              In the last hour, {{ printf "%.0f" $value }} rollout(s) that noderotation started to replace a Deployment's
-              only Pod before its eviction did not finish within the timeout. The old Pod can now be evicted without a
+              Before a Deployment's only Pod is evicted, noderotation starts a rollout to replace that Pod. In the last hour,
+              {{ printf "%.0f" $value }} of these rollouts timed out. The old Pod can now be evicted without a
               ready replacement, so the Deployment may be down. To find the Deployments, run `kubectl get events -A
               --field-selector reason=GracefulDrainTimeout`.
             runbook_url: docs/runbook.md#gracefuldraintimeout
