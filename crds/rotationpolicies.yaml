@@ -33,7 +33,8 @@ spec:
           jsonPath: .status.matchedNodePools
         - name: Rotating
           type: integer
-          description: The number of this policy's NodePools that have a rotation in progress.
+          description: >-
+            The number of NodePools under this policy in which a node is being rotated now.
           jsonPath: .status.rotatingNodePools
         - name: Next window
           type: string
@@ -41,11 +42,15 @@ spec:
           jsonPath: .status.nextWindow
         - name: Open now
           type: boolean
-          description: Whether a maintenance window is open now, even during an exclusion.
+          description: >-
+            Whether a maintenance window is open now. The value is also true if the window is open but
+            spec.exclusions blocks rotations.
           jsonPath: .status.windowOpen
         - name: Held by
           type: string
-          description: What prevents rotations from starting even in an open maintenance window.
+          description: >-
+            The settings or states that currently keep rotations from starting, such as the policy's suspend
+            field.
           jsonPath: .status.heldBy
         - name: Age
           type: date
@@ -54,10 +59,10 @@ spec:
       schema:
         openAPIV3Schema:
           description: >-
-            A RotationPolicy makes noderotation replace (rotate) the nodes of the selected Karpenter NodePools
-            in maintenance windows, before Karpenter expires the nodes. By default, noderotation rotates one
-            node of a NodePool at a time, and waits for the replacement node (the successor) to be ready
-            before the old node is drained.
+            A RotationPolicy makes noderotation replace (rotate) the nodes of the selected Karpenter
+            NodePools in maintenance windows, before Karpenter expires the nodes. By default, noderotation
+            rotates one node of a NodePool at a time, and waits for the replacement node to be ready before
+            the old node is drained.
           type: object
           required: [spec]
           properties:
@@ -78,10 +83,10 @@ spec:
               properties:
                 nodePoolSelector:
                   description: >-
-                    Selects the NodePools that this policy applies to, by the labels in their metadata.labels.
-                    An empty selector ({}) selects all NodePools. If several policies select a NodePool, the
-                    policy with the most entries in matchLabels and matchExpressions applies. If there is a
-                    tie, the NodePool is not rotated.
+                    Selects the NodePools that this policy applies to, by the labels in their
+                    metadata.labels. An empty selector ({}) selects all NodePools. If several policies
+                    select a NodePool, the policy with the most entries in matchLabels and matchExpressions
+                    applies. If two policies tie for the most entries, the NodePool is not rotated.
                   type: object
                   properties:
                     matchLabels:
@@ -171,9 +176,9 @@ spec:
                         pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
                       end:
                         description: >-
-                          The time of day at which the window closes, as HH:MM from 00:00 to 24:00. If end is
-                          earlier than start, the window closes on the next day. Both 00:00 and 24:00 mean the
-                          first midnight after the window opens.
+                          The time of day at which the window closes, as HH:MM from 00:00 to 24:00. If end
+                          is earlier than start, the window closes on the next day. To close the window at
+                          midnight, write 00:00 or 24:00.
                         type: string
                         maxLength: 16
                         pattern: ^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$
@@ -195,7 +200,7 @@ spec:
                     properties:
                       start:
                         description: >-
-                          The time at which the exclusion begins, in RFC 3339 format, for example
+                          The start of this period without rotations, in RFC 3339 format, for example
                           2026-12-24T00:00:00Z.
                         type: string
                         format: date-time
@@ -203,16 +208,15 @@ spec:
                         pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       end:
                         description: >-
-                          The time at which the exclusion ends and rotations may start again, in RFC 3339
-                          format.
+                          The end of this period without rotations, in RFC 3339 format.
                         type: string
                         format: date-time
                         maxLength: 35
                         pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$
                       reason:
                         description: >-
-                          An optional note that explains the exclusion. The Ready condition shows the note
-                          while the exclusion is in effect.
+                          An optional note that explains why no rotation may start in this period. The
+                          policy's Ready condition shows the note during the period.
                         type: string
                         maxLength: 256
                     x-kubernetes-validations:
@@ -222,9 +226,10 @@ spec:
                         reason: FieldValueInvalid
                 ageThreshold:
                   description: >-
-                    The age at which a node becomes due for rotation. With the default, auto, noderotation
-                    computes the age from the node's expireAfter, the maintenance windows and
-                    minRotationChances. To set the age yourself, write a duration such as 240h.
+                    The age from which noderotation rotates a node in the next maintenance window. With the
+                    default, auto, noderotation computes the age from the node's expireAfter, the
+                    maintenance windows and minRotationChances. To set the age yourself, write a duration
+                    such as 240h.
                   type: string
                   maxLength: 64
                   pattern: ^(auto|[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+))$
@@ -234,8 +239,8 @@ spec:
                       message: ageThreshold must be auto or a duration greater than zero, such as 240h
                 minRotationChances:
                   description: >-
-                    The minimum number of maintenance windows that each node should get between becoming due
-                    for rotation and expiring. With a value of 1, a node that misses its window may expire
+                    The minimum number of maintenance windows in which noderotation can try to rotate a node
+                    before the node expires. With a value of 1, a node that misses its window may expire
                     before the next window opens. The default is 2.
                   type: integer
                   minimum: 1
@@ -249,14 +254,15 @@ spec:
                   default: false
                 dryRun:
                   description: >-
-                    If true, no new rotation starts, and the hook server logs which node it would have
-                    rotated. The default is false.
+                    If true, no new rotation starts, and noderotation logs which node it would have rotated.
+                    The default is false.
                   type: boolean
                   default: false
                 rotateDrifted:
                   description: >-
                     If true, noderotation also rotates NodeClaims that have Karpenter's Drifted condition.
-                    Nodes that are due because of their age are rotated first. The default is false.
+                    Nodes that have reached ageThreshold are rotated before drifted nodes. The default is
+                    false.
                   type: boolean
                 strategy:
                   description: >-
@@ -275,8 +281,9 @@ spec:
                   properties:
                     maxUnavailable:
                       description: >-
-                        The number of nodes with Pods of the same workload that may be rotated at once. The
-                        only supported value is 1. To rotate several nodes at once, set parallelism.
+                        Limits how many of one workload's nodes are rotated at once. The only supported
+                        value is 1. To rotate the nodes of different workloads at the same time, set
+                        parallelism.
                       type: integer
                       enum: [1]
                       default: 1
@@ -297,8 +304,8 @@ spec:
                       enum: [AtOnce, WhenReady]
                     readyTimeout:
                       description: >-
-                        How long noderotation waits for the replacement node to become ready. After this time,
-                        noderotation rolls the attempt back and keeps the old node. The duration must be
+                        How long noderotation waits for the replacement node to become ready. After this
+                        time, noderotation cancels the rotation and keeps the old node. The duration must be
                         greater than zero. The default is 15m.
                       type: string
                       maxLength: 64
@@ -320,8 +327,9 @@ spec:
                           message: cooldownAfter must be 0s or longer
                     failurePause:
                       description: >-
-                        How long noderotation starts no rotation in a NodePool after a failed attempt. A value
-                        of 0s turns the pause off. The default is 10m, or cooldownAfter if that is longer.
+                        How long noderotation waits after a failed rotation before it starts another
+                        rotation in the same NodePool. A value of 0s turns the pause off. The default is
+                        10m, or cooldownAfter if that is longer.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
@@ -371,16 +379,16 @@ spec:
                       properties:
                         required:
                           description: >-
-                            The label keys for which the replacement node must have the old node's value.
-                            noderotation relaxes this list for a node whose rotation attempts get no
-                            replacement. After one such attempt, the capacity type is only preferred, so an
-                            on-demand node can replace a spot node, or the reverse. After two such attempts,
-                            all keys except kubernetes.io/arch and kubernetes.io/os are only preferred. The
-                            second step comes after one attempt if the NodePool allows only one capacity type,
-                            or if this list omits the capacity type. To guarantee a zone or a capacity type,
-                            require it in the NodePool or in the Pods. If you set this list, include
-                            topology.kubernetes.io/zone so that the replacement stays in the zone of the Pods'
-                            volumes.
+                            The label keys for which the replacement node must have the old node's value. If
+                            Karpenter provides no matching node, noderotation requires fewer labels on the
+                            next try. On the second try, the capacity type may differ, so an on-demand node
+                            can replace a spot node, or the reverse. From the third try, only
+                            kubernetes.io/arch and kubernetes.io/os must match. The dropped labels are still
+                            preferred. noderotation skips the step for the capacity type if the NodePool
+                            allows only one type, or if this list omits that label. To guarantee a zone or a
+                            capacity type, require it in the NodePool or in the Pods. If you set this list,
+                            include topology.kubernetes.io/zone so that the replacement stays in the zone of
+                            the Pods' volumes.
                           type: array
                           maxItems: 32
                           x-kubernetes-list-type: atomic
@@ -412,11 +420,11 @@ spec:
                       properties:
                         enabled:
                           description: >-
-                            If true, and a node is too close to its expiry for a normal rotation to be sure to
-                            finish, noderotation deletes the node in a maintenance window without waiting for
-                            a replacement node. The drain still respects PodDisruptionBudgets. If false,
-                            noderotation attempts a normal rotation, and Karpenter may expire the node first.
-                            The default is false.
+                            Applies to nodes that may expire before a normal rotation can finish. If true,
+                            noderotation deletes such a node in a maintenance window without waiting for a
+                            replacement node. The drain still respects PodDisruptionBudgets. If false,
+                            noderotation attempts a normal rotation, and Karpenter may expire the node
+                            first. The default is false.
                           type: boolean
                           default: false
                 safety:
@@ -427,25 +435,27 @@ spec:
                   properties:
                     workloadChecks:
                       description: >-
-                        Specifies whether the workload checks can block rotations. With Enforce, noderotation
-                        skips nodes whose drain would harm a workload, waits for moved workloads to recover,
-                        and halts the NodePool if they do not. With Warn, noderotation only emits Warning
-                        Events. The default is Enforce.
+                        Specifies whether noderotation blocks rotations that put workloads at risk, or only
+                        warns about them. With Enforce, noderotation skips nodes whose drain would harm a
+                        workload, waits for moved workloads to recover, and halts the NodePool if they do
+                        not. With Warn, noderotation only emits Warning Events. The default is Enforce.
                       type: string
                       enum: [Enforce, Warn]
                     onLastChance:
                       description: >-
-                        Specifies what happens to a node that the workload checks have skipped, once the node
-                        cannot wait any longer without expiring. With Rotate, noderotation rotates the node
-                        anyway and emits a Warning Event. With Expire, the node is left to Karpenter's expiry.
-                        The default is Rotate.
+                        noderotation postpones the rotation of a node if the drain would harm a workload.
+                        This field specifies what happens when such a node is about to expire. With Rotate,
+                        noderotation rotates the node anyway and emits a Warning Event. With Expire,
+                        noderotation does nothing, and Karpenter deletes the node when it expires. The
+                        default is Rotate.
                       type: string
                       enum: [Rotate, Expire]
                     recoveryTimeout:
                       description: >-
-                        How long the workloads of a rotated node may take to become Ready again after the old
-                        node is gone. If they take longer, the rotation fails verification. The duration must
-                        be greater than zero. The default is 15m.
+                        How long the workloads of a rotated node may take to become Ready again after the
+                        old node is gone. If they take longer, the rotation counts towards failureThreshold,
+                        which halts the NodePool's rotations. The duration must be greater than zero. The
+                        default is 15m.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
@@ -464,18 +474,18 @@ spec:
                           message: canarySoak must be 0s or longer
                     failureThreshold:
                       description: >-
-                        The number of rotations in a row that must fail verification before noderotation halts
-                        the NodePool. A rotation fails verification if its workloads do not recover or its new
-                        node turns NotReady. The default is 1.
+                        noderotation stops rotating a NodePool after this many rotations in a row have ended
+                        badly. A rotation ends badly if the evicted workloads do not become Ready again, or
+                        if the new node turns NotReady. The default is 1.
                       type: integer
                       minimum: 1
                       maximum: 100
                     operatorManagedBudgets:
                       description: >-
-                        Selects, by their labels, the PodDisruptionBudgets that a Kubernetes operator relaxes
-                        only after a cordon or an eviction attempt. noderotation does not wait for these
-                        PodDisruptionBudgets to allow a disruption. By default none is selected. An empty
-                        selector ({}) selects all.
+                        Some operators keep a PodDisruptionBudget at zero allowed disruptions until a node
+                        is cordoned or an eviction is tried. Select such PodDisruptionBudgets here by their
+                        labels, so that noderotation starts a rotation without waiting for them. By default
+                        none is selected. An empty selector ({}) selects all.
                       type: object
                       properties:
                         matchLabels:
@@ -534,7 +544,8 @@ spec:
                   default: {}
                   properties:
                     enabled:
-                      description: Must be false, because the feature is not implemented.
+                      description: >-
+                        Must be false, because pulling images in advance is not implemented yet.
                       type: boolean
                       enum: [false]
                       default: false
@@ -554,23 +565,26 @@ spec:
                   type: integer
                   minimum: 0
                 rotatingNodePools:
-                  description: The number of this policy's NodePools that have a rotation in progress.
+                  description: >-
+                    The number of NodePools under this policy in which a node is being rotated now.
                   type: integer
                   minimum: 0
                 windowOpen:
-                  description: True while a maintenance window is open, even during an exclusion.
+                  description: >-
+                    True while a maintenance window is open. The value is also true if the window is open
+                    but spec.exclusions blocks rotations.
                   type: boolean
                 heldBy:
                   description: >-
-                    A comma-separated list of what prevents rotations from starting even in an open window,
-                    such as suspend or freeze. An entry may affect only some of the NodePools. The message of
-                    the Ready condition has the details.
+                    A comma-separated list of the settings or states that currently keep rotations from
+                    starting. For example, "suspend" means that spec.suspend is true. An entry may affect
+                    only some of the NodePools. The message of the Ready condition has the details.
                   type: string
                   maxLength: 256
                 nextWindow:
                   description: >-
-                    The time at which the next maintenance window opens, even if that time is in an exclusion.
-                    The field is absent if the windows never close.
+                    The time at which the next maintenance window opens. This time does not take
+                    spec.exclusions into account. The field is absent if the windows never close.
                   type: string
                   format: date-time
                 pools:
@@ -598,8 +612,8 @@ spec:
                         maxLength: 64
                       nodeClaim:
                         description: >-
-                          The name of the NodeClaim that is being rotated. If several are being rotated, this
-                          is the first entry of rotations.
+                          The name of the NodeClaim that is being rotated. If several are being rotated,
+                          this field names the first one in the list "rotations".
                         type: string
                         maxLength: 253
                       rotations:
@@ -617,19 +631,21 @@ spec:
                               type: string
                               maxLength: 253
                             phase:
-                              description: The phase of this rotation, which is Surging or Draining.
+                              description: >-
+                                The phase of this rotation. The phase is Surging while noderotation waits
+                                for the replacement node, and Draining while the old node is drained.
                               type: string
                               maxLength: 64
                       ageThreshold:
                         description: >-
-                          The age at which the NodePool's nodes become due for rotation, as a duration such as
-                          142h43m0s.
+                          The age from which noderotation rotates the NodePool's nodes, as a duration such
+                          as 142h43m0s.
                         type: string
                         maxLength: 64
                       capacity:
                         description: >-
-                          The estimated number of rotations that can start in the shortest maintenance window,
-                          or in 24 hours if the windows never close.
+                          The estimated number of rotations that can start in the shortest maintenance
+                          window. If a window is always open, this is the number per 24 hours.
                         type: integer
                         minimum: 0
                       lastRotationAt:
@@ -648,20 +664,21 @@ spec:
                           maxLength: 64
                       verifying:
                         description: >-
-                          The number of finished rotations for which noderotation has not yet verified that
-                          the moved workloads recovered. The field is absent if there are none.
+                          The number of finished rotations whose evicted workloads noderotation is still
+                          watching, to confirm that they recover. The field is absent if there are none.
                         type: integer
                         minimum: 0
                       canary:
                         description: >-
-                          The name of the old NodeClaim in a canary rotation, while that rotation is in
-                          progress or is being verified. A canary tests a node image or template that has not
-                          run workloads successfully yet. No other node is drained in the meantime.
+                          When the node image or the NodePool's template is new, noderotation first rotates
+                          a single node as a test. This field names the old NodeClaim of that test. No other
+                          node is drained until the evicted workloads have recovered.
                         type: string
                         maxLength: 253
                       halted:
                         description: >-
-                          True while the NodePool is halted because rotations failed verification, and absent
+                          True if noderotation has stopped rotating the NodePool, because workloads did not
+                          recover from a rotation or a new node turned NotReady. The field is absent
                           otherwise. The Halted condition has the details.
                         type: boolean
                       driftLoop:
@@ -671,12 +688,13 @@ spec:
                         type: boolean
                 conditions:
                   description: >-
-                    The Ready and Halted conditions of the policy. Ready is True, with the reason Accepted, if
-                    the policy is valid and does not conflict with another policy. Ready is False, with the
-                    reason Invalid, if a field is invalid or the settings cannot work for one of the
-                    NodePools. Otherwise Ready is False, with the reason Conflict, if another policy selects
-                    one of the NodePools with an equally specific selector. Halted is present only while one
-                    of the NodePools is halted. Halted then has the status True and the reason
+                    The Ready and Halted conditions of the policy. Ready is True, with the reason Accepted,
+                    if the policy is valid and does not conflict with another policy. Ready is False, with
+                    the reason Invalid, if a field is invalid or the settings cannot work for one of the
+                    NodePools. Ready is False, with the reason Conflict, if this policy is valid but another
+                    policy selects one of the NodePools with an equally specific selector. The Halted
+                    condition appears only when noderotation has stopped rotating a NodePool because a
+                    rotation ended badly. The condition has the status True and the reason
                     VerificationFailed, and its message names the workloads and the images.
                   type: array
                   maxItems: 8

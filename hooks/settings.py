@@ -237,21 +237,24 @@ OPTIONS: Final = (
     Option(
         "token_file",
         None,
-        "The file with the bearer token that Metacontroller must send. The server rereads the file "
+        "The file with the bearer token that Metacontroller must send to this server. The server "
+        "rereads the file "
         "for each request.",
         _parse_path,
     ),
     Option(
         "namespace",
         names.NAMESPACE,
-        "The namespace in which placeholder Pods are created.",
+        "The namespace for the placeholder Pods, the idle Pods that make Karpenter provision "
+        "replacement nodes.",
         _parse_namespace,
     ),
     Option(
         "bind",
         ":8080",
-        "The address and port to listen on. The eviction server takes two addresses, separated by "
-        "a comma: the first for the webhook, and the second for metrics and health checks.",
+        "The address and port to listen on. For the eviction webhook, give two addresses "
+        "separated by a comma. The first serves the webhook, and the second serves metrics and "
+        "health checks.",
         _parse_bind,
     ),
     Option(
@@ -269,36 +272,38 @@ OPTIONS: Final = (
     Option(
         "log_level",
         "info",
-        f"The lowest level that is logged. One of {', '.join(LOG_LEVELS)}.",
+        f"The lowest level that is logged. The levels are {', '.join(LOG_LEVELS)}.",
         _parse_log_level,
     ),
     Option(
         "placeholder_image",
         "registry.k8s.io/pause:3.10",
-        "The container image of the placeholder Pods. The container only needs to stay running.",
+        "The container image of the placeholder Pods, the idle Pods that make Karpenter "
+        "provision replacement nodes. The container only needs to stay running.",
         _parse_placeholder_image,
     ),
     Option(
         "hook_timeout",
         "10s",
-        "How long Metacontroller waits for a hook. Set this to the webhook `timeout` in the "
-        "Metacontroller controller objects. A sync sends no writes to the API server in the last "
-        "2s of this time.",
+        "How long Metacontroller waits for this server to respond. Use the same value as the "
+        "webhook `timeout` in noderotation's Metacontroller objects. To respond in time, the "
+        "server stops writing to the Kubernetes API 2s before the timeout.",
         _parse_hook_timeout,
     ),
     Option("suspend", "false", "If true, no rotation starts in any NodePool.", _parse_suspend),
     Option(
         "rollout_timeout",
         "10m",
-        "How long the graceful drain delays the eviction of a Deployment's only Pod while the "
+        "The longest time for which the eviction webhook delays the eviction of a Deployment's "
+        "only Pod while the "
         "replacement Pod starts.",
         _parse_rollout_timeout,
     ),
     Option(
         "enabled_annotation",
         "",
-        "If set, the graceful drain applies only to Deployments that opt in with this annotation. "
-        "Otherwise no opt-in is needed.",
+        "An annotation key. If set, the eviction webhook protects only the Deployments that opt "
+        "in with this annotation. By default, Deployments do not need to opt in.",
         _parse_enabled_annotation,
     ),
     Option(

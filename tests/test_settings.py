@@ -215,13 +215,21 @@ def test_the_docs_tell_each_setting_its_default_and_meaning() -> None:
     assert rows == [
         (
             hook.variable,
-            shown(hook)
-            if hook.default == eviction.default
-            else f"{shown(hook)}; eviction server: {shown(eviction)}",
+            shown_for_both(hook, eviction),
             hook.meaning,
         )
         for hook, eviction in both
     ]
+
+
+def shown_for_both(hook: Option, eviction: Option) -> str:
+    if hook.default == eviction.default:
+        return shown(hook)
+    if (hook.default, eviction.default) == (None, ""):
+        return "required, except with `--only eviction`"
+    if (hook.default, eviction.default) == ("", None):
+        return "required only with `--only eviction`"
+    return f"{shown(hook)}, or {shown(eviction)} with `--only eviction`"
 
 
 def shown(option: Option) -> str:

@@ -80,19 +80,20 @@ _WHAT_IF_FLAGS: Final = (
         default=0.0,
         metavar="FRACTION",
         callback=_validate_fraction,
-        help="Simulate that this fraction of the rotation attempts, from 0 to 1, fails because the new"
-        " node is not Ready within surge.readyTimeout.",
+        help="The fraction of rotations that fail in the forecast, from 0 to 1. In each simulated "
+        "failure, the new node is not Ready within surge.readyTimeout.",
     ),
     click.option(
         "--seed",
         default=0,
         show_default=True,
-        help="The random seed that decides which attempts fail with --failure-rate.",
+        help="The random seed that decides which rotations fail when you use --failure-rate.",
     ),
     click.option(
         "--as-if-active",
         is_flag=True,
-        help="Plan as if rotations were not suspended and no RotationPolicy were in dry-run mode.",
+        help="Ignore the suspend and dryRun settings, to preview what will happen once you turn "
+        "rotations on.",
     ),
     click.argument("more", nargs=-1, metavar="[FILE]..."),
 )

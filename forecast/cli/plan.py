@@ -38,11 +38,11 @@ _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
     help="The output format. html is a self-contained web page, and svg is a picture of the timelines.",
 )
 def command(*, source: Source, assumed: Assumptions, output: str) -> None:
-    """Forecast when each node will be rotated, and which nodes will expire first.
+    """Forecast when each node will be rotated, and which nodes will expire before they can be rotated.
 
     The command reads the given files, or the cluster of your kubeconfig if you give no file. It does not
     change anything. The exit status is 1 if a node will expire before it is rotated, or if the plan
-    reports a fatal finding.
+    reports a fatal finding (a problem that stops all rotations in a NodePool).
     """
     with _progress_reporter() as progress:
         result = build_report(*source.read(), assumed, progress)

@@ -31,13 +31,14 @@ from hooks.rotation.model.objects import Claim
 @click.option(
     "--created-before",
     metavar="TIME",
-    help="Request the rotation of every node of POOL that was created before this RFC 3339 time.",
+    help="Request the rotation of every node in the NodePool that was created before this RFC 3339 time.",
 )
 @click.option("--claim", metavar="NAME", help="Request the rotation of this NodeClaim only.")
 @click.option(
     "--cancel",
     is_flag=True,
-    help="Cancel an earlier request for POOL or for the NodeClaim in --claim.",
+    help="Cancel an earlier rotation request for the NodePool, or for the NodeClaim that you name "
+    "with --claim.",
 )
 @cluster_flags
 def command(
@@ -179,7 +180,7 @@ def _as_text(confirmation: str, forecast: RequestEstimate) -> str:
     lines += [f"  {obstacle}" for obstacle in forecast.obstacles]
     if forecast.done_by is not None:
         done_by = format_timestamp(forecast.done_by)
-        lines.append(f"If no attempt fails, the request will be completed by about {done_by}.")
+        lines.append(f"If no rotation fails, the request will be completed by about {done_by}.")
     lines += [f"note: {note}" for note in forecast.notes]
     return "\n".join(lines)
 

@@ -85,8 +85,9 @@ class Source:
         if newest is not None and abs(now - newest) > _STALE_AFTER and newest.year in _VALID_YEARS:
             age = "in the past" if newest < now else "in the future"
             notes.append(
-                f"The forecast starts at {format_timestamp(newest)}, the newest timestamp in the files, which"
-                f" is {roughly(abs(now - newest))} {age}. Use --at to choose another start time."
+                f"The forecast starts at {format_timestamp(newest)}, the newest timestamp in the "
+                f"files, which is {roughly(abs(now - newest))} {age}. Use --at to choose another "
+                f"start time."
             )
             now = newest.replace(microsecond=0)
         if self.as_if_active:

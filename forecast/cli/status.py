@@ -46,8 +46,9 @@ def command(
 ) -> None:
     """Show the rotations in progress in each NodePool, or why no rotation starts.
 
-    Give a POOL to see only that NodePool. The column NEXT shows when the next timer ends, such as the wait
-    for a maintenance window. LEFT is the number of nodes that are due for rotation or are being rotated.
+    Pass a name to see only that NodePool. The column NEXT shows when the NodePool's current wait ends, for
+    example when the next maintenance window opens.
+    LEFT is the number of nodes that are due for rotation or are being rotated.
     DONE is the estimated time at which those rotations will have finished.
     """
     if not watch:

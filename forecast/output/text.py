@@ -28,16 +28,16 @@ WIDTH: Final = 80
 _REASON_EXPLANATIONS: Final = {
     Reason.FAILURE_PAUSE: "A rotation attempt failed or was aborted, so no rotation starts until"
     " surge.failurePause has passed.",
-    Reason.ROTATION_STARTED: "A rotation will start at the next sync. If this message stays, check that"
-    " the hook server and Metacontroller are running.",
+    Reason.ROTATION_STARTED: "A rotation is about to start. If this message stays, check that"
+    " the Pods of noderotation and Metacontroller are running.",
     Reason.SURGE_UNSCHEDULABLE: "No existing node has capacity for the old node's Pods, so the rotation"
     " is waiting for Karpenter to provision a node. This is normal for a few minutes.",
 }
 """The explanations that ``status`` prints for reason codes whose names are unclear or misleading alone."""
 _STATUS_LEGEND: Final = (
-    "NEXT: When the next timer ends, such as the wait for a maintenance window.",
-    "LEFT: How many nodes are due for rotation or are being rotated.",
-    "DONE: When those rotations are expected to have finished.",
+    "NEXT: When the NodePool's current wait ends, such as the wait for a window.",
+    "LEFT: How many nodes are waiting for rotation or are being rotated.",
+    "DONE: When the last of the waiting nodes is expected to have been rotated.",
 )
 _MAX_SIMILAR_ROWS: Final = 8
 _MAX_LISTED: Final = 10
@@ -104,7 +104,7 @@ def _collapse_rows(similar_rows: list[tuple[str, ...]]) -> list[tuple[str, ...]]
 def _window_remark(pool: PoolPlan, window: WindowDemand) -> str:
     if pool.halt is not None:
         return "the NodePool is halted"
-    return "more nodes are due than fit" if window.due > window.capacity else ""
+    return "the window is too short for all waiting nodes" if window.due > window.capacity else ""
 
 
 def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
@@ -128,7 +128,7 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
         for row in _collapse_rows(list(similar_rows))
     ]
     return [
-        f"NodePool {pool.pool.name}: {words.schedule_of(pool.policy)}",
+        f'The NodePool "{pool.pool.name}" is rotated as follows. {words.schedule_of(pool.policy)}',
         words.assumed_for(pool, plan.assumed),
         *_table(("WINDOW", "LENGTH", "NODES DUE", "NODES THAT FIT", "ROTATED", ""), rows),
         *(
@@ -147,9 +147,9 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
 def _problem_lines(pool: PoolPlan) -> Iterator[str]:
     for trouble in words.troubles(pool):
         if trouble.fate:
-            yield f"NodePool {pool.pool.name}: {trouble.title}, because {trouble.meaning}."
+            yield f'In NodePool "{pool.pool.name}", {trouble.title}, because {trouble.meaning}.'
         else:
-            yield f"NodePool {pool.pool.name}, {trouble.title}: {trouble.explanation}"
+            yield f'{trouble.title.capitalize()} in NodePool "{pool.pool.name}": {trouble.explanation}'
         named = [(life, detail) for life, detail in trouble.nodes if detail or not trouble.fate]
         for life, detail in named[:_MAX_LISTED]:
             yield f"  {life.claim.name}  {detail and with_period(detail)}".rstrip()
@@ -191,7 +191,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
     for status in pools:
         details = list(_details(status, now, show_policy=len(pools) == 1))
         if details:
-            lines += ["", *_wrap_text(f"NodePool {status.pool}:", "")]
+            lines += ["", *_wrap_text(f'NodePool "{status.pool}":', "")]
             lines += [line for text in details for line in _wrap_text(text, "  ")]
     lines += ["", *_STATUS_LEGEND] if pools else []
     return "\n".join(lines + [line for note in notes for line in _wrap_text(f"note: {note}", "")])
@@ -200,7 +200,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
 def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
     for status in pools:
         if status.safety.halt is not None:
-            yield from _wrap_text(f"HALTED: NodePool {status.pool}", "")
+            yield from _wrap_text(f'HALTED: NodePool "{status.pool}"', "")
             # The command gets a line of its own, so that it can be copied.
             text, run, command = describe_halt(status.pool, status.safety.halt).rpartition(" run `")
             yield from _wrap_text(text + run.removesuffix(" `"), "  ")

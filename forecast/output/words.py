@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 EXPIRED, FALLBACK, STAYS = "expired", "fallback", "stays"
 _OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
 OUTCOME_EXPLANATIONS: Final = {
-    EXPIRED: "The node is not rotated in time. Karpenter drains it at its deadline (expireAfter).",
-    FALLBACK: "The deadline is too close to wait for a new node, so the old node is drained first.",
+    EXPIRED: "The node is not rotated in time. Karpenter drains it when it reaches expireAfter.",
+    FALLBACK: "The node expires too soon to wait for a new node, so the old node is drained first.",
     Mode.SURGE.value: "A new node is provisioned first, and the old node is drained when"
     " the new node is Ready.",
     Mode.RECREATE.value: "The old node is drained first, because the RotationPolicy has"
@@ -39,22 +39,21 @@ OUTCOME_EXPLANATIONS: Final = {
 _TRIGGER_PHRASES: Final = {
     "Due": "rotated",
     "Requested": "rotated on request",
-    "Drifted": "rotated for drift",
+    "Drifted": "rotated because of drift",
 }
 _IDLE_DESCRIPTIONS: Final = {
     Reason.OUTSIDE_WINDOW: "the maintenance window is closed",
-    Reason.COOLING_DOWN: "the NodePool is in the cooldown that follows a rotation",
+    Reason.COOLING_DOWN: "the NodePool is pausing after its last rotation (surge.cooldownAfter)",
     Reason.FAILURE_PAUSE: "a rotation attempt has failed, so rotations are paused",
-    Reason.EXCLUDED: "an exclusion in the RotationPolicy blocks rotations",
+    Reason.EXCLUDED: "the RotationPolicy's spec.exclusions blocks rotations",
     Reason.NO_CANDIDATE: "the maintenance window is open, but there is no node to rotate",
     Reason.ROTATION_STARTED: "a rotation is about to start",
-    Reason.FORCEFUL_FALLBACK: "a node near its deadline is about to be drained without"
+    Reason.FORCEFUL_FALLBACK: "a node that expires soon is about to be drained without"
     " waiting for a new node",
     Reason.ROTATION_COMPLETED: "a rotation has just ended",
     Reason.AWAITING_REPLACEMENT: "the NodePool is waiting for the new node and the Pods of"
     " the last rotation to become Ready",
-    Reason.AWAITING_CANARY: "the NodePool is waiting for its canary, the first rotation onto"
-    " a new image or template",
+    Reason.AWAITING_CANARY: "the NodePool is testing a new image or template on a single node first",
     Reason.DRIFT_LOOP: "drifted nodes are no longer rotated, because their replacements drift too",
 }
 _REASONS_WITH_END_TIME: Final = frozenset(
@@ -157,15 +156,15 @@ def reason(life: SimulatedNode) -> str:
         return "not yet due for rotation" if life.deadline else "the node never expires"
     parts = [_TRIGGER_PHRASES[life.trigger]]
     if life.deadline is not None and life.deadline > rotation.start:
-        parts[0] += f" {roughly(life.deadline - rotation.start)} before its deadline"
+        parts[0] += f" {roughly(life.deadline - rotation.start)} before its expiry"
     if life.failures:
         parts.append(f"after {counted(len(life.failures), 'failed attempt')}")
     if rotation.canary:
-        parts.append("as a canary")
+        parts.append("as the first test of a new image or template")
     if rotation.last_chance:
-        parts.append("on its last chance")
+        parts.append("despite a risk to its Pods because time runs out")
     if life.load.held:
-        parts.append("with a forced drain")
+        parts.append("with Pods deleted by force")
     return ", ".join(parts)
 
 
@@ -200,7 +199,11 @@ def sums(plan: Plan) -> str:
     """Return one line with the forecast's period and its numbers of nodes, NodePools and rotations."""
     fates = Counter(map(fate, plan.lives))
     existing_count = sum(not life.generation for life in plan.lives)
-    fallback_note = f", including {counted(fates[FALLBACK], 'fallback')}" if fates[FALLBACK] else ""
+    fallback_note = (
+        f", including {fates[FALLBACK]:,} that cannot wait for a new node"
+        if fates[FALLBACK]
+        else ""
+    )
     return (
         f"The plan covers {counted(existing_count, 'node')} in {counted(len(plan.pools), 'NodePool')}"
         f" for {format_human_duration(plan.assumed.span)} from {plan.now:%a %Y-%m-%d %H:%M} UTC, and"
@@ -219,8 +222,8 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
         f" (seed {assumed.seed})."
     )
     return (
-        f"The NodePool rotates {counted(policy.parallelism, 'node')} at a time, with a cooldown of"
-        f" {format_human_duration(policy.cooldown_after)} after each rotation. The plan assumes"
+        f"The NodePool rotates {counted(policy.parallelism, 'node')} at a time, and pauses for "
+        f"{format_human_duration(policy.cooldown_after)} after each rotation. The plan assumes"
         f" {format_human_duration(assumed.surge_time(policy))} to provision a node and"
         f" {format_human_duration(drain)} to drain a node."
         + (failure_note if assumed.failure_rate else "")
@@ -230,7 +233,7 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
 def schedule_of(policy: Policy) -> str:
     """Return a sentence that names a RotationPolicy and its maintenance windows."""
     windows = "; ".join(windows_of(policy))
-    return f"RotationPolicy {policy.name} has these maintenance windows: {windows}."
+    return f'RotationPolicy "{policy.name}" has these maintenance windows: {windows}.'
 
 
 def windows_of(policy: Policy) -> Iterator[str]:
@@ -268,21 +271,19 @@ def underway(rotation: RotationProgress) -> str:
     if flight.deleted is not None:
         activity = "has been draining"
     elif flight.lane.mode is Mode.SURGE:
-        activity = "has been waiting for its successor node"
+        activity = "has been waiting for its replacement node"
     else:
         activity = "has been waiting for its drain to start"
     if flight.lane.mode is not Mode.SURGE:
         successor = f"This rotation does not wait for a new node (mode {flight.lane.mode})."
     elif flight.successor is not None:
-        successor = f"The successor is NodeClaim {flight.successor.name}."
+        successor = f"The new node is NodeClaim {flight.successor.name}."
     elif flight.deleted is None:
-        successor = "No successor has been found yet."
+        successor = "No replacement node has been found yet."
     else:
         successor = "No new node is known for this rotation."
     if flight.is_canary:
-        successor += (
-            " This rotation is a canary that tests the new node, so no other rotation starts."
-        )
+        successor += " This rotation tests a new image or template, so no other rotation starts."
     return f"NodeClaim {flight.claim.name} {activity} for {elapsed}, {limit}. {successor}"
 
 
@@ -316,14 +317,12 @@ def _describe_verification(verification: PendingVerification, now: datetime) -> 
 def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
     """Describe a skipped node: the reason, the Pods, and the time of the node's last chance."""
     if node.last_chance is None:
-        outlook = "The node is not rotated until that changes."
+        outlook = "The node is not rotated until this problem is resolved."
     elif node.last_chance <= now:
-        outlook = (
-            "The node is on its last chance before its deadline, so it will be rotated anyway."
-        )
+        outlook = "The node will be rotated anyway, because waiting longer would let a node expire."
     else:
         begins = local(node.last_chance, time_zone)
-        outlook = f"From {begins}, the node is on its last chance and will be rotated anyway."
+        outlook = f"From {begins}, the node cannot wait any longer and will be rotated anyway."
     detail = causes.with_period(node.cause.detail)
     return f"NodeClaim {node.claim} is skipped ({node.cause.code}). {detail} {outlook}"
 

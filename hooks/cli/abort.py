@@ -20,7 +20,7 @@ from hooks.rotation.model.objects import Claim, Pool
 from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 
 _FAILURE_PAUSE_NOTE: Final = (
-    "An abort counts as a failed attempt, so the NodePool starts no new rotation until "
+    "An abort counts as a failed rotation, so the NodePool starts no new rotation until "
     "surge.failurePause has passed."
 )
 

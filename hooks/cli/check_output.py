@@ -89,7 +89,7 @@ def _nodepool_lines(entry: PoolSchedule, rows: list[Row]) -> list[str]:
         _describe_capacity(entry.schedule),
     )
     return [
-        f"NodePool {entry.pool}, policy {entry.policy}",
+        f'NodePool "{entry.pool}" uses RotationPolicy "{entry.policy}".',
         *(f"  {sentence}" for sentence in sentences),
         *map(_format_finding, own_rows),
     ]
@@ -106,7 +106,7 @@ def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
             "The maintenance windows may not be sufficient for every node. See the warnings below."
         )
     if entry.schedule.expire_after is None:
-        return "New nodes of this NodePool never expire, so they have no deadline to miss."
+        return "New nodes of this NodePool never expire, so any maintenance windows are sufficient."
     return "The maintenance windows are sufficient."
 
 

@@ -64,13 +64,13 @@ class Advice:
     def as_lines(self) -> list[str]:
         """Return the explanation, followed by the YAML to put into the NodePool."""
         subject = (
-            f"the NodePools of policy {self.policy}"
+            f'the NodePools of policy "{self.policy}"'
             if self.pool is None
-            else f"NodePool {self.pool}"
+            else f'NodePool "{self.pool}"'
         )
         manifest = ["spec:", "  disruption:", "    budgets:"] if self.budgets else []
         manifest += [f"      - {_to_yaml(budget)}" for budget in self.budgets]
-        return [f"advice for {subject}:", *(f"  {line}" for line in (*self.sentences, *manifest))]
+        return [f"Advice for {subject}:", *(f"  {line}" for line in (*self.sentences, *manifest))]
 
 
 def consolidation_advice(inputs: Inputs, now: datetime) -> list[Advice]:
@@ -126,18 +126,21 @@ def _advise(
         )
         weekly = format_human_duration(paused_time((*existing, *pauses)))
         cost = (
-            f"Consolidation is then paused for {weekly} a week, but empty nodes are still removed. "
+            f"Consolidation is then paused for {weekly} a week, but empty nodes "
+            f"are still removed. "
             "The schedules are in UTC and allow for daylight saving time."
         )
     replaces = (
-        "This list replaces a NodePool's budgets, so add your existing budgets to it. For a "
-        "complete list, pass the NodePool manifest too."
+        "Add the budgets below to the budgets that your NodePool already has. To get the "
+        "combined list, pass the NodePool manifest too."
         if pool is None
-        else "This list replaces the NodePool's budgets, so it begins with the budgets that apply "
-        "now."
+        else "Copy the whole list below into the NodePool. The list already includes the NodePool's "
+        "existing budgets."
     )
     budgets = (*disruption.budgets, *map(budget_for, pauses))
-    outdated = ("If you have moved the windows, remove the budgets for the old windows.",)
+    outdated = (
+        "If you have changed the maintenance windows, remove the budgets that you added for the old windows.",
+    )
     sentences = (risk, effect, cost, replaces, *(outdated if existing else ()))
     yield Advice(policy.name, name, sentences, budgets)
 

@@ -88,10 +88,13 @@ def input_flags(command: Command) -> Command:
 def file_flags(command: Command) -> Command:
     """Add the ``--filename`` (``-f``), ``--recursive`` (``-R``) and ``--at`` flags to a click command."""
     command = click.option(
-        "--at", metavar="TIME", help="Use this RFC 3339 time as the current time."
+        "--at", metavar="TIME", help="Run as if this were the current time. Use RFC 3339 format."
     )(command)
     command = click.option(
-        "-R", "--recursive", is_flag=True, help="Also read the subfolders of each folder."
+        "-R",
+        "--recursive",
+        is_flag=True,
+        help="Also read the subfolders of each folder that you pass.",
     )(command)
     return click.option(
         "-f",

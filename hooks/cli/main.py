@@ -23,7 +23,7 @@ from typing_extensions import override
 
 COMMANDS: Final = MappingProxyType(
     {
-        "serve": "Run the hook server or the eviction webhook.",
+        "serve": "Run noderotation's server or its eviction webhook.",
         "demo": "Show a rotation on a simulated cluster, in about a minute.",
         "windows": "Show when maintenance windows are open.",
         "check": "Check whether the windows are sufficient for each NodePool.",
@@ -32,7 +32,7 @@ COMMANDS: Final = MappingProxyType(
         "page": "Serve the forecast as a live web page on 127.0.0.1.",
         "rotate": "Request that nodes be rotated in the next windows.",
         "abort": "Roll back a rotation before the old node is drained.",
-        "resume": "Let a halted NodePool rotate again.",
+        "resume": "Restart rotations that noderotation halted after a failure.",
         "sweep": "Remove noderotation's annotations and Pods when you uninstall.",
     }
 )
@@ -83,8 +83,8 @@ def group() -> None:
     """Rotate the nodes of Karpenter NodePools during maintenance windows.
 
     The exit status is 0 on success, even with warnings. It is 1 if the command finds a problem, such as a
-    fatal finding or a missed deadline, or if a request to the cluster fails. It is 2 if the arguments or an
-    input file are invalid.
+    setting that blocks rotations or a node that will expire, or if a request to the cluster fails. It is 2
+    if the arguments or an input file are invalid.
     """
 
 

@@ -24,9 +24,8 @@ from hooks.rotation.state.halt import describe_failure, halt_of
 from hooks.rotation.state.lanes import lanes_of
 
 _CANARY_NOTE: Final = (
-    "If no workload has run successfully on the current image and template yet, the next rotation "
-    "is a canary. It drains one node, and the NodePool halts if that node's workloads do not "
-    "recover."
+    "If the current node image and template are still untested, noderotation first rotates a single "
+    "node. If that node's workloads do not recover, rotations halt again."
 )
 
 
@@ -50,7 +49,8 @@ class Resumption:
 @click.option(
     "--skip-verification",
     is_flag=True,
-    help="Stop waiting for the workloads of finished rotations, even if the NodePool is not halted.",
+    help="Stop waiting for the workloads that earlier rotations evicted to become Ready again. This "
+    "also works if the NodePool is not halted.",
 )
 @click.option("--dry-run", is_flag=True, help="Print what would be removed, and change nothing.")
 @cluster_flags
@@ -100,8 +100,8 @@ def _plan(
         causes[names.VERIFICATION_FAILED] = f"Rotations were halted. {describe_failure(halt)}"
     if probe is not None and probe.looping:
         causes[names.DRIFT_PROBE] = (
-            f"A drift loop was found. NodeClaim {probe.claim} drifted right after its creation, and"
-            f" so did its successor {probe.looping}."
+            f"A drift loop was found. NodeClaim {probe.claim} drifted right after its creation, "
+            f"and so did its replacement {probe.looping}."
         )
     causes |= {key: f"The annotation {key} was invalid." for key, _ in pool.invalid_records}
     keys = {*causes, names.VERIFICATION_FAILED, names.LAST_VERIFIED} if causes else set()

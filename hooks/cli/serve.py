@@ -41,33 +41,38 @@ def setting_flags(command: Command) -> Command:
     """Add a flag for each server setting to a click command. A flag overrides its environment variable."""
     option_pairs = zip(options_of(None), options_of(Only.EVICTION), strict=True)
     for option, eviction in reversed(list(option_pairs)):
-        defaults = _describe_default(option)
-        if eviction.default != option.default:
-            defaults += f"; eviction server: {_describe_default(eviction)}"
+        variable = f"You can also use the environment variable {option.variable}."
+        sentences = (option.meaning, _describe_defaults(option, eviction), variable)
         command = click.option(
             option.flag,
             option.field,
             metavar="VALUE",
-            help=f"{option.meaning} [{option.variable}; {defaults}]",
+            help=" ".join(filter(None, sentences)),
         )(command)
     return command
 
 
-def _describe_default(option: Option) -> str:
-    if option.default is None:
-        return "required"
-    return f"default {option.default}" if option.default else "not required"
+def _describe_defaults(hook: Option, eviction: Option) -> str:
+    """Return sentences about a setting's default in both servers, or "" if the setting is just optional."""
+    if hook.default is None:
+        return "This setting is required, unless you pass --only eviction."
+    if eviction.default is None:
+        return "This setting is required if you pass --only eviction."
+    if hook.default != eviction.default:
+        return f'The default is "{hook.default}". With --only eviction, it is "{eviction.default}".'
+    return f'The default is "{hook.default}".' if hook.default else ""
 
 
 @click.command(name="serve")
 @click.option(
     "--only",
     type=click.Choice([only.value for only in Only]),
-    help="Run the graceful drain's eviction webhook instead of the hook server.",
+    help="Run only the eviction webhook, which delays the eviction of a Deployment's only Pod until a "
+    "replacement Pod is Ready.",
 )
 @setting_flags
 def command(only: str | None, **flag_values: str | None) -> None:
-    """Run the hook server, which Metacontroller calls.
+    """Run the server that decides when to rotate nodes. Metacontroller calls its hooks.
 
     The server connects to the cluster as kubectl does, or with its Pod's service account. At startup, it
     checks the CRDs and its permissions, and removes what interrupted rotations left behind.

@@ -21,7 +21,7 @@ from hooks.cluster.sweep import is_controller_installed
     envvar="NODEROTATION_NAMESPACE",
     default=names.NAMESPACE,
     show_default=True,
-    help="The namespace of the placeholder Pods.",
+    help="The namespace of the placeholder Pods, which reserve capacity for rotations.",
 )
 @cluster_flags
 def command(
@@ -35,12 +35,13 @@ def command(
     """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
 
     Run this command when you uninstall noderotation. It refuses to run while noderotation's
-    DecoratorController exists. Cordons, do-not-disrupt annotations and freezes that you set are kept.
+    DecoratorController exists. Cordons, do-not-disrupt annotations and noderotation.io/freeze
+    annotations that you set yourself are kept.
 
-    The command also removes the graceful drain's annotations from all Deployments and ReplicaSets, even
-    during a rollout. The rollout continues, but the old Pod's eviction is no longer delayed. Delete the
-    webhook first, or the webhook writes the annotations again. Pod templates and your own rollout-timeout
-    annotations are not changed.
+    The command also removes the annotations that noderotation's eviction webhook wrote on Deployments and
+    ReplicaSets. A rollout in progress continues, but the old Pod's eviction is no longer delayed.
+    Delete the webhook first, or the webhook writes the annotations again. Pod templates and your own
+    rollout-timeout annotations are not changed.
     """
     with open_cluster(kubeconfig, context) as cluster:
         if dry_run and is_controller_installed(cluster.connection):

@@ -158,14 +158,14 @@ def _format_state(policy: Policy, now: datetime) -> str:
         excluded = (
             ""
             if active_exclusion(policy, opens) is None
-            else ", but an exclusion blocks rotations at that time"
+            else ", but spec.exclusions blocks rotations at that time"
         )
         return f"CLOSED, opens {_format_time(policy, opens, now)}{excluded}"
     exclusion = active_exclusion(policy, now)
     if exclusion is not None:
         reason = f" ({exclusion.reason})" if exclusion.reason else ""
         return (
-            "OPEN, but an exclusion blocks rotations until "
+            "OPEN, but spec.exclusions blocks rotations until "
             f"{_format_time(policy, exclusion.end, now)}{reason}"
         )
     if window_figures(policy.windows, now).continuous:

@@ -99,7 +99,8 @@ def not_an_eviction(_: Facts) -> Consequences:
     """Return Consequences that warn the client that its request is not a Pod eviction."""
     # The AdmissionReview is incomplete, or the webhook's rules match more requests than they should.
     return _warn(
-        "The request is allowed unchecked because it is not a Pod eviction. Check the rules of the"
+        "The webhook allowed this request without checking it, because the request is not a Pod "
+        "eviction. Check the rules of the"
         " ValidatingWebhookConfiguration graceful-drain."
     )
 
@@ -120,7 +121,7 @@ def pod_not_read_for_long(facts: Facts) -> Consequences:
     """Return Consequences with a warning: reads of the Pod kept failing, so the eviction is allowed."""
     # A permanent failure, such as a missing permission, must not block a drain forever.
     return _warn(
-        "The webhook has failed to get the Pod for the whole rollout timeout"
+        "The webhook kept failing to get the Pod until the rollout timeout ran out"
         f" ({_read_error(facts.case.pod)}). {NOT_PROTECTED}"
     )
 
@@ -187,7 +188,10 @@ def is_successor(facts: Facts) -> Consequences:
 
     The new Pod must stay, because the Deployment controller is about to remove the old Pod.
     """
-    cause = "This Pod replaces an old Pod and cannot be evicted until the old Pod is removed."
+    cause = (
+        "This Pod is the replacement for another Pod of its Deployment, and cannot be evicted until "
+        "that other Pod is gone."
+    )
     return _deny(facts, cause, _since(facts))
 
 
@@ -198,8 +202,8 @@ def already_rolled(facts: Facts) -> Consequences:
     """
     # The webhook's earlier request for this Pod has ended, and one Pod never gets a second rollout.
     return _warn(
-        f"An earlier rollout of Deployment {_name(facts.deployment)} did not replace this Pod, and a"
-        f" Pod gets only one rollout. {NOT_PROTECTED}"
+        f"An earlier rollout of Deployment {_name(facts.deployment)} did not replace this Pod, "
+        f"and the webhook does not restart a Deployment twice for the same Pod. {NOT_PROTECTED}"
     )
 
 

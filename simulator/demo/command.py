@@ -39,7 +39,8 @@ _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
 @click.option(
     "--no-page",
     is_flag=True,
-    help=f"Do not write the rotation plan to {PAGE}. With --output json, that file is never written.",
+    help=f"Do not save the demo's rotation plan as the web page {PAGE}. --output json also turns the "
+    f"page off.",
 )
 @click.option(
     "--history",
@@ -51,7 +52,7 @@ _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
     "--log",
     type=_FILE,
     metavar="FILE",
-    help="Write the log of noderotation's hook server to FILE. By default, the log is discarded.",
+    help="Write the log of the simulated noderotation server to FILE. By default, the log is discarded.",
 )
 @click.option(
     "--output",

@@ -104,7 +104,8 @@ def test_who_takes_the_annotations_away_holds_no_drain_and_gets_one_rollout() ->
     asked.now += 30 * SECOND
     (warning,) = asked.ask()["warnings"]
     assert (
-        "did not replace this Pod, and a Pod gets only one rollout. The eviction is allowed without"
+        "did not replace this Pod, and the webhook does not restart a Deployment twice for the same"
+        " Pod. The eviction is allowed without"
         " waiting for a replacement Pod."
     ) in warning
     assert asked.trackings() == 1

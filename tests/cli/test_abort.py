@@ -28,7 +28,7 @@ def test_a_surge_is_aborted(server: StandIn, run: Run) -> None:
     assert (done.exit_code, done.stderr) == (0, "")
     assert done.stdout == (
         "The rotation of NodeClaim api-1 in NodePool api will be rolled back.\n"
-        "An abort counts as a failed attempt, so the NodePool starts no new rotation until "
+        "An abort counts as a failed rotation, so the NodePool starts no new rotation until "
         "surge.failurePause has passed.\n"
     )
     assert annotations_of(server, POOL) == {**ANCHOR, **ours(abort="api-1")}

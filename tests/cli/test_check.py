@@ -21,13 +21,13 @@ FATAL = (
     "6d23h21m30s apart, or lower minRotationChances to 1."
 )
 ADVICE = """\
-advice for NodePool api:
+Advice for NodePool "api":
   Karpenter's consolidation can evict Pods while a rotation drains another node.
   The budgets below pause consolidation during each window and for 1h37m afterwards, so that the last \
 rotation can finish.
   Consolidation is then paused for {weekly} a week, but empty nodes are still removed. The schedules are in \
 UTC and allow for daylight saving time.
-  This list replaces the NodePool's budgets, so it begins with the budgets that apply now.
+  Copy the whole list below into the NodePool. The list already includes the NodePool's existing budgets.
   spec:
     disruption:
       budgets:
@@ -111,7 +111,7 @@ def test_the_worked_example() -> None:
     result = run("-f", files[0], "-f", files[1])
     assert result.exit_code == 0
     assert result.stdout == (
-        "NodePool api, policy api\n"
+        'NodePool "api" uses RotationPolicy "api".\n'
         f"{SUFFICIENT}\n{AGES}\n{CAPACITY}\n"
         f"{ADVICE.format(weekly='11h14m', days='tue,fri')}"
         "No problems found.\n"
@@ -137,7 +137,7 @@ def test_the_fatal_example() -> None:
     result = run("-f", str(EXAMPLES / "saturday-only"))
     assert result.exit_code == 1
     assert result.stdout == (
-        "NodePool api, policy api\n"
+        'NodePool "api" uses RotationPolicy "api".\n'
         "  The maintenance windows are not sufficient. See the fatal finding below.\n"
         f"  10 rotations can start in each window. Windows open at most 7d apart. {LONGEST}\n"
         f"  FATAL   ANonPositive: {FATAL}\n"
@@ -340,7 +340,7 @@ def test_a_policy_without_any_nodepool() -> None:
             "note: The windows of policy api cannot be checked without a NodePool. If you check files, "
             "pass the NodePool manifest too."
         ),
-        "advice for the NodePools of policy api:",
+        'Advice for the NodePools of policy "api":',
         "Found 0 fatal findings, 1 warning, 1 note.",
     ]
     status, found = judged(poor)
@@ -362,8 +362,8 @@ def test_a_nodepool_in_days() -> None:
 
 def test_a_nodepool_whose_nodes_never_expire() -> None:
     assert told(policy(), pool().replace("336h", "Never")) == [
-        "NodePool api, policy api",
-        "  New nodes of this NodePool never expire, so they have no deadline to miss.",
+        'NodePool "api" uses RotationPolicy "api".',
+        "  New nodes of this NodePool never expire, so any maintenance windows are sufficient.",
         "  To rotate these nodes, set ageThreshold in the policy or run `noderotation rotate`.",
         CAPACITY,
         "No problems found.",

@@ -206,7 +206,9 @@ def test_folders(tmp_path: Path) -> None:
     (tmp_path / "policy.yaml").write_text(POLICY, encoding="utf-8")
     (tmp_path / "pools" / "shop.yaml").write_text(POOL, encoding="utf-8")
     assert "NodePool shop" not in run("-f", str(tmp_path)).stdout
-    assert run("-R", "-f", str(tmp_path)).stdout.startswith("NodePool shop, policy all\n")
+    assert run("-R", "-f", str(tmp_path)).stdout.startswith(
+        'NodePool "shop" uses RotationPolicy "all".\n'
+    )
 
 
 @pytest.mark.parametrize("start", ["2026-11-01T00:00:00Z", "0001-01-01T00:00:00+05:00"])

@@ -136,7 +136,7 @@ def test_a_nodepool_that_cannot_consolidate_in_the_windows_gets_no_advice(disrup
 def test_advice_mentions_a_pause_for_windows_that_have_moved() -> None:
     (moved,) = advice(policy(), nodepool(budgets=[PAUSE | {"schedule": "0 2 * * tue"}]))
     (fresh,) = advice(policy(), nodepool())
-    assert "remove the budgets for the old windows" in moved["message"]
+    assert "remove the budgets that you added for the old windows" in moved["message"]
     assert "remove" not in fresh["message"].split()
 
 

@@ -81,9 +81,9 @@ def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
         "Removed the annotation noderotation.io/last-verified.",
         "Removed the annotation noderotation.io/verification-failed.",
         (
-            "If no workload has run successfully on the current image and template yet, the next "
-            "rotation is a canary. It drains one node, and the NodePool halts if that node's "
-            "workloads do not recover."
+            "If the current node image and template are still untested, noderotation first "
+            "rotates a single node. If that node's workloads do not recover, rotations halt "
+            "again."
         ),
     ]
     assert annotations_of(server, POOL) == UNRELATED | COOLING_DOWN | PROBING
@@ -138,7 +138,7 @@ def test_skip_verification_removes_only_the_pending_verifications(
 def test_a_drift_loop_is_removed_and_verifications_continue(server: StandIn, run: Run) -> None:
     annotations_of(server, POOL).update(LOOPING | PENDING)
     done = run("resume", "api")
-    assert "drifted right after its creation, and so did its successor api-5." in done.stdout
+    assert "drifted right after its creation, and so did its replacement api-5." in done.stdout
     assert annotations_of(server, POOL) == UNRELATED | PENDING
 
 

@@ -22,7 +22,7 @@ NO_POLICY = (
 )
 REQUESTED = "Requested the rotation of NodeClaim api-1."
 OBSTACLES = "The following may delay or prevent the rotation:"
-ESTIMATE = "If no attempt fails, the request will be completed by about "
+ESTIMATE = "If no rotation fails, the request will be completed by about "
 UNCHECKED = "The request is saved, but the command could not check what delays it: "
 
 

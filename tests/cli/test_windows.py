@@ -144,7 +144,7 @@ EXCLUSIONS = """
 def test_what_keeps_an_open_window_from_being_used() -> None:
     text = policy(LUNCH, EXCLUSIONS)
     assert shown(text, "2026-12-06T12:10:00Z", "15d") == (
-        "policy nights: OPEN, but an exclusion blocks rotations until Sun 2026-12-06 12:30 UTC (in "
+        "policy nights: OPEN, but spec.exclusions blocks rotations until Sun 2026-12-06 12:30 UTC (in "
         "20m) (release)\n"
         "  The policy is suspended (spec.suspend), so no rotation starts even in an open window.\n"
         "  The policy is a dry run (spec.dryRun), so no rotation starts even in an open window.\n"
@@ -154,7 +154,7 @@ def test_what_keeps_an_open_window_from_being_used() -> None:
         "  Sun 2026-12-20 12:00-13:00 UTC\n"
     )
     assert shown(text, "2026-12-13T12:10:00Z").splitlines()[0] == (
-        "policy nights: OPEN, but an exclusion blocks rotations until Mon 2026-12-14 00:00 UTC (in "
+        "policy nights: OPEN, but spec.exclusions blocks rotations until Mon 2026-12-14 00:00 UTC (in "
         "11h50m)"
     )
 
@@ -200,8 +200,8 @@ def test_an_opening_that_is_excluded_is_no_promise() -> None:
     holiday = '\n  exclusions: [{start: "2026-12-01T00:00:00Z", end: "2027-01-07T00:00:00Z"}]'
     lines = shown(policy(LUNCH, holiday), "2026-12-02T12:00:00Z").splitlines()
     assert lines[0] == (
-        "policy nights: CLOSED, opens Sun 2026-12-06 12:00 UTC (in 4d), but an exclusion blocks "
-        "rotations at that time"
+        "policy nights: CLOSED, opens Sun 2026-12-06 12:00 UTC (in 4d), but spec.exclusions "
+        "blocks rotations at that time"
     )
     assert shown(policy(LUNCH), "2026-12-02T12:00:00Z").splitlines()[0].endswith("(in 4d)")
 

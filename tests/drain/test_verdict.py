@@ -82,7 +82,8 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
         0,
         allowed(
             Reason.NOT_AN_EVICTION,
-            f"{WHO}The request is allowed unchecked because it is not a Pod eviction. Check the rules"
+            f"{WHO}The webhook allowed this request without checking it, because the request is "
+            f"not a Pod eviction. Check the rules"
             " of the ValidatingWebhookConfiguration graceful-drain.",
         ),
     ),
@@ -105,7 +106,7 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
         1,
         allowed(
             Reason.POD_NOT_READ,
-            f"{WHO}The webhook has failed to get the Pod for the whole rollout timeout (no answer"
+            f"{WHO}The webhook kept failing to get the Pod until the rollout timeout ran out (no answer"
             " within 1 s). The eviction is allowed without waiting for a replacement Pod.",
         ),
     ),
@@ -206,7 +207,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.IS_SUCCESSOR,
-            message=f"{WHO}This Pod replaces an old Pod and cannot be evicted until the old Pod is removed."
+            message=f"{WHO}This Pod is the replacement for another Pod of its Deployment, and"
+            " cannot be evicted until that other Pod is gone."
             f" The wait for Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,
@@ -223,8 +225,9 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         deployment(last_pod_uid="pod-a"),
         allowed(
             Reason.ALREADY_ROLLED,
-            f"{WHO}An earlier rollout of Deployment shop/web did not replace this Pod, and a Pod gets"
-            " only one rollout. The eviction is allowed without waiting for a replacement Pod.",
+            f"{WHO}An earlier rollout of Deployment shop/web did not replace this Pod, and the "
+            f"webhook does not restart a Deployment twice for the same Pod. The eviction is "
+            f"allowed without waiting for a replacement Pod.",
             about=WEB,
         ),
     ),
@@ -249,8 +252,9 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         replace(CASE, remembered=DenialHistory(NOW, recorded=True)),
         allowed(
             Reason.ALREADY_ROLLED,
-            f"{WHO}An earlier rollout of Deployment shop/web did not replace this Pod, and a Pod gets"
-            " only one rollout. The eviction is allowed without waiting for a replacement Pod.",
+            f"{WHO}An earlier rollout of Deployment shop/web did not replace this Pod, and the "
+            f"webhook does not restart a Deployment twice for the same Pod. The eviction is "
+            f"allowed without waiting for a replacement Pod.",
             about=WEB,
         ),
     ),

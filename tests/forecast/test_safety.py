@@ -216,7 +216,7 @@ def test_the_status_lists_each_skipped_node_with_its_reason_and_last_chance() ->
     assert (told["reason"], told["candidates"], told["willExpire"]) == ("PodProtected", 0, 1)
     text = " ".join(run("status", *world).stdout.split())
     assert text.count("Pod shop/web-a") == 1
-    assert "From Tue 2026-11-03 05:34 UTC, the node is on its last chance" in text
+    assert "From Tue 2026-11-03 05:34 UTC, the node cannot wait any longer" in text
 
 
 # --- Halts ---
@@ -249,7 +249,7 @@ def test_the_plan_blames_the_halt_and_not_the_length_of_the_windows() -> None:
         "plan", policy(), HALTED, *(node(f"n{number}", "44h") for number in range(30))
     ).stdout
     assert "the NodePool is halted" in text
-    assert "more nodes are due than fit" not in text
+    assert "the window is too short for all waiting nodes" not in text
 
 
 def test_a_skipped_node_of_a_halted_pool_has_no_last_chance() -> None:
@@ -273,7 +273,7 @@ def test_a_failure_that_does_not_halt_the_pool_lets_it_rotate(safety: Object) ->
 def test_the_status_begins_with_the_halted_pool_even_if_it_is_also_suspended() -> None:
     world = (policy(suspend=True), pool("aaa"), HALTED, A)
     above_table = run("status", *world).stdout.partition("\nPOOL")[0]
-    assert above_table.startswith("HALTED: NodePool api\n")
+    assert above_table.startswith('HALTED: NodePool "api"\n')
     assert above_table.endswith("or run\n    noderotation resume api\n")
     assert [fact for fact in FACTS if fact not in " ".join(above_table.split())] == []
     halt = status(*world)["halt"]
@@ -347,7 +347,9 @@ def test_a_canary_in_progress_is_shown_and_blocks_the_other_lanes() -> None:
     world = (two_lanes(), surging, old, node("b", "45h"), pod("web", "a"))
     assert starts(planned(*world)) == "a 1 23:58, b 2 00:13"
     assert status(*world)["rotations"][0]["canary"] is True
-    assert "This rotation is a canary" in " ".join(run("status", *world).stdout.split())
+    assert "This rotation tests a new image or template" in " ".join(
+        run("status", *world).stdout.split()
+    )
 
 
 OUTDATED = [each for name in "abc" for each in (drifted(name), pod(name, name))]

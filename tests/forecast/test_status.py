@@ -56,17 +56,17 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
     world = (policy(), draining, *nodes, pod("web", "a"), budget("web"))
     assert run("status", *world).stdout.splitlines()[2:] == [
         "",
-        "NodePool api:",
-        "  RotationPolicy nightly has these maintenance windows: daily 02:00-03:00 UTC.",
+        'NodePool "api":',
+        '  RotationPolicy "nightly" has these maintenance windows: daily 02:00-03:00 UTC.',
         "    No window is open now.",
-        "  NodeClaim a has been draining for 20m, with a limit of 1h. The successor is",
+        "  NodeClaim a has been draining for 20m, with a limit of 1h. The new node is",
         "    NodeClaim new.",
         "  The drain of NodeClaim a is blocked by Pod shop/web-a (PodDisruptionBudget web",
         "    allows no disruption).",
         "",
-        "NEXT: When the next timer ends, such as the wait for a maintenance window.",
-        "LEFT: How many nodes are due for rotation or are being rotated.",
-        "DONE: When those rotations are expected to have finished.",
+        "NEXT: When the NodePool's current wait ends, such as the wait for a window.",
+        "LEFT: How many nodes are waiting for rotation or are being rotated.",
+        "DONE: When the last of the waiting nodes is expected to have been rotated.",
     ]
     told = status(*world)
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))
@@ -75,7 +75,7 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
 def test_a_start_that_no_pass_has_made_yet_is_told_as_such() -> None:
     told = run("status", policy("00:00-03:00"), pool(), node("a", "20h")).stdout
     assert "Idle   RotationStarted" in told
-    assert "A rotation will start at the next sync." in told
+    assert "A rotation is about to start." in told
 
 
 def test_a_pool_is_one_line_of_80_columns() -> None:

@@ -101,7 +101,7 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
             Code.RETRY_BACKOFF_SHORT,
             f"retryBackoff ({format_human_duration(policy.retry_backoff)}) is shorter than "
             f"readyTimeout ({format_human_duration(policy.ready_timeout)}), so a node whose "
-            "rotation keeps failing can spend more time in attempts than between them. Raise "
+            f"rotation keeps timing out is retried with little pause. Raise "
             "retryBackoff, or lower readyTimeout.",
         )
     estimate = policy.provisioning_estimate
@@ -239,7 +239,7 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
     if for_one_window is not None and lifetime < for_one_window:
         goal, needed = "one window after the node reaches ageThreshold", for_one_window
     elif for_one_window is not None:
-        consequence = "A different ageThreshold would not help."
+        consequence = "Changing ageThreshold would not give this node more windows."
     if policy.age_threshold is not None and lifetime <= policy.age_threshold:
         consequence = "Karpenter will expire the node before it becomes due for rotation."
         advice = "lower ageThreshold"

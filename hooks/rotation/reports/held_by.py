@@ -65,7 +65,10 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
         yield HeldBy("invalidRecord", why)
     if isinstance(policy, Policy) and halt_of(pool, policy) is not None:
         advice = f"fix the node image or the NodePool's template, or run {resume}"
-        why = f"the NodePool was halted after a rotation failed verification ({advice})"
+        why = (
+            f"noderotation halted the NodePool after a rotation left workloads or the new node "
+            f"unhealthy ({advice})"
+        )
         yield HeldBy("halted", why)
     if isinstance(pool.freeze, datetime) and now < pool.freeze:
         why = f"the NodePool is frozen until {format_timestamp(pool.freeze)} (annotation {names.FREEZE})"

@@ -347,8 +347,8 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             replace(WORKED, retry_backoff=span(minutes=14)),
             POOL,
             "RetryBackoffShort",
-            "retryBackoff (14m) is shorter than readyTimeout (15m), so a node whose rotation keeps "
-            "failing can spend more time in attempts than between them. Raise retryBackoff, or "
+            "retryBackoff (14m) is shorter than readyTimeout (15m), so a node whose rotation "
+            "keeps timing out is retried with little pause. Raise retryBackoff, or "
             "lower readyTimeout.",
             id="backoff below readyTimeout",
         ),
@@ -814,8 +814,9 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
             EXPLICIT,
             claims(expire_after=span(7, hours=1, minutes=17))[0],
             "NodeClaim c-00 has an expireAfter of 7d1h17m, but needs more than 8d1h17m to be sure "
-            "of the windows that minRotationChances (2) asks for. A different ageThreshold would "
-            "not help. Raise expireAfter in the NodePool (this affects only new nodes), or add "
+            "of the windows that minRotationChances (2) asks for. Changing ageThreshold would "
+            "not give this node more windows. Raise expireAfter in the NodePool (this affects "
+            "only new nodes), or add "
             "windows.",
             id="explicit age: one window where K = 2",
         ),
