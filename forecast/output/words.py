@@ -162,9 +162,9 @@ def reason(life: SimulatedNode) -> str:
     if rotation.canary:
         parts.append("as the first test of a new image or template")
     if rotation.last_chance:
-        parts.append("despite a risk to its Pods because time runs out")
+        parts.append("despite a risk to its Pods")
     if life.load.held:
-        parts.append("with Pods deleted by force")
+        parts.append("with Pods force-deleted")
     return ", ".join(parts)
 
 

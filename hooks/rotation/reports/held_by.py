@@ -66,7 +66,7 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
     if isinstance(policy, Policy) and halt_of(pool, policy) is not None:
         advice = f"fix the node image or the NodePool's template, or run {resume}"
         why = (
-            f"noderotation halted the NodePool after a rotation left workloads or the new node "
+            f"the NodePool was halted after a rotation left workloads or the new node "
             f"unhealthy ({advice})"
         )
         yield HeldBy("halted", why)
