@@ -34,11 +34,11 @@ EXPLANATIONS: Final = MappingProxyType(
             "In the RotationPolicy, lengthen maintenanceWindows or raise surge.parallelism.",
         ),
         NO_WINDOW: (
-            "no maintenance window opens early enough before the node's deadline",
+            "no maintenance window opens early enough before the node expires",
             "In the RotationPolicy, add an entry to maintenanceWindows that opens earlier.",
         ),
         DUE_TOO_LATE: (
-            "the node does not become due for rotation before its deadline",
+            "the node does not become due for rotation before it expires",
             (
                 "Lower ageThreshold in the RotationPolicy, or request the rotation now with"
                 " `noderotation rotate --claim NAME`."
@@ -57,7 +57,7 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         NOT_READY: ("the Node is not Ready", "Repair the node, or delete its NodeClaim."),
         OVERDUE: (
-            "the node's deadline had already passed at the start of the plan",
+            "the node's expiry time had already passed at the start of the plan",
             "Plan again with current data. If the node still exists, check that Karpenter is running.",
         ),
         Reason.NO_SUCCESSOR_POSSIBLE: (
@@ -79,7 +79,7 @@ EXPLANATIONS: Final = MappingProxyType(
         Reason.JOB_PROTECTED: (
             "a Pod that runs to completion, such as a Job's Pod, is protected from eviction",
             (
-                "Make sure that the Pod finishes before the node's deadline. The node can be rotated once"
+                "Make sure that the Pod finishes before the node expires. The node can be rotated once"
                 " the Pod has finished."
             ),
         ),
@@ -110,7 +110,7 @@ EXPLANATIONS: Final = MappingProxyType(
             ),
         ),
         Reason.HALTED: (
-            "the NodePool is halted after a rotation that failed verification",
+            "the NodePool was halted after a rotation left workloads or the new node unhealthy",
             "Fix the node image or the NodePool's template, or run `noderotation resume POOL`.",
         ),
         Reason.NO_HEADROOM: (

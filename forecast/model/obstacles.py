@@ -111,6 +111,6 @@ def _hazard_obstacle(
     if node.deadline is None or never_forced:
         outlook = "the node is not rotated until that changes"
     else:
-        outlook = "the rotation waits until that changes, or until the node's last chance before its deadline"
+        outlook = "the rotation waits until that changes, or until the node is about to expire"
     meaning = f"{causes.meaning(cause.code)}, so {outlook}"
     return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code))

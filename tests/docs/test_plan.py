@@ -1,0 +1,20 @@
+"""The example output on the page about the plan is what the commands print."""
+
+from __future__ import annotations
+
+from click.testing import CliRunner
+
+from hooks.cli.main import group
+from tests.docs.pages import ROOT
+
+
+def test_every_line_of_example_output_is_printed() -> None:
+    fleet = [str(ROOT / "examples" / "fleet"), "--at", "2026-11-02T16:00:00Z"]
+    commands = (["plan", *fleet, "--for", "8d"], ["status", "-f", *fleet])
+    printed = {
+        line for words in commands for line in CliRunner().invoke(group, words).stdout.splitlines()
+    }
+    blocks = (ROOT / "docs" / "plan.md").read_text().split("```")[1::2]
+    shown = [line for block in blocks if block.startswith("\n") for line in block.splitlines()]
+    assert len(shown) > 20
+    assert [line for line in shown if line not in printed] == []
