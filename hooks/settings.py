@@ -272,7 +272,7 @@ OPTIONS: Final = (
     Option(
         "log_level",
         "info",
-        f"The lowest level that is logged. The levels are {', '.join(LOG_LEVELS)}.",
+        f"The least severe level of log messages to print. The levels are {', '.join(LOG_LEVELS)}.",
         _parse_log_level,
     ),
     Option(
@@ -287,7 +287,7 @@ OPTIONS: Final = (
         "10s",
         "How long Metacontroller waits for this server to respond. Use the same value as the "
         "webhook `timeout` in noderotation's Metacontroller objects. To respond in time, the "
-        "server stops writing to the Kubernetes API 2s before the timeout.",
+        "server makes no more Kubernetes API writes in the last 2s before the timeout.",
         _parse_hook_timeout,
     ),
     Option("suspend", "false", "If true, no rotation starts in any NodePool.", _parse_suspend),

@@ -87,13 +87,15 @@ _WHAT_IF_FLAGS: Final = (
         "--seed",
         default=0,
         show_default=True,
-        help="The random seed that decides which rotations fail when you use --failure-rate.",
+        help="The random seed that decides which simulated rotations fail when you use --failure-rate.",
     ),
     click.option(
         "--as-if-active",
         is_flag=True,
-        help="Ignore the suspend and dryRun settings, to preview what will happen once you turn "
-        "rotations on.",
+        help=(
+            "Forecast as if rotations were neither suspended nor in dry-run mode. Use this flag to "
+            "preview what will happen once you turn rotations on."
+        ),
     ),
     click.argument("more", nargs=-1, metavar="[FILE]..."),
 )

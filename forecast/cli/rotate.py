@@ -153,7 +153,10 @@ def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> 
         fleet = read_cluster(cluster, notes, need_nodes=True).fleet
     except (ClusterError, InputError) as error:
         # The annotation that requests the rotations is already written, so the command must not fail.
-        why = f"The request is saved, but the command could not check what delays it: {error}"
+        why = (
+            "The request is saved, but the command could not check whether anything will delay the "
+            f"rotation: {error}"
+        )
         return RequestEstimate((why,))
     node_pool = fleet.pool(pool)
     if node_pool is None:

@@ -46,8 +46,8 @@ def command(
 ) -> None:
     """Show the rotations in progress in each NodePool, or why no rotation starts.
 
-    Pass a name to see only that NodePool. The column NEXT shows when the NodePool's current wait ends, for
-    example when the next maintenance window opens.
+    Pass a name to see only that NodePool. If the NodePool is waiting, for example for a maintenance
+    window, the column NEXT shows when the wait ends.
     LEFT is the number of nodes that are due for rotation or are being rotated.
     DONE is the estimated time at which those rotations will have finished.
     """

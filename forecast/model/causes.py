@@ -53,16 +53,25 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         OPTED_OUT: (
             f"the Node has the annotation {names.DO_NOT_DISRUPT}",
-            f"Remove the annotation with `kubectl annotate node NAME {names.DO_NOT_DISRUPT}-`.",
+            (
+                "Remove the Node's do-not-disrupt annotation with `kubectl annotate node NAME "
+                f"{names.DO_NOT_DISRUPT}-`."
+            ),
         ),
         NOT_READY: ("the Node is not Ready", "Repair the node, or delete its NodeClaim."),
         OVERDUE: (
             "the node's expiry time had already passed at the start of the plan",
-            "Plan again with current data. If the node still exists, check that Karpenter is running.",
+            (
+                "Run `noderotation plan` again with current data. If the node still exists, check "
+                "that Karpenter is running."
+            ),
         ),
         Reason.NO_SUCCESSOR_POSSIBLE: (
             "the NodePool cannot provision a new node that could run the old node's Pods",
-            "Change the NodePool's template to allow what the Pod requires, or change the Pod.",
+            (
+                "Change the NodePool's template so that new nodes meet the Pod's scheduling "
+                "requirements, or relax those requirements."
+            ),
         ),
         Reason.DRAIN_CANNOT_END: (
             "a Pod that cannot be evicted would block the node's drain forever",
@@ -86,9 +95,11 @@ EXPLANATIONS: Final = MappingProxyType(
         Reason.DISRUPTION_NOT_ALLOWED: (
             "a PodDisruptionBudget allows no disruption of a Pod on the node",
             (
-                "Repair the workload or relax the PodDisruptionBudget. If an operator relaxes the"
-                " PodDisruptionBudget during drains, select it in the RotationPolicy's"
-                " safety.operatorManagedBudgets."
+                "Repair the workload's unready Pods, or change the PodDisruptionBudget to "
+                "allow one eviction. If a Kubernetes operator (such as a database operator) "
+                "relaxes the PodDisruptionBudget during drains, match the "
+                "PodDisruptionBudget's labels in the RotationPolicy's "
+                "safety.operatorManagedBudgets, so that the rotation does not wait."
             ),
         ),
         Reason.POD_PROTECTED: (
@@ -105,8 +116,8 @@ EXPLANATIONS: Final = MappingProxyType(
         Reason.HEALTH_UNKNOWN: (
             "noderotation cannot determine whether a workload on the node is healthy",
             (
-                "Plan again with current data. If the problem remains, check the status of the workload"
-                " and of its PodDisruptionBudget."
+                "Run `noderotation plan` again with current data. If the problem remains, "
+                "check the status of the workload and of its PodDisruptionBudget."
             ),
         ),
         Reason.HALTED: (
@@ -118,7 +129,10 @@ EXPLANATIONS: Final = MappingProxyType(
             "Raise spec.limits of the NodePool by the size of one node.",
         ),
         Reason.STATIC_NODE_POOL: (
-            "a NodePool with spec.replicas cannot provision a new node before the drain",
+            (
+                "the NodePool has a fixed size (spec.replicas), so no replacement node can be "
+                "added before the old node is drained"
+            ),
             (
                 "Set `strategy: Recreate` in the RotationPolicy. Each node is then drained in a"
                 " maintenance window, without waiting for a new node."
@@ -126,19 +140,25 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         Reason.FROZEN: (
             f"the NodePool's {names.FREEZE} annotation pauses rotations",
-            f"Remove the annotation {names.FREEZE} from the NodePool, or set an earlier time in it.",
+            (
+                f"Remove the annotation {names.FREEZE} from the NodePool, or set the annotation to "
+                "an earlier time."
+            ),
         ),
         Reason.EXCLUDED: (
-            "an exclusion in the RotationPolicy blocks the maintenance windows",
+            "a period in the RotationPolicy's spec.exclusions blocks rotations",
             (
-                "Shorten the exclusion, or use `noderotation rotate` to rotate the nodes before the"
-                " exclusion begins."
+                "Shorten the period in spec.exclusions, or use `noderotation rotate` to rotate "
+                "the nodes before that period begins."
             ),
         ),
         Reason.SUSPENDED: (
             "rotations are suspended",
-            "Set spec.suspend to false in the RotationPolicy, or unset NODEROTATION_SUSPEND on the"
-            " hook server, whichever suspends the rotations." + _AS_IF_ACTIVE_HINT,
+            (
+                "Set spec.suspend to false in the RotationPolicy, or unset NODEROTATION_SUSPEND on "
+                "the Deployment noderotation-hooks, whichever suspends the rotations."
+            )
+            + _AS_IF_ACTIVE_HINT,
         ),
         Reason.DRY_RUN: (
             "the RotationPolicy is in dry-run mode",
@@ -150,7 +170,7 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         Reason.MALFORMED_STATE: (
             "a noderotation.io annotation has an invalid value",
-            "Correct or remove the annotation.",
+            "Correct or remove the invalid annotation.",
         ),
         Reason.FATAL_FINDING: (
             "the RotationPolicy cannot work for this NodePool",

@@ -84,8 +84,11 @@ def find_obstacles(
                 f" ({format_human_duration(grace)}), and Karpenter will then delete the remaining Pods"
                 " by force",
                 f"The drain cannot evict {join_first_ten(node.load.held)}.",
-                "Make sure that each Pod has at most one PodDisruptionBudget, which allows an eviction,"
-                " and no do-not-disrupt annotation.",
+                (
+                    "Change each blocking PodDisruptionBudget to allow an eviction, and make sure "
+                    "that no Pod is covered by more than one. Remove any do-not-disrupt annotation "
+                    "from the blocked Pods."
+                ),
             )
         single_replicas_on_node = [
             f"Pod {p.key}"
@@ -96,11 +99,16 @@ def find_obstacles(
             yield Obstacle(
                 node,
                 SINGLE_REPLICA,
-                "a Deployment with a single replica will be down from the eviction of its Pod until the"
-                " new Pod is Ready",
-                f"This affects {join_first_ten(single_replicas_on_node)}.",
-                "Run two replicas, or install noderotation's graceful drain, which starts the new Pod"
-                " before the old Pod is evicted.",
+                (
+                    "a Deployment has only one replica, so the Deployment will be down during the "
+                    "drain until its new Pod is Ready"
+                ),
+                f"Evicting {join_first_ten(single_replicas_on_node)} causes downtime.",
+                (
+                    "Run two replicas of the Deployment, or install noderotation's optional "
+                    "eviction webhook (the graceful drain), which starts the new Pod before the "
+                    "old Pod is evicted."
+                ),
             )
 
 
@@ -109,8 +117,11 @@ def _hazard_obstacle(
 ) -> Obstacle:
     cause = causes.cause_of_hazards(hazards)
     if node.deadline is None or never_forced:
-        outlook = "the node is not rotated until that changes"
+        outlook = "the node is not rotated while this problem lasts"
     else:
-        outlook = "the rotation waits until that changes, or until the node is about to expire"
+        outlook = (
+            "the node's rotation is postponed until this problem is fixed or the node is about to "
+            "expire"
+        )
     meaning = f"{causes.meaning(cause.code)}, so {outlook}"
     return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code))

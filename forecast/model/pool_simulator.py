@@ -67,7 +67,8 @@ _CAUSE_BY_REASON: Final = {
     Reason.AWAITING_CANARY: _WINDOWS_FULL,
     Reason.HALTED: Cause(Reason.HALTED),
     Reason.OTHER_SURGES_FIRST: Cause(
-        Reason.NO_HEADROOM, "The limits do not allow a new node for every parallel rotation."
+        Reason.NO_HEADROOM,
+        "The NodePool's spec.limits do not allow a new node for every parallel rotation.",
     ),
     Reason.FAILURE_PAUSE: _ATTEMPTS_FAILED,
     Reason.BACKING_OFF: _ATTEMPTS_FAILED,

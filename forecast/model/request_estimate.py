@@ -122,8 +122,9 @@ def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[st
     )
     if pool.static and policy.fallback and not policy.recreate:
         yield (
-            "The NodePool has a fixed number of nodes (spec.replicas), so each node is rotated only"
-            " shortly before its deadline, by surge.forcefulFallback."
+            "The NodePool has a fixed number of nodes (spec.replicas), so no replacement node "
+            "can be added first. Because surge.forcefulFallback is enabled, each node is "
+            "drained shortly before it expires."
         )
 
 

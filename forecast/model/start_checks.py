@@ -90,7 +90,8 @@ class Ignored:
 
 
 OTHER_SIZE_FIRST: Final = (
-    "Another rotation is still waiting for a successor node of a different size."
+    "This rotation cannot start while another rotation is waiting for a replacement node of a "
+    "different size."
 )
 _WORKLOAD_BUSY: Final = StartBlocker(Reason.WORKLOAD_BUSY)
 
@@ -174,7 +175,7 @@ def _limits_allow_a_new_node(sync: SimulatedSync, node: SimulatedNode) -> StartB
         return None
     if node.load.exceeded_limits:
         until = _fallback_from(sync.policy, node) if mode is Mode.SURGE else None
-        detail = f"A new node would exceed the limit for {', '.join(node.load.exceeded_limits)}."
+        detail = f"A new node would exceed the NodePool's limit for {', '.join(node.load.exceeded_limits)}."
         return StartBlocker(Reason.NO_HEADROOM, until, detail)
     if mode is not Mode.SURGE or not pool.limits:
         return None

@@ -35,9 +35,9 @@ _REASON_EXPLANATIONS: Final = {
 }
 """The explanations that ``status`` prints for reason codes whose names are unclear or misleading alone."""
 _STATUS_LEGEND: Final = (
-    "NEXT: When the NodePool's current wait ends, such as the wait for a window.",
+    "NEXT: When the NodePool stops waiting, for example because a window opens.",
     "LEFT: How many nodes are waiting for rotation or are being rotated.",
-    "DONE: When the last of the waiting nodes is expected to have been rotated.",
+    "DONE: The estimated time at which all waiting nodes will have been rotated.",
 )
 _MAX_SIMILAR_ROWS: Final = 8
 _MAX_LISTED: Final = 10
@@ -51,7 +51,9 @@ def plan_text(report: Report) -> str:
     blocks += [list(_problem_lines(pool)) for pool in plan.pools]
     blocks.append(
         [
-            f"{row.finding.severity} {row.finding.code} ({row.pool or row.policy}): {row.finding.message}"
+            f"{row.finding.severity} {row.finding.code}"
+            f" ({f'NodePool {row.pool}' if row.pool else f'RotationPolicy {row.policy}'}):"
+            f" {row.finding.message}"
             for row in report.findings
         ]
         + [f"note: {note}" for note in report.notes]
@@ -78,11 +80,14 @@ def _node_table(plan: Plan) -> list[str]:
     outcomes = set(map(words.fate, plan.lives))
     lines += [""] if outcomes else []
     lines += [
-        f"{word}: {text}" for word, text in words.OUTCOME_EXPLANATIONS.items() if word in outcomes
+        f'Outcome "{word}": {text}'
+        for word, text in words.OUTCOME_EXPLANATIONS.items()
+        if word in outcomes
     ]
     if any(life.generation for life in plan.lives):
         lines.append(
-            "NAME+1 is the future node that replaces the node NAME, and NAME+2 replaces NAME+1."
+            "A name that ends in +1 or +2 stands for a node that does not exist yet. For "
+            "example, node-a+1 will replace node-a, and node-a+2 will replace node-a+1."
         )
     return lines
 
@@ -128,7 +133,7 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
         for row in _collapse_rows(list(similar_rows))
     ]
     return [
-        f'The NodePool "{pool.pool.name}" is rotated as follows. {words.schedule_of(pool.policy)}',
+        f'This is the schedule for NodePool "{pool.pool.name}". {words.schedule_of(pool.policy)}',
         words.assumed_for(pool, plan.assumed),
         *_table(("WINDOW", "LENGTH", "NODES DUE", "NODES THAT FIT", "ROTATED", ""), rows),
         *(
@@ -152,7 +157,7 @@ def _problem_lines(pool: PoolPlan) -> Iterator[str]:
             yield f'{trouble.title.capitalize()} in NodePool "{pool.pool.name}": {trouble.explanation}'
         named = [(life, detail) for life, detail in trouble.nodes if detail or not trouble.fate]
         for life, detail in named[:_MAX_LISTED]:
-            yield f"  {life.claim.name}  {detail and with_period(detail)}".rstrip()
+            yield f"  NodeClaim {life.claim.name}{detail and f': {with_period(detail)}'}"
         if len(named) > _MAX_LISTED:
             yield _omitted(len(named) - _MAX_LISTED, "node", indent="  ")
         yield f"  What to do: {trouble.advice}"

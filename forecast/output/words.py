@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 EXPIRED, FALLBACK, STAYS = "expired", "fallback", "stays"
 _OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
 OUTCOME_EXPLANATIONS: Final = {
-    EXPIRED: "The node is not rotated in time. Karpenter drains it when it reaches expireAfter.",
+    EXPIRED: "The node is not rotated in time, so Karpenter drains the node when its expireAfter runs out.",
     FALLBACK: "The node expires too soon to wait for a new node, so the old node is drained first.",
     Mode.SURGE.value: "A new node is provisioned first, and the old node is drained when"
     " the new node is Ready.",
@@ -104,8 +104,8 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
     """Return the problems in a NodePool's forecast, such as nodes that will expire, most serious first."""
     groups: dict[tuple[str, str], Trouble] = {}
     tried = [
-        f"If you {remedy.change}, the number of late nodes falls from {remedy.before} to"
-        f" {remedy.after}."
+        f"If you {remedy.change}, the number of nodes that are not rotated in time falls from "
+        f"{remedy.before} to {remedy.after}."
         for remedy in pool.remedies
     ]
     # Nodes that will expire come first, then nodes that will be drained before a new node exists.
@@ -283,7 +283,10 @@ def underway(rotation: RotationProgress) -> str:
     else:
         successor = "No new node is known for this rotation."
     if flight.is_canary:
-        successor += " This rotation tests a new image or template, so no other rotation starts."
+        successor += (
+            " This rotation tests a new node image or NodePool template, so no other rotation "
+            "starts."
+        )
     return f"NodeClaim {flight.claim.name} {activity} for {elapsed}, {limit}. {successor}"
 
 

@@ -70,7 +70,7 @@ class Timeline:
         ahead = max(max(ends, default=plan.until) - plan.now, plan.assumed.span / 100)
         ahead = min(ahead * 1.08, plan.assumed.span)
         self.zooms = [
-            self._zoom("From now until the deadlines", plan.now - ahead / 8, plan.now + ahead),
+            self._zoom("From now until the nodes expire", plan.now - ahead / 8, plan.now + ahead),
             self._zoom("From node creation to the end of the plan", self._earliest, plan.until),
         ]
         for window in busy_windows:

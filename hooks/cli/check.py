@@ -14,7 +14,9 @@ from hooks.cli.inputs import input_flags, parse_at_flag, read_inputs
 @click.command(name="check")
 @input_flags
 @click.option(
-    "--strict", is_flag=True, help="Also exit with status 1 if there is a warning or a note."
+    "--strict",
+    is_flag=True,
+    help="Exit with status 1 if the check prints any warning or note, not only if it finds a fatal problem.",
 )
 def command(
     *,
@@ -27,7 +29,7 @@ def command(
     context: str | None,
     output: str,
 ) -> None:
-    """Check whether the maintenance windows are sufficient for each NodePool.
+    """Check whether the maintenance windows leave enough time to rotate every node before it expires.
 
     The command reads RotationPolicies, NodePools and NodeClaims from the given files, or from the cluster
     if you give no file. It prints the age at which nodes are rotated, how many rotations fit in a window,

@@ -103,11 +103,12 @@ def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
         return "The maintenance windows are not sufficient. See the fatal finding below."
     if codes & _NODES_AT_RISK:
         return (
-            "The maintenance windows may not be sufficient for every node. See the warnings below."
+            "The maintenance windows may not leave enough time to rotate every node before it "
+            "expires. See the warnings below."
         )
     if entry.schedule.expire_after is None:
         return "New nodes of this NodePool never expire, so any maintenance windows are sufficient."
-    return "The maintenance windows are sufficient."
+    return "The maintenance windows leave enough time to rotate the nodes before they expire."
 
 
 def _describe_age(entry: PoolSchedule) -> Iterator[str]:

@@ -102,7 +102,10 @@ def _advise(
     if not pauses:
         return
     name = None if pool is None else pool.name
-    risk = "Karpenter's consolidation can evict Pods while a rotation drains another node."
+    risk = (
+        "Karpenter may consolidate one node while noderotation drains another, so Pods on both "
+        "nodes could be evicted at once."
+    )
     if room < 1:
         full = (
             f"A NodePool can have only {MAX_BUDGETS} disruption budgets, so none can be added to "
@@ -121,21 +124,23 @@ def _advise(
         )
     else:
         effect = (
-            "The budgets below pause consolidation during each window and for "
+            "The disruption budgets below pause consolidation during each maintenance window and for "
             f"{format_human_duration(after)} afterwards, so that the last rotation can finish."
         )
         weekly = format_human_duration(paused_time((*existing, *pauses)))
         cost = (
-            f"Consolidation is then paused for {weekly} a week, but empty nodes "
-            f"are still removed. "
-            "The schedules are in UTC and allow for daylight saving time."
+            f"With these budgets, consolidation is paused for {weekly} a week, but empty nodes "
+            "are still removed. "
+            "The budgets' schedules are in UTC, and cover the windows in both summer time and winter time."
         )
     replaces = (
         "Add the budgets below to the budgets that your NodePool already has. To get the "
         "combined list, pass the NodePool manifest too."
         if pool is None
-        else "Copy the whole list below into the NodePool. The list already includes the NodePool's "
-        "existing budgets."
+        else (
+            "Replace the NodePool's spec.disruption.budgets with the list below, which already "
+            "includes the NodePool's existing budgets."
+        )
     )
     budgets = (*disruption.budgets, *map(budget_for, pauses))
     outdated = (

@@ -88,7 +88,10 @@ def input_flags(command: Command) -> Command:
 def file_flags(command: Command) -> Command:
     """Add the ``--filename`` (``-f``), ``--recursive`` (``-R``) and ``--at`` flags to a click command."""
     command = click.option(
-        "--at", metavar="TIME", help="Run as if this were the current time. Use RFC 3339 format."
+        "--at",
+        metavar="TIME",
+        help="Use the given time instead of the current time. Write it in RFC 3339 format, "
+        "such as 2026-11-29T22:00:00Z.",
     )(command)
     command = click.option(
         "-R",
@@ -246,9 +249,13 @@ def _ignored_kind_note(kind: str, count: int) -> str:
         "",
     )
     objects = "1 object" if count == 1 else f"{count} objects"
-    advice = f" Did you mean kind: {suggestion}?" if suggestion else ""
+    ending = (
+        f". Did you mean kind: {suggestion}?"
+        if suggestion
+        else ", because this command does not need such objects."
+    )
     description = kind if kind.startswith(_WITHOUT_KIND) else f"of kind {kind}"
-    return f"Ignored {objects} {description}.{advice}"
+    return f"Ignored {objects} {description}{ending}"
 
 
 def _null_label_notes(policy: Json) -> Iterator[str]:

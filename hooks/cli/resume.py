@@ -49,8 +49,10 @@ class Resumption:
 @click.option(
     "--skip-verification",
     is_flag=True,
-    help="Stop waiting for the workloads that earlier rotations evicted to become Ready again. This "
-    "also works if the NodePool is not halted.",
+    help=(
+        "After a rotation, noderotation waits for the evicted workloads to become Ready again. "
+        "This flag ends that wait, even if the NodePool is not halted."
+    ),
 )
 @click.option("--dry-run", is_flag=True, help="Print what would be removed, and change nothing.")
 @cluster_flags
@@ -63,7 +65,7 @@ def command(
     context: str | None,
     output: str,
 ) -> None:
-    """Let the halted NodePool POOL rotate again.
+    """Restart rotations in the NodePool POOL after noderotation has stopped them.
 
     noderotation halts a NodePool when the workloads of a rotated node do not recover. This command ends the
     halt. It also restarts rotations that stopped because every new node drifted (a drift loop), or because

@@ -72,10 +72,11 @@ def _describe_defaults(hook: Option, eviction: Option) -> str:
 )
 @setting_flags
 def command(only: str | None, **flag_values: str | None) -> None:
-    """Run the server that decides when to rotate nodes. Metacontroller calls its hooks.
+    """Run noderotation's controller, an HTTP server that Metacontroller calls to rotate nodes.
 
-    The server connects to the cluster as kubectl does, or with its Pod's service account. At startup, it
-    checks the CRDs and its permissions, and removes what interrupted rotations left behind.
+    The server connects to the cluster with your kubeconfig, or with its Pod's service account. At
+    startup, the server checks that the required CRDs and permissions exist, and cleans up after
+    interrupted rotations.
     """
     server = None if only is None else Only(only)
     settings = _load_settings(flag_values, server)

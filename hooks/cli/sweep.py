@@ -21,7 +21,10 @@ from hooks.cluster.sweep import is_controller_installed
     envvar="NODEROTATION_NAMESPACE",
     default=names.NAMESPACE,
     show_default=True,
-    help="The namespace of the placeholder Pods, which reserve capacity for rotations.",
+    help=(
+        "The namespace from which to delete noderotation's placeholder Pods, the idle Pods that "
+        "make Karpenter provision replacement nodes."
+    ),
 )
 @cluster_flags
 def command(
@@ -39,9 +42,10 @@ def command(
     annotations that you set yourself are kept.
 
     The command also removes the annotations that noderotation's eviction webhook wrote on Deployments and
-    ReplicaSets. A rollout in progress continues, but the old Pod's eviction is no longer delayed.
-    Delete the webhook first, or the webhook writes the annotations again. Pod templates and your own
-    rollout-timeout annotations are not changed.
+    ReplicaSets. Delete the webhook before you run sweep, or the webhook writes the annotations
+    again. If the webhook has started a Deployment's rollout, the rollout continues, but the old Pod can
+    be evicted before the new Pod is Ready. The command does not change Pod templates, or the
+    rollout-timeout annotations that you set yourself.
     """
     with open_cluster(kubeconfig, context) as cluster:
         if dry_run and is_controller_installed(cluster.connection):

@@ -39,8 +39,10 @@ _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
 @click.option(
     "--no-page",
     is_flag=True,
-    help=f"Do not save the demo's rotation plan as the web page {PAGE}. --output json also turns the "
-    f"page off.",
+    help=(
+        f"Do not save the demo's rotation plan as the web page {PAGE}. With --output json, the page "
+        "is never saved."
+    ),
 )
 @click.option(
     "--history",
@@ -74,13 +76,14 @@ def command(
 ) -> None:
     """Watch noderotation rotate a simulated NodePool, in about a minute.
 
-    The demo needs no cluster and does not touch yours. It rotates twelve nodes in two maintenance
-    windows, while it injects faults and announces each of them. Then it rolls out a bad node image,
-    and noderotation halts after one node. Finally, the demo runs the same NodePool with Karpenter
-    alone and compares the two runs.
+    The demo needs no cluster and does not touch yours. First, noderotation rotates twelve simulated
+    nodes in two maintenance windows, while the demo causes failures on purpose and announces each one.
+    Then the demo introduces a broken node image, and noderotation stops rotating after the first node.
+    Finally, the demo simulates the same NodePool with Karpenter alone and compares the two runs.
 
-    The demo checks the recorded changes of the cluster against noderotation's guarantees. The exit
-    status is 0 if all checks pass, and 1 if a check fails.
+    At the end, the demo checks that noderotation followed its safety rules in the simulation, for
+    example that rotations started only in maintenance windows. The exit status is 0 if all checks
+    pass, and 1 if a check fails.
     """
     with ExitStack() as stack:
         file = None if history is None else stack.enter_context(_claim(history))

@@ -22,12 +22,14 @@ FATAL = (
 )
 ADVICE = """\
 Advice for NodePool "api":
-  Karpenter's consolidation can evict Pods while a rotation drains another node.
-  The budgets below pause consolidation during each window and for 1h37m afterwards, so that the last \
-rotation can finish.
-  Consolidation is then paused for {weekly} a week, but empty nodes are still removed. The schedules are in \
-UTC and allow for daylight saving time.
-  Copy the whole list below into the NodePool. The list already includes the NodePool's existing budgets.
+  Karpenter may consolidate one node while noderotation drains another, so Pods on both nodes \
+could be evicted at once.
+  The disruption budgets below pause consolidation during each maintenance window and for 1h37m afterwards, \
+so that the last rotation can finish.
+  With these budgets, consolidation is paused for {weekly} a week, but empty nodes are still removed. \
+The budgets' schedules are in UTC, and cover the windows in both summer time and winter time.
+  Replace the NodePool's spec.disruption.budgets with the list below, which already includes the \
+NodePool's existing budgets.
   spec:
     disruption:
       budgets:
@@ -36,8 +38,11 @@ UTC and allow for daylight saving time.
 """
 LONGEST = "One rotation can take up to 1h17m."
 CAPACITY = f"  10 rotations can start in each window. Windows open at most 4d apart. {LONGEST}"
-SUFFICIENT = "  The maintenance windows are sufficient."
-AT_RISK = "  The maintenance windows may not be sufficient for every node. See the warnings below."
+SUFFICIENT = "  The maintenance windows leave enough time to rotate the nodes before they expire."
+AT_RISK = (
+    "  The maintenance windows may not leave enough time to rotate every node before it expires. "
+    "See the warnings below."
+)
 AGES = (
     "  A node becomes due for rotation at the age of 5d22h43m, then gets at least 2 windows, and expires "
     "at the age of 14d."
@@ -416,7 +421,7 @@ def test_a_fatal_finding_is_not_buried_under_short_leads() -> None:
 def test_claims_of_other_pools_and_unknown_kinds_are_mentioned() -> None:
     stray = claim("c", "48h").replace("nodepool: api", "nodepool: web")
     assert told(policy(), pool(), stray, "kind: Deployment")[4:] == [
-        "note: Ignored 1 object of kind Deployment.",
+        "note: Ignored 1 object of kind Deployment, because this command does not need such objects.",
         "note: These NodeClaims were not checked, because their NodePool was not found: c.",
         "Found 0 fatal findings, 0 warnings, 2 notes.",
     ]

@@ -75,10 +75,13 @@ def test_what_is_left_aside_is_said(tmp_path: Path) -> None:
     values = file(tmp_path, "replicas: 2", name="values.yaml")
     found = read_inputs((str(tmp_path),), None, None)
     assert found.notes == (
-        "Ignored 2 objects of kind Deployment.",
-        "Ignored 1 object of kind NodePool of hypershift.openshift.io/v1beta1.",
-        "Ignored 1 object of kind Secret.",
-        f"Ignored 1 object without a kind in {values}.",
+        "Ignored 2 objects of kind Deployment, because this command does not need such objects.",
+        (
+            "Ignored 1 object of kind NodePool of hypershift.openshift.io/v1beta1, because this "
+            "command does not need such objects."
+        ),
+        "Ignored 1 object of kind Secret, because this command does not need such objects.",
+        f"Ignored 1 object without a kind in {values}, because this command does not need such objects.",
         f"The subfolder {tmp_path / 'base'} was not read. Add -R to read it.",
     )
 

@@ -23,7 +23,10 @@ NO_POLICY = (
 REQUESTED = "Requested the rotation of NodeClaim api-1."
 OBSTACLES = "The following may delay or prevent the rotation:"
 ESTIMATE = "If no rotation fails, the request will be completed by about "
-UNCHECKED = "The request is saved, but the command could not check what delays it: "
+UNCHECKED = (
+    "The request is saved, but the command could not check whether anything will delay the "
+    "rotation: "
+)
 
 
 @pytest.fixture(autouse=True)

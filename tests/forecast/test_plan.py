@@ -72,7 +72,7 @@ def test_what_is_lacking_or_foreign_is_said() -> None:
             "The input contains no Pods, so the forecast cannot tell how much capacity a new node needs"
             " or which Pods block a drain."
         ),
-        "Ignored 1 object of kind Node.",
+        "Ignored 1 object of kind Node, because this command does not need such objects.",
     ]
 
 

@@ -88,7 +88,10 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (replace(SEEN, policies=(InvalidPolicy("bad", (), Selector()),)), "bad is invalid"),
         (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND"),
         (replace(SEEN, nodes=(Node("a", do_not_disrupt="true"),)), "do-not-disrupt: a."),
-        (replace(_policy(fallback=True), pool=replace(POOL, static=True)), "before its deadline"),
+        (
+            replace(_policy(fallback=True), pool=replace(POOL, static=True)),
+            "shortly before it expires",
+        ),
         (_policy(suspend=True), "nightly is suspended"),
         (_policy(dry_run=True), "nightly is in dry-run mode"),
         (_pool(freeze=Malformed("true")), "freeze has the invalid value 'true'"),

@@ -347,7 +347,7 @@ def test_a_canary_in_progress_is_shown_and_blocks_the_other_lanes() -> None:
     world = (two_lanes(), surging, old, node("b", "45h"), pod("web", "a"))
     assert starts(planned(*world)) == "a 1 23:58, b 2 00:13"
     assert status(*world)["rotations"][0]["canary"] is True
-    assert "This rotation tests a new image or template" in " ".join(
+    assert "This rotation tests a new node image or NodePool template" in " ".join(
         run("status", *world).stdout.split()
     )
 

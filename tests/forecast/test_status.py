@@ -35,7 +35,7 @@ def test_a_pool_that_waits_for_its_window() -> None:
         "blockers": [
             (
                 "NodeClaim c cannot be rotated. The Node has the annotation karpenter.sh/do-not-disrupt."
-                " The annotation is on Node c."
+                " The do-not-disrupt annotation is set on Node c."
             )
         ],
         "nextEdge": at("2h"),
@@ -64,9 +64,9 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
         "  The drain of NodeClaim a is blocked by Pod shop/web-a (PodDisruptionBudget web",
         "    allows no disruption).",
         "",
-        "NEXT: When the NodePool's current wait ends, such as the wait for a window.",
+        "NEXT: When the NodePool stops waiting, for example because a window opens.",
         "LEFT: How many nodes are waiting for rotation or are being rotated.",
-        "DONE: When the last of the waiting nodes is expected to have been rotated.",
+        "DONE: The estimated time at which all waiting nodes will have been rotated.",
     ]
     told = status(*world)
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))
