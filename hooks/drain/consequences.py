@@ -231,8 +231,8 @@ def describe_obstacle(deployment: Deployment) -> str:
     field = find_obstacle(deployment)
     advice = f" because of {field.value}. {ADVICE[field]}" if field else ""
     return (
-        f"Deployment {_name(deployment)} cannot start a replacement Pod before its only Pod is"
-        f" evicted{advice}."
+        f"Deployment {_name(deployment)} will have downtime when its only Pod is evicted. A "
+        f"replacement Pod cannot start first{advice}."
     )
 
 
@@ -244,9 +244,15 @@ def in_progress(facts: Facts) -> Consequences:
     """
     if facts.has_two_ready and facts.deployment.ready_not_available:
         return _deny(
-            facts, "The replacement Pod has not been Ready for minReadySeconds yet.", _since(facts)
+            facts,
+            "The eviction is delayed until the replacement Pod has been Ready for minReadySeconds.",
+            _since(facts),
         )
-    return _deny(facts, "The replacement Pod is not Ready yet.", _since(facts))
+    return _deny(
+        facts,
+        "The eviction is delayed because the replacement Pod is not Ready yet.",
+        _since(facts),
+    )
 
 
 def adopt_rollout(facts: Facts) -> Consequences:

@@ -174,7 +174,10 @@ def _complete(view: View) -> Step:
             f" being drained, so this Pod will be terminated too. {scheduling_advice(deployment)}"
         )
         return _end_with_event(view, Outcome.MISPLACED, names.DRAIN_MISPLACED, note, took)
-    note = f"The rollout requested at {_since(view)} completed after {format_span(took)}."
+    note = (
+        "The rollout that replaces the Deployment's Pod before an eviction was requested at "
+        f"{_since(view)} and completed after {format_span(took)}."
+    )
     return _end_with_event(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note, took)
 
 

@@ -121,13 +121,14 @@ def _check_restarted_at(deployment: Deployment, terms: DrainContext) -> Finding 
     if isinstance(since, Malformed):
         return Finding(
             Code.TRACKING_UNREADABLE,
-            f"The annotation {names.DRAIN_RESTARTED_AT} ({_quoted(since.text)}) is not a valid time"
-            " and will be removed.",
+            f"The annotation {names.DRAIN_RESTARTED_AT} ({_quoted(since.text)}) is not a valid "
+            "time, so noderotation removes the annotation.",
         )
     if since is not None and since - terms.now > MAX_CLOCK_SKEW:
         return Finding(
             Code.TRACKING_AHEAD,
-            f"The annotation {names.DRAIN_RESTARTED_AT} ({format_stamp(since)}) is too far ahead of"
-            f" the current time ({format_stamp(terms.now)}) and will be removed.",
+            f"The annotation {names.DRAIN_RESTARTED_AT} ({format_stamp(since)}) is too far ahead "
+            f"of the current time ({format_stamp(terms.now)}), so noderotation removes the "
+            "annotation.",
         )
     return None

@@ -15,10 +15,10 @@ from hooks.cli.check import command
 EXAMPLES = Path(__file__).parents[2] / "examples"
 AT = "2026-11-29T22:00:00Z"
 FATAL = (
-    "The expireAfter of NodePool api (14d) is too short for the maintenance windows. Windows open "
-    "up to 7d apart, each node must get 2 of them (minRotationChances), and a rotation can take "
-    "1h17m. Raise expireAfter above 337h17m, or add windows so that they open less than "
-    "6d23h21m30s apart, or lower minRotationChances to 1."
+    "The expireAfter of NodePool api (14d) is too short for the maintenance windows. A node must "
+    "live through 2 window(s) (minRotationChances), and windows open up to 7d apart. The "
+    "rotation itself can take another 1h17m. Raise expireAfter above 337h17m, or add windows so "
+    "that they open less than 6d23h21m30s apart, or lower minRotationChances to 1."
 )
 ADVICE = """\
 Advice for NodePool "api":
@@ -403,12 +403,12 @@ def test_static_pools() -> None:
 def test_claims_with_a_short_lead() -> None:
     one = judged(policy(), pool(), claim("long", "336h"), claim("short", "48h"))[1]["findings"]
     assert [(row["severity"], row["code"]) for row in one] == [("warning", "ShortLead")]
-    assert one[0]["message"].startswith("NodeClaim short has an expireAfter of 2d, ")
+    assert one[0]["message"].startswith("The expireAfter of NodeClaim short (2d) is too short. ")
     many = judged(policy(), pool(), *(claim(f"c-{number}", "48h") for number in range(7)))
     assert (many[0], len(many[1]["findings"])) == (0, 1)
     assert many[1]["findings"][0]["message"].startswith(
         "7 NodeClaims have an expireAfter that is too short for the maintenance windows (c-0, c-1, "
-        "c-2, c-3, c-4 and 2 more). For example: NodeClaim c-0 has an expireAfter of 2d, "
+        "c-2, c-3, c-4 and 2 more). For example: The expireAfter of NodeClaim c-0 (2d) is too short. "
     )
 
 

@@ -123,7 +123,10 @@ def test_the_timeout_is_an_edge_of_its_own(left: timedelta, look_again: timedelt
 
 
 def test_a_complete_rollout_is_cleared_and_told_with_what_it_took() -> None:
-    note = f"The rollout requested at {STAMP} completed after 1m10s."
+    note = (
+        "The rollout that replaces the Deployment's Pod before an eviction was requested at "
+        f"{STAMP} and completed after 1m10s."
+    )
     event = build_event(ROLLED, "GracefulDrainCompleted", STAMP, note, LATER)
     expected = ended(Stage.COMPLETED, Outcome.COMPLETED, event, timedelta(seconds=70))
     assert at(ROLLED, LATER) == expected
@@ -158,8 +161,9 @@ def test_the_timeout_clears_and_warns(deployment: Deployment) -> None:
 def test_a_rollout_that_cannot_bring_a_successor_first_is_given_up(deployment: Deployment) -> None:
     stuck = replace(deployment, strategy=Strategy(max_surge=0, max_unavailable=1))
     note = (
-        "Deployment shop/web cannot start a replacement Pod before its only Pod is evicted because of"
-        " spec.strategy.rollingUpdate.maxSurge. Set the field to 1 or more."
+        "Deployment shop/web will have downtime when its only Pod is evicted. A replacement Pod "
+        "cannot start first because of spec.strategy.rollingUpdate.maxSurge. Set the field to 1 "
+        "or more."
     )
     event = build_event(stuck, "GracefulDrainImpossible", STAMP, note, LATER)
     # The webhook may have told the same Event, so that one doesn't count.

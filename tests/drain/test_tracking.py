@@ -126,16 +126,17 @@ def test_a_tracking_value_that_is_no_good_is_told() -> None:
     assert validate_annotations(replace(DEPLOYMENT, restarted_at=Malformed("now")), TERMS) == (
         Finding(
             Code.TRACKING_UNREADABLE,
-            "The annotation graceful-drain.stonal.com/restarted-at ('now') is not a valid time and"
-            " will be removed.",
+            "The annotation graceful-drain.stonal.com/restarted-at ('now') is not a valid time, "
+            "so noderotation removes the annotation.",
         ),
     )
     ahead = replace(DEPLOYMENT, restarted_at=NOW + timedelta(hours=1))
     assert validate_annotations(ahead, TERMS) == (
         Finding(
             Code.TRACKING_AHEAD,
-            "The annotation graceful-drain.stonal.com/restarted-at (2026-11-29T21:00:49Z) is too far"
-            " ahead of the current time (2026-11-29T20:00:49Z) and will be removed.",
+            "The annotation graceful-drain.stonal.com/restarted-at (2026-11-29T21:00:49Z) is too "
+            "far ahead of the current time (2026-11-29T20:00:49Z), so noderotation removes the "
+            "annotation.",
         ),
     )
 

@@ -147,8 +147,8 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
 
 WEB = "shop/web"
 RECREATE = (
-    "Deployment shop/web cannot start a replacement Pod before its only Pod is evicted because of"
-    " spec.strategy.type. Set the field to RollingUpdate."
+    "Deployment shop/web will have downtime when its only Pod is evicted. A replacement Pod "
+    "cannot start first because of spec.strategy.type. Set the field to RollingUpdate."
 )
 REQUESTED = (
     "The eviction of Pod web-1-a is delayed while a rolling restart creates a replacement Pod."
@@ -275,8 +275,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.ROLLOUT_IN_PROGRESS,
-            message=f"{WHO}The replacement Pod is not Ready yet."
-            f" The wait for Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
+            message=f"{WHO}The eviction is delayed because the replacement Pod is not Ready yet. "
+            f"The wait for Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,
         ),

@@ -126,7 +126,7 @@ def test_no_end_is_promised_while_something_is_in_the_way(seen: Observation, say
 @pytest.mark.parametrize(
     ("kind", "outlook", "done_by"),
     [
-        ("ReplicaSet", "until its last chance", date(2026, 12, 29)),
+        ("ReplicaSet", "when time runs out before its expiry", date(2026, 12, 29)),
         ("Job", "until the Pod has finished", None),
     ],
 )

@@ -274,7 +274,7 @@ def test_the_status_begins_with_the_halted_pool_even_if_it_is_also_suspended() -
     world = (policy(suspend=True), pool("aaa"), HALTED, A)
     above_table = run("status", *world).stdout.partition("\nPOOL")[0]
     assert above_table.startswith('HALTED: NodePool "api"\n')
-    assert above_table.endswith("else, run\n    noderotation resume api\n")
+    assert above_table.endswith("cause, run\n    noderotation resume api\n")
     assert [fact for fact in FACTS if fact not in " ".join(above_table.split())] == []
     halt = status(*world)["halt"]
     assert halt.pop("message").startswith("Rotations are halted.")

@@ -30,8 +30,8 @@ def left(reason: str, span: str) -> Fired:
         "NodePool api still has nodes to rotate after two maintenance windows.",
         f"NodePool api has had nodes waiting for rotation for {span}, which spans at least two maintenance"
         " windows. If a node is not rotated before it expires, Karpenter deletes the node without"
-        f" provisioning a replacement first. The NodePool's current state is {reason}, but the cause may"
-        " be visible only while a window is open. To see which nodes will not be rotated in time, and"
+        f" provisioning a replacement first. The NodePool's current state is {reason}. Between windows,"
+        " that state may not show why the nodes wait. To see which nodes will not be rotated in time, and"
         " why, run `noderotation plan`.",
     )
 

@@ -98,7 +98,7 @@ def test_a_local_volume_keeps_a_node_that_its_pod_names(stage: Pools, strategy: 
     stage.api.apply_objects(volume, claim)
     stage.app("osd", "1", nodeSelector={HOST: host}, **mounting("data"))
     stage.renew(strategy=strategy)
-    _is_refused(stage, "(from volume data). That ties the Pod to an existing node")
+    _is_refused(stage, "(from volume data). Only an existing node can meet that requirement")
 
 
 @pytest.mark.parametrize("strategy", ["Surge", "Recreate"])

@@ -185,7 +185,7 @@ def test_what_counts_is_what_was_announced(name: str) -> None:
 def _is_only_told(write: Json) -> bool:
     # The Warning about a forced drain precedes the delete, so that a crash cannot lose the Warning.
     told = "event" in write and write["reason"] not in AMONG_WRITES
-    return told and " is drained despite a risk to its Pods, " not in write["note"]
+    return told and " despite a risk to its Pods, " not in write["note"]
 
 
 def test_no_other_write_comes_after_what_is_only_told() -> None:

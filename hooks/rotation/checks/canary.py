@@ -87,4 +87,7 @@ def _is_taken(reader: Reader, name: str) -> bool:
 
 def canary_message(claim: str) -> str:
     """Return the explanation for a rotation that waits for the canary whose old NodeClaim is ``claim``."""
-    return f"The rotation of NodeClaim {claim} must first prove that new nodes can run workloads"
+    return (
+        f"This rotation waits until the rotation of NodeClaim {claim} has shown that "
+        "workloads run on the NodePool's new nodes"
+    )

@@ -30,8 +30,8 @@ def daemon_hazard(reader: Reader, old_node: str, host: Node) -> Hazard | None:
     if not failing:
         return None
     detail = (
-        f"The Pod of {join_for_event(failing)} is Ready on Node {old_node}, but not on the new"
-        f" Node {host.name}. Check that Pod's Events and logs on the new Node"
+        f"The Pod of {join_for_event(failing)} is Ready on Node {old_node}, but not on the new "
+        f"Node {host.name}. Check the Events and logs of the DaemonSet's Pod on the new Node"
     )
     return Hazard(Reason.DAEMON_SET_NOT_READY, detail)
 

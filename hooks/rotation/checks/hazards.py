@@ -53,7 +53,7 @@ ADVICE: Final = {
     ),
     Reason.POD_PROTECTED: "Remove the annotation when the Pod may be evicted",
     Reason.WORKLOAD_DEGRADED: "Find out why the workload's other Pods are not Ready",
-    Reason.HEALTH_UNKNOWN: "If this persists, check the control plane and the hook server's permissions",
+    Reason.HEALTH_UNKNOWN: "If this persists, check the control plane and noderotation's RBAC permissions",
 }
 """What the user can do about each of the reasons."""
 _TOLERATED_SHARE: Final = Fraction(1, 4)
@@ -104,13 +104,13 @@ def blocking_hazard(
         )
     elif safety.rotate_on_last_chance:
         outlook = (
-            "The node is skipped until this is resolved, or until its last chance to be"
-            " rotated before it expires"
+            "noderotation postpones the node's rotation while this lasts, but rotates the node "
+            "anyway when time runs out before its expiry"
         )
     else:
         outlook = (
-            "The node is skipped until this is resolved, even if the node expires first"
-            " (onLastChance: Expire)"
+            "noderotation postpones the node's rotation while this lasts, even if the node "
+            "expires first (onLastChance: Expire)"
         )
     details = join_for_event([each.detail for each in blocking])
     return Hazard(reason, f"{details}. {outlook}. {ADVICE[reason]}")

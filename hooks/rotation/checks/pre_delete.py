@@ -141,16 +141,24 @@ def _check_successor_node(
         return Objection(Reason.HOST_TAKEN, f"Node {host.name} is in use by another rotation")
     owner = read_claim_of_node(reader, host, write.successor)
     if owner is None or not owner.initialized:
-        detail = f"The NodeClaim of the successor Node {host.name} is not Initialized yet"
+        detail = (
+            f"The drain waits until Karpenter marks the replacement node {host.name} as Initialized"
+        )
         return Objection(Reason.HOST_NOT_INITIALIZED, detail)
     if is_successor_due(write.policy, pool, owner, claim, write.now):
-        detail = f"Node {host.name} cannot be the successor, because it is due for rotation itself"
+        detail = (
+            f"Node {host.name} cannot be the replacement node, because it also needs to be rotated"
+        )
         return Objection(Reason.HOST_DUE, detail, AvoidReason.DUE)
     if not write.policy.safety.enforce:
         return None
     # The decision to delete says whether the rotation is a canary. That depends on the successor's revision.
     if pool.delete_decided and pool.moving is not None and pool.moving.successor != host.name:
-        return Objection(Reason.HOST_LEAVING, f"The placeholder Pod has moved to Node {host.name}")
+        return Objection(
+            Reason.HOST_LEAVING,
+            "The placeholder Pod, which reserves capacity for the old node's Pods, has moved "
+            f"to Node {host.name}",
+        )
     hazard = daemon_hazard(reader, claim.node_name, host)
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
 
@@ -160,9 +168,9 @@ def _check_pods_fit(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Obj
     if failure is None:
         return None
     detail = (
-        f"Node {host.name} cannot be the successor, because Pod {failure.pod.key}"
-        f" {failure.why}. If the rotation keeps waiting, compare the Pod's requirements with"
-        " that Node and with the NodePool's template"
+        f"Node {host.name} cannot be the replacement node, because Pod {failure.pod.key} "
+        f"{failure.why}. If the rotation keeps waiting, compare the Pod's requirements with that "
+        "Node and with the NodePool's template"
     )
     return Objection(Reason.POD_DOES_NOT_FIT, detail, failure.cause)
 

@@ -54,7 +54,9 @@ def unscheduled_pod_blocker(
     # another Pod, whatever made the first Pod unschedulable.
     pods = _pending_pods(reader, workloads) if policy.recreate else ()
     missing = (
-        PendingReplacement(f"Pod {p.key} is not scheduled yet", _created_at(p, now))
+        PendingReplacement(
+            f"The rotation waits, because Pod {p.key} is not scheduled yet", _created_at(p, now)
+        )
         for p in pods
         if not p.node_name
     )
@@ -75,7 +77,8 @@ def _missing_in_lane(obs: Observation, pool: Pool, policy: Policy) -> Iterator[P
     # Also wait for a concurrent rotation that deletes its old node before a new node exists.
     if pool.anchor is not None and pool.mode is not Mode.SURGE:
         yield PendingReplacement(
-            f"NodeClaim {pool.anchor} is already being rotated without a successor node", obs.now
+            f"The next rotation waits until the rotation of NodeClaim {pool.anchor} has ended",
+            obs.now,
         )
         return
     ended = pool.last_rotation_at
@@ -90,11 +93,14 @@ def _missing_in_lane(obs: Observation, pool: Pool, policy: Policy) -> Iterator[P
     for claim in new_claims:
         if not claim.ready and not (later_nodes_are_growth and claim.created > settled):
             yield PendingReplacement(
-                f"The new NodeClaim {claim.name} is not Ready yet", max(ended, claim.created)
+                f"The next rotation waits, because the new NodeClaim {claim.name} is not Ready yet",
+                max(ended, claim.created),
             )
     if len(remaining_claims) < pool.replicas:
         yield PendingReplacement(
-            f"The NodePool has only {len(remaining_claims)} of its {pool.replicas} nodes", ended
+            f"The next rotation waits, because the NodePool has only {len(remaining_claims)} of "
+            f"its {pool.replicas} nodes",
+            ended,
         )
 
 

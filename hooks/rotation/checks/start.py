@@ -77,9 +77,9 @@ Kubernetes allows 256 KiB. The rest is left for Pods that arrive on a node after
 """
 
 STATIC_POOL_MESSAGE: Final = (
-    "The NodePool has a fixed number of nodes (spec.replicas), so Karpenter cannot add a"
-    " successor node before the drain. To rotate its nodes, set strategy: Recreate in the"
-    " RotationPolicy, or enable surge.forcefulFallback"
+    "The NodePool has a fixed number of nodes (spec.replicas), so Karpenter cannot add a "
+    "replacement node before the drain. To rotate its nodes, set strategy: Recreate in the "
+    "RotationPolicy, or enable surge.forcefulFallback"
 )
 """The explanation of the reason ``StaticNodePool``."""
 
@@ -155,7 +155,9 @@ def not_suspended(situation: Situation) -> StartBlocker | None:
     """Return a blocker if ``NODEROTATION_SUSPEND`` or the policy suspends rotations, else None."""
     if situation.suspended:
         return StartBlocker(
-            Reason.SUSPENDED, detail="NODEROTATION_SUSPEND is set on the hook server"
+            Reason.SUSPENDED,
+            detail="No rotation starts, because the environment variable NODEROTATION_SUSPEND "
+            "is set on noderotation's Deployment",
         )
     if situation.policy.suspend:
         detail = f"RotationPolicy {situation.policy.name} is suspended"
@@ -215,7 +217,10 @@ def no_untracked_drain(situation: Situation) -> StartBlocker | None:
     # `still_drains` leaves out a node whose rotation is still recorded on the NodePool as in progress.
     if situation.still_drains is None:
         return None
-    detail = f"Karpenter is still draining NodeClaim {situation.still_drains}"
+    detail = (
+        "The next rotation waits, because Karpenter is still draining NodeClaim "
+        f"{situation.still_drains}"
+    )
     return StartBlocker(Reason.DRAINING, detail=detail)
 
 
@@ -233,7 +238,10 @@ def last_rotation_is_verified(situation: Situation) -> StartBlocker | None:
         return None
     if move.recovered is not None:
         return StartBlocker(Reason.AWAITING_CANARY, detail=canary_message(move.claim))
-    detail = f"The workloads that were moved off NodeClaim {move.claim} have not recovered yet"
+    detail = (
+        f"The next rotation waits until the workloads evicted from NodeClaim {move.claim} "
+        "have recovered"
+    )
     return StartBlocker(Reason.AWAITING_REPLACEMENT, detail=detail)
 
 
@@ -414,7 +422,10 @@ def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
     suspect = candidate.only_drifted and drifted_early(candidate.reader, candidate.claim)
     if not suspect or not situation.policy.safety.enforce:
         return None
-    detail = f"The rotation of NodeClaim {probe.claim} must first show whether new nodes drift too"
+    detail = (
+        f"This rotation waits until the rotation of NodeClaim {probe.claim} has shown whether "
+        "Karpenter also marks new nodes as Drifted"
+    )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, situation.now + POLL_DELAY, detail)
 
 
@@ -449,8 +460,8 @@ def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
     if ahead is None:
         return None
     detail = (
-        f"The node shares a workload with a node of NodePool {ahead.name}, which expires"
-        " earlier and is rotated first"
+        "The rotation waits, because one workload has Pods both on this node and on a node of "
+        f"NodePool {ahead.name}. That other node expires earlier and is rotated first"
     )
     return StartBlocker(Reason.WORKLOAD_BUSY, obs.now + POLL_DELAY, detail)
 
@@ -491,8 +502,8 @@ def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
     if expiry and near and chances_between(policy, obs.now, expiry - longest, longest) <= 1:
         return None
     detail = (
-        f"The rotation of NodeClaim {rivals[0].name} is still waiting for a successor node of"
-        " another size"
+        f"This rotation waits until NodeClaim {rivals[0].name}, which needs a node of a different "
+        "size, has its replacement node"
     )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, obs.now + POLL_DELAY, detail)
 
@@ -537,7 +548,9 @@ def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
     if not any(is_overdue(policy, other.started_at, now) for other in others):
         return None
     return StartBlocker(
-        Reason.OTHER_SURGES_FIRST, detail="Another rotation of this NodePool is being rolled back"
+        Reason.OTHER_SURGES_FIRST,
+        detail="The next rotation waits until another rotation in this NodePool has been rolled "
+        "back",
     )
 
 
@@ -561,8 +574,8 @@ def annotations_have_room(candidate: Candidate) -> StartBlocker | None:
     if pool.annotation_bytes + needed <= MAX_ANNOTATION_BYTES:
         return None
     detail = (
-        "The NodePool's annotations have no space to record another rotation until one of the"
-        " current rotations ends"
+        "The next rotation waits until a running rotation ends, because the NodePool's "
+        "annotations are too large to record one more rotation"
     )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, detail=detail)
 
@@ -580,11 +593,14 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
     if not exceeded:
         return None
     if surge and candidate.situation.claims_of_other_lanes:
-        detail = "The rotations in progress need the capacity that is left within spec.limits"
+        detail = (
+            "The next rotation waits, because the rotations in progress need all the "
+            "capacity that the NodePool's spec.limits still allow"
+        )
         return StartBlocker(Reason.OTHER_SURGES_FIRST, detail=detail)
     detail = (
-        f"A new node would exceed the NodePool's spec.limits for {', '.join(exceeded)}. Raise"
-        " the limits"
+        "The rotation cannot start, because a replacement node would exceed the NodePool's "
+        f"spec.limits for {', '.join(exceeded)}. Raise the limits"
     )
     return StartBlocker(Reason.NO_HEADROOM, detail=detail)
 

@@ -128,9 +128,9 @@ def _message(policy: Policy, affected: list[tuple[int, _Lifespan]]) -> str:
     claim_names = sorted(entry.name for _, entry in affected if entry.name)
     subject = f"NodeClaims {format_name_list(claim_names)}" if claim_names else "new nodes"
     return (
-        f"The policy's exclusions leave {subject} with fewer maintenance windows than "
-        f"minRotationChances ({policy.chances}) asks for. In the worst case, a node that is created "
-        f"at {format_timestamp(worst.begin)} and expires at {format_timestamp(worst.end)} gets "
-        f"{fewest} of them. Shorten the exclusions, open a window between them, or raise "
-        f"expireAfter (now {format_human_duration(worst.end - worst.begin)})."
+        f"The policy's exclusions leave {subject} with fewer usable maintenance windows than "
+        f"minRotationChances ({policy.chances}) requires. The worst case is a node that lives "
+        f"from {format_timestamp(worst.begin)} to {format_timestamp(worst.end)}. The number of "
+        f"usable windows for that node is {fewest}. Shorten the exclusions, open a window between "
+        f"them, or raise expireAfter (now {format_human_duration(worst.end - worst.begin)})."
     )

@@ -81,10 +81,10 @@ def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> It
     if policy.age_threshold is not None and schedule.chances is not None and schedule.chances < 1:
         yield fatal(
             Code.OVERRIDE_G_BELOW_ONE,
-            f"Nodes of NodePool {pool.name} become due for rotation at the age of "
-            f"{format_human_duration(age)} (ageThreshold) and expire at "
-            f"{format_human_duration(lifetime)} (expireAfter). The time in between is too short to "
-            "guarantee a maintenance window. " + _lower_age_advice(schedule, lifetime, 1),
+            f"Nodes of NodePool {pool.name} may expire before a maintenance window opens for "
+            f"their rotation. The ageThreshold ({format_human_duration(age)}) is too close to the "
+            f"NodePool's expireAfter ({format_human_duration(lifetime)}). "
+            + _lower_age_advice(schedule, lifetime, 1),
         )
 
 
@@ -115,9 +115,9 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
     if names.ZONE_LABEL not in policy.required:
         yield warning(
             Code.ZONE_NOT_REPLICATED,
-            f"surge.matchNodeRequirements.required does not list {names.ZONE_LABEL}. A replacement "
-            "node may be provisioned in another zone, where Pods with zonal volumes cannot start. "
-            "Add the label to the list.",
+            f"surge.matchNodeRequirements.required does not list {names.ZONE_LABEL}. A "
+            "replacement node may be provisioned in another zone, where Pods with zonal volumes "
+            "cannot start. Add that label to surge.matchNodeRequirements.required.",
         )
 
 
@@ -171,9 +171,10 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     if chances < policy.chances:
         yield warning(
             Code.OVERRIDE_G_BELOW_K,
-            f"With ageThreshold {format_human_duration(policy.age_threshold)} and expireAfter "
-            f"{format_human_duration(lifetime)}, a node is guaranteed only {chances} of the "
-            f"{policy.chances} maintenance windows that minRotationChances asks for. "
+            f"The ageThreshold ({format_human_duration(policy.age_threshold)}) is too close to "
+            f"the NodePool's expireAfter ({format_human_duration(lifetime)}). Between those two "
+            f"ages, a node is guaranteed only {chances} of the {policy.chances} maintenance "
+            "windows that minRotationChances requires. "
             + _lower_age_advice(schedule, lifetime, policy.chances),
         )
 
@@ -213,10 +214,10 @@ def low_age_threshold_warning(
     # the next opening.
     return warning(
         Code.A_VERY_AGGRESSIVE,
-        "Nodes are replaced very often. A node becomes due for rotation at the age of "
-        f"{format_human_duration(age)} and windows open up to {format_human_duration(period)} "
-        f"apart, so each node is rotated by the age of {format_human_duration(age + period)}. "
-        f"{advice}.",
+        "Nodes are replaced very often, at the latest when they are "
+        f"{format_human_duration(age + period)} old. A node can be rotated from the age of "
+        f"{format_human_duration(age)}, and then waits up to {format_human_duration(period)} for "
+        f"a maintenance window. {advice}.",
     )
 
 
@@ -237,17 +238,18 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
     # With a fixed ageThreshold, there must also be one window between that age and expiry.
     for_one_window = _lifetime_for_one_window(policy, schedule, claim)
     if for_one_window is not None and lifetime < for_one_window:
-        goal, needed = "one window after the node reaches ageThreshold", for_one_window
+        goal, needed = "one maintenance window after the node reaches ageThreshold", for_one_window
     elif for_one_window is not None:
         consequence = "Changing ageThreshold would not give this node more windows."
     if policy.age_threshold is not None and lifetime <= policy.age_threshold:
-        consequence = "Karpenter will expire the node before it becomes due for rotation."
+        consequence = "The node will expire before it is old enough to be rotated."
         advice = "lower ageThreshold"
     return warning(
         Code.SHORT_LEAD,
-        f"NodeClaim {claim.name} has an expireAfter of {format_human_duration(lifetime)}, but needs "
-        f"more than {format_human_duration(needed)} to be sure of {goal}. {consequence} Raise "
-        f"expireAfter in the NodePool (this affects only new nodes), or {advice}.",
+        f"The expireAfter of NodeClaim {claim.name} ({format_human_duration(lifetime)}) is too "
+        f"short. It must exceed {format_human_duration(needed)} to guarantee {goal}. "
+        f"{consequence} Raise expireAfter in the NodePool (this affects only new nodes), or "
+        f"{advice}.",
     )
 
 
@@ -305,10 +307,11 @@ def _non_positive_age_message(
     if 1 <= feasible < count:
         advice.append(f"lower minRotationChances to {feasible}")
     return (
-        f"The expireAfter of NodePool {pool.name} ({format_human_duration(lifetime)}) is too short for "
-        f"the maintenance windows. Windows open up to {format_human_duration(period)} apart, each node "
-        f"must get {count} of them (minRotationChances), and a rotation can take "
-        f"{format_human_duration(schedule.max_rotation_time)}. {', or '.join(advice)}."
+        f"The expireAfter of NodePool {pool.name} ({format_human_duration(lifetime)}) is too "
+        f"short for the maintenance windows. A node must live through {count} window(s) "
+        f"(minRotationChances), and windows open up to {format_human_duration(period)} apart. The "
+        f"rotation itself can take another {format_human_duration(schedule.max_rotation_time)}. "
+        f"{', or '.join(advice)}."
     )
 
 

@@ -79,9 +79,10 @@ def _check_average_rate(
     if needed > schedule.capacity:
         yield warning(
             Code.THROUGHPUT_BELOW_ARRIVAL,
-            f"Up to {needed} of the {count} nodes become due for rotation every "
-            f"{format_human_duration(period)}, but only {schedule.capacity} can be rotated in that "
-            f"time. {_capacity_advice(schedule, needed)}.",
+            f"The maintenance windows cannot keep up with the NodePool's {count} nodes. Every "
+            f"{format_human_duration(period)}, up to {needed} rotations are needed, but the "
+            f"windows have time for only {schedule.capacity}. "
+            f"{_capacity_advice(schedule, needed)}.",
         )
 
 
@@ -118,11 +119,11 @@ def _check_burst(
     else:
         opens = format_timestamp(timeline.usable_from[last - 1] - MIN_OPEN_TIME)
         text = (
-            f"{groups[last]} NodeClaims must be rotated by the end of the window that opens at {opens}, "
-            f"but only {starts_left[last]} rotations can start by then ({schedule.capacity} in each "
-            f"window). In total, {count} will expire without a rotation. "
-            f"{_capacity_advice(schedule, -(-groups[last] // window_count))}. You can also rotate some "
-            "nodes earlier with `noderotation rotate`."
+            f"{groups[last]} NodeClaims must be rotated by the end of the maintenance window that "
+            f"opens at {opens}. Only {starts_left[last]} rotations can start by then, because "
+            f"each window has time for {schedule.capacity}. In total, {count} node(s) will expire "
+            f"without a rotation. {_capacity_advice(schedule, -(-groups[last] // window_count))}. "
+            "You can also rotate some nodes earlier with `noderotation rotate`."
         )
     yield warning(Code.THROUGHPUT_BURST_SHORTFALL, text)
 
@@ -147,11 +148,11 @@ def _check_burst_always_open(
     if late:
         yield warning(
             Code.THROUGHPUT_BURST_SHORTFALL,
-            f"{late} of {len(claim_times)} NodeClaims will expire without a rotation, because they "
-            "become due close together and only one rotation can start every "
+            f"{late} of {len(claim_times)} NodeClaims will expire without a rotation, because "
+            "they need rotation at nearly the same time and only one rotation can start every "
             f"{format_human_duration(schedule.start_interval / schedule.lanes)}. Set a lower "
-            "ageThreshold, shorten cooldownAfter, or rotate some nodes earlier with `noderotation "
-            "rotate`.",
+            "ageThreshold, shorten cooldownAfter, or rotate some nodes earlier with "
+            "`noderotation rotate`.",
         )
 
 
@@ -163,10 +164,10 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
     yield warning(
         Code.ROTATION_SPANS_NEXT_WINDOW,
         f"Two maintenance windows are only {format_human_duration(schedule.gap)} apart, but a "
-        f"rotation and its cooldown take about {format_human_duration(schedule.start_interval)}. A "
-        "rotation that starts late in the first window runs into the second, which may then fit "
-        f"fewer than the expected {schedule.capacity} rotations. Leave more time between the "
-        "windows, or merge them.",
+        "rotation and the pause after it (cooldownAfter) take about "
+        f"{format_human_duration(schedule.start_interval)}. A rotation that starts late in the "
+        "first window runs into the second, which then may not have time for its usual "
+        f"{schedule.capacity} rotation(s). Leave more time between the windows, or merge them.",
     )
 
 

@@ -47,9 +47,15 @@ DRAIN: Final = "drain"
 
 
 _HOW_ROTATED: Final = {
-    Mode.SURGE: "Its successor node was ready before the drain began.",
-    Mode.FALLBACK: "The node was drained without waiting for a successor node (forceful fallback).",
-    Mode.RECREATE: "The node was drained without waiting for a successor node (strategy Recreate).",
+    Mode.SURGE: "The replacement node was ready before the drain began.",
+    Mode.FALLBACK: (
+        "The node was drained without waiting for a replacement node, because the node was "
+        "about to expire (surge.forcefulFallback)."
+    ),
+    Mode.RECREATE: (
+        "The node was drained without waiting for a replacement node, because the policy's "
+        "strategy is Recreate."
+    ),
 }
 _WHY_NOT_GOVERNED: Final = {
     Reason.NO_POLICY: (
@@ -186,20 +192,20 @@ _CLAMP_REASONS: Final = {
 }
 _CLAMP_MESSAGES: Final = {
     ClampOutcome.CLAMPED: (
-        "The placeholder Pod reserves less capacity than the old node's Pods request, so that"
-        " Karpenter can provision a node of the same instance type ({cuts}). The Pods should still"
-        " fit, because Karpenter underestimated the old node by at least as much. No action is"
-        " needed."
+        "noderotation reserves less capacity than the old node's Pods request, so that the "
+        "replacement node can have the same instance type ({cuts}). The Pods should still fit, "
+        "because this instance type has more capacity than Karpenter estimates. No action is "
+        "needed."
     ),
     ClampOutcome.REFUSED: (
-        "The old node's Pods do not fit on a new node of the same instance type ({cuts}). The"
-        " placeholder Pod requests the full amount, so Karpenter has to provision a larger node."
-        " Make sure that the NodePool allows a larger instance type."
+        "The old node's Pods do not fit on a new node of the same instance type ({cuts}). "
+        "Karpenter therefore has to provision a larger replacement node. Make sure that the "
+        "NodePool allows a larger instance type."
     ),
     ClampOutcome.BAND_EXCEEDED: (
-        "The old node's Pods request more than a new node of the same instance type offers ({cuts}),"
-        " so the successor node may be too small. Check whether the DaemonSets' requests have"
-        " grown, and watch for Pending Pods during the drain."
+        "The old node's Pods request more than a new node of the same instance type offers "
+        "({cuts}), so the replacement node may be too small. Check whether the DaemonSets' "
+        "requests have grown, and watch for Pending Pods during the drain."
     ),
 }
 
@@ -258,8 +264,8 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
     if pool.mode is Mode.RECREATE:
         name = event_name(pool.uid, uid or "", pool.mode)
         note = (
-            f"Deleted NodeClaim {pool.anchor} without waiting for a successor node, because the"
-            " policy's strategy is Recreate."
+            f"Deleted NodeClaim {pool.anchor} without waiting for a replacement node, because the "
+            "policy's strategy is Recreate."
         )
         return pool_event(pool, name, names.ROTATION_STARTED, note, view.now)
     # With any other strategy, the node was about to expire, so the Event is a warning.
@@ -272,10 +278,10 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
         regarding=pool.name,
         regarding_uid=pool.uid,
         note=(
-            f"Deleted NodeClaim {pool.anchor} without waiting for a successor node, because too"
-            " little time was left before the node expires. Its Pods may be Pending until"
-            " Karpenter provisions a node. Run `noderotation check` to see whether the"
-            " maintenance windows are sufficient."
+            f"Deleted NodeClaim {pool.anchor} without waiting for a replacement node, because too "
+            "little time was left before the node expires. Its Pods may be Pending until "
+            "Karpenter provisions a node. Run `noderotation check` to see whether the "
+            "maintenance windows are sufficient."
         ),
         at=view.now,
     )
@@ -388,9 +394,9 @@ def drain_stuck_event(
         rotation.pool.uid, claim.uid, Reason.DRAIN_STUCK, format_timestamp(interval_start)
     )
     note = (
-        f"The drain of NodeClaim {claim.name} began at {format_timestamp(since)} and is taking"
-        f" too long. {blockers}. The NodeClaim's conditions are: {progress}. Remove what blocks the"
-        " drain, or look for the cause in Karpenter's log."
+        f"The drain of NodeClaim {claim.name} began at {format_timestamp(since)} and is taking "
+        f"too long. {blockers}. Karpenter reports this progress in the NodeClaim's conditions: "
+        f"{progress}. Remove what blocks the drain, or look for the cause in Karpenter's log."
     )
     return claim_event(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
 

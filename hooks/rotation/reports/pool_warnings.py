@@ -23,7 +23,10 @@ from hooks.rotation.reports.events import claim_event, event_name, pool_event, w
 # The limit applies only to the ShortLead Events. The gauge counts all such NodeClaims.
 MAX_SHORT_LEAD_EVENTS: Final = 100
 """The maximum number of NodeClaims per sync that get a Warning Event for expiring too early."""
-_NO_HEADROOM: Final = "A new node would exceed the NodePool's spec.limits. Raise the limits"
+_NO_HEADROOM: Final = (
+    "The rotation cannot start, because a replacement node would exceed the NodePool's "
+    "spec.limits. Raise the limits"
+)
 
 
 def pool_warning_events(

@@ -40,8 +40,8 @@ def with_request_completed_event(obs: Observation, decision: Decision) -> Decisi
     # requested time, so a repeated sync does not create a second Event.
     name = event_name(pool.uid, names.RENEWAL_COMPLETED, stamp)
     note = (
-        "The requested rotation is complete. The NodePool has no node left that was created"
-        f" before {stamp}."
+        "The rotation that a user requested for this NodePool is complete. The NodePool has no "
+        f"node left that was created before {stamp}."
     )
     return replace(
         decision,

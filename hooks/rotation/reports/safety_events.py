@@ -32,7 +32,7 @@ def forced_drain_events(
     the reason for which the node would have been skipped.
     """
     cause = (
-        "the node is on its last chance (waiting longer would miss a deadline)"
+        "waiting any longer could let a node expire"
         if enforced
         else "safety.workloadChecks is Warn"
     )
@@ -40,7 +40,10 @@ def forced_drain_events(
     for hazard in hazards:
         reason = names.LAST_CHANCE_TAKEN if enforced else hazard.reason
         by_reason.setdefault(reason, []).append(hazard.detail)
-    lead = f"Node {claim.node_name[:64]} is drained despite a risk to its Pods, because {cause}."
+    lead = (
+        f"noderotation is draining Node {claim.node_name[:64]} despite a risk to its Pods, "
+        f"because {cause}."
+    )
     advice = "Check that the affected workloads recover after the drain."
     for reason, details in by_reason.items():
         for text in join_into_parts(details, ". ", MAX_MESSAGE - len(lead) - len(advice)):
@@ -70,9 +73,9 @@ def not_recovered_event(
 ) -> EmitEvent:
     """Return the Warning about workloads that have not recovered, for a cause other than the new nodes."""
     note = (
-        f"{name_workloads(workloads)} did not recover after the rotation of NodeClaim {move.claim}."
-        " Nothing points to the new node as the cause, so the NodePool is not halted. Check the"
-        " workload's Pods and its latest rollout."
+        f"{name_workloads(workloads)} did not recover after the rotation of NodeClaim "
+        f"{move.claim}. The new node does not seem to be the cause, so rotations in the NodePool "
+        "continue. Check the workload's Pods and its latest rollout."
     )
     return move_event(pool, move, names.WORKLOAD_NOT_RECOVERED, note, now)
 
@@ -92,8 +95,8 @@ def resumed_event(pool: Pool, failures: Failures, why: str, now: datetime) -> Em
 def drift_loop_event(pool: Pool, probe: DriftProbe, now: datetime, *, enforced: bool) -> EmitEvent:
     """Return the Warning that the NodePool's new nodes are Drifted from their creation."""
     effect = (
-        "No more nodes are rotated for drift until the template changes, or until you run"
-        f" `noderotation resume {pool.name}`."
+        "noderotation rotates no more drifted nodes until the NodePool's template changes, or "
+        f"until you run `noderotation resume {pool.name}`."
         if enforced
         else "Rotations for drift continue, because safety.workloadChecks is Warn."
     )

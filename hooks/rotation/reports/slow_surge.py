@@ -76,8 +76,9 @@ def report_surge_wait(
         line = LogLine("placeholder not created", (("hint", NOT_CREATED_HINT),), warning=True)
         timeout = format_go_duration(PLACEHOLDER_CREATION_TIMEOUT)
         detail = (
-            "The placeholder Pod, which reserves capacity for the node's Pods, has not been"
-            f" created within {timeout}. {NOT_CREATED_HINT}"
+            "The rotation cannot get a replacement node. The placeholder Pod that makes "
+            f"Karpenter provision the node has not been created within {timeout}. "
+            f"{NOT_CREATED_HINT}"
         )
     elif why is Reason.SURGE_UNSCHEDULABLE and pod is not None:
         warning = warning and _is_still_unscheduled(rotation, pod)
@@ -90,12 +91,12 @@ def report_surge_wait(
         )
         quote = f" The scheduler reports: {with_period(message)}" if message else ""
         detail = (
-            f"There is no successor node yet, because the placeholder Pod {pod.name} cannot be"
-            f" scheduled.{quote} Check that Pod's Events and Karpenter's log to see why no node"
-            " is provisioned"
+            f"There is no replacement node yet. Pod {pod.name}, which noderotation created to "
+            f"make Karpenter provision that node, cannot be scheduled.{quote} Check that Pod's "
+            "Events and Karpenter's log to see why no node is provisioned"
         )
     elif detail or why is Reason.FROZEN:
-        detail = detail or f"The NodePool's {names.FREEZE} annotation pauses the rotation"
+        detail = detail or f"The rotation is paused by the NodePool's {names.FREEZE} annotation"
         line = LogLine(
             "surge held", (("detail", detail),), change_key=f"{detail} {warning}", warning=warning
         )

@@ -55,11 +55,12 @@ def describe_halt(pool: str, failures: Failures) -> str:
     deadline = (
         ""
         if failures.deadline is None
-        else f" If the halt lasts, the first node will expire at {format_timestamp(failures.deadline)}."
+        else " Unless rotations resume, a node will expire at "
+        f"{format_timestamp(failures.deadline)}."
     )
     return (
-        f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces expired"
-        " nodes and scales up with the new image. Pin the last good image or fix the template, and"
-        " then delete the NodeClaims of broken nodes. If the cause was something else, run"
-        f" `noderotation resume {pool}`."
+        f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces "
+        "expired nodes and scales up with the new image. Pin the last good image or fix the "
+        "template, and then delete the NodeClaims of broken nodes. If neither the image nor the "
+        f"template was the cause, run `noderotation resume {pool}`."
     )

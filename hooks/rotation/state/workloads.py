@@ -66,8 +66,11 @@ class WorkloadReservation:
     def message(self) -> str:
         """The sentence that explains why a node has to wait for this rotation."""
         rotating = f"NodeClaim {self.pool.anchor}, which is being rotated"
-        other = rotating if self.until is None else "the node that was rotated last"
-        return f"The node shares a workload with {other} in NodePool {self.pool.name}"
+        other = rotating if self.until is None else "the most recently rotated node"
+        return (
+            "The rotation waits, because one workload has Pods both on this node and on "
+            f"{other} in NodePool {self.pool.name}"
+        )
 
 
 def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[str]:

@@ -93,7 +93,11 @@ def _first_deadline(view: View) -> datetime | None:
 
 
 def _stay_halted_or_resume(view: View, policy: Policy, failures: Failures) -> Upkeep:
-    why = "the image or the template has changed" if _has_revision_changed(view, failures) else ""
+    why = (
+        "the node image or the NodePool's template has changed"
+        if _has_revision_changed(view, failures)
+        else ""
+    )
     # If the health cannot be read, the NodePool stays halted.
     with suppress(ReadError):
         why = why or (

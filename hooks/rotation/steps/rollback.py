@@ -28,13 +28,13 @@ from hooks.rotation.steps.wait import candidate_selected_line
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 
 ABORTED: Final = (
-    "A user aborted the rotation. noderotation will try again later. To prevent that, annotate"
-    " the Node with karpenter.sh/do-not-disrupt=true"
+    "A user aborted the rotation. noderotation will try to rotate the node again later. To "
+    "prevent another attempt, annotate the Node with karpenter.sh/do-not-disrupt=true"
 )
 _CANCELLATIONS: Final = {
     Reason.HALTED: (
-        "The rotation was rolled back, because the NodePool is halted. See the NodePool's"
-        " RotationHalted Event"
+        "The rotation was rolled back, because noderotation has halted all rotations in the "
+        "NodePool. See the NodePool's RotationHalted Event"
     ),
     Reason.MALFORMED_STATE: (
         "The rotation was rolled back, because a NodePool annotation is invalid. See the"
@@ -46,8 +46,8 @@ _CANCELLATIONS: Final = {
     ),
 }
 _POSTPONED: Final = (
-    "The rotation was rolled back and will start again later, because the drain had to wait"
-    " for longer than surge.readyTimeout"
+    "The rotation was rolled back and will start again later, because the drain could not safely "
+    "begin within surge.readyTimeout"
 )
 ASSUMED_RETRY_COUNT: Final = 4
 """The value assumed for an invalid ``retry-count`` annotation. It gives the longest backoff (8 times)."""
@@ -100,8 +100,8 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
     waited = format_go_duration(rotation.policy.ready_timeout)
     timed_out = (
-        f"No successor node was ready within {waited} (surge.readyTimeout). The old node keeps"
-        " running, and noderotation will try again later"
+        f"No replacement node was ready within {waited} (surge.readyTimeout). The old node keeps "
+        "running, and noderotation will try again later"
     )
     text = ABORTED if rotation.aborted else f"{timed_out}. {_advice_after_timeout(rotation)}"
     return _fail_attempt(
@@ -267,7 +267,10 @@ def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
 def _advice_after_timeout(rotation: GovernedRotation) -> str:
     """Return where to look for the cause of a timeout, naming any DaemonSet that fails on the successor."""
     if _placeholder_never_created(rotation):
-        return f"The placeholder Pod could not be created. {NOT_CREATED_HINT}"
+        return (
+            "The placeholder Pod that makes Karpenter provision the replacement node could "
+            f"not be created. {NOT_CREATED_HINT}"
+        )
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
     reader, hazard = rotation.reader.briefly(), None
     with suppress(ReadError):

@@ -280,9 +280,9 @@ def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
     # The name makes the Event appear once a day for each such rotation.
     name = event_name(pool.uid, blocker.reason, str(pool.last_rotation_at), day)
     note = (
-        f"{blocker.detail}. This has lasted longer than surge.readyTimeout, and no further node"
-        " is deleted without a successor node until it is resolved. Check the NodePool's"
-        " Events and Karpenter's log to see why capacity is missing."
+        f"{blocker.detail}. The wait has lasted longer than surge.readyTimeout. Until the missing "
+        "capacity is back, noderotation deletes no other node that lacks a replacement. Check "
+        "the NodePool's Events and Karpenter's log to see why capacity is missing."
     )
     return pool_event(pool, name, blocker.reason, note, view.now)
 
@@ -335,15 +335,18 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
 def _describe_policies(governance: Governance) -> str:
     """Return a text that names the RotationPolicies matching the NodePool, with any validation errors."""
     problems = "; ".join(found.message for found in governance.problems)
-    return ", ".join(governance.names) + (f" ({problems})" if problems else "")
+    policies = ", ".join(governance.names)
+    return f"RotationPolicy {policies} is invalid: {problems}" if problems else policies
 
 
 def _dry_run_message(claim: Claim, mode: Mode) -> str:
     due = deadline(claim)
     by = f" and expires at {format_timestamp(due)}" if due is not None else ""
+    how = "after" if mode is Mode.SURGE else "without"
     # The text is logged whenever it changes, so it must not depend on the current time.
     return (
-        f"Without dryRun, NodeClaim {claim.name} would be rotated now (mode {mode.value}). The"
+        f"If the RotationPolicy did not set dryRun, NodeClaim {claim.name} would now be rotated,"
+        f" {how} waiting for a replacement node (mode {mode.value}). The"
         f" NodeClaim was created at {format_timestamp(claim.created)}{by}"
     )
 

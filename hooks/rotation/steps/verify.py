@@ -127,9 +127,10 @@ class _Verification:
         except ReadError as error:
             # Without a result the lane stays taken, even beyond recoveryTimeout.
             note = (
-                f"The workloads that were moved off NodeClaim {move.claim} cannot be verified, so the"
-                f" next rotation waits: {with_period(str(error))} If the problem persists, check the API"
-                " server and the hook server's permissions."
+                "The next rotation waits, because noderotation cannot check whether the "
+                f"workloads evicted from NodeClaim {move.claim} have recovered. The error is: "
+                f"{with_period(str(error))} If the problem persists, check the API server and "
+                "noderotation's RBAC permissions."
             )
             # A short API outage needs no Event.
             lasting = view.now - self._completed > POLL_DELAY * 6

@@ -128,9 +128,9 @@ def combine_pod_constraints(
         taint = first_untolerated_taint(pod, pool.taints)
         if taint is not None:
             return (
-                f"Pod {pod.key} does not tolerate the taint {taint}, which every new node of"
-                " the NodePool has. Add a toleration to the Pod, or remove the taint from the"
-                " NodePool's template"
+                f"Pod {pod.key} does not tolerate the taint {taint}, which every new node of the "
+                "NodePool has. The Pod's node therefore cannot be rotated. Add a toleration to "
+                "the Pod, or remove the taint from the NodePool's template"
             )
     pool_requirements = (
         *(_normalize_key(item, old) for item in pool.requirements),
@@ -237,7 +237,10 @@ def _explain_unmet(constraint: NodeConstraint, pool_requirements: Term, old: Nod
         _is_node_name_requirement(requirement, old) and requirement.operator == "In"
         for requirement in term
     ):
-        return "That ties the Pod to an existing node, so move the Pod yourself"
+        return (
+            "Only an existing node can meet that requirement, so noderotation cannot rotate "
+            "the Pod's node. Move the Pod yourself"
+        )
     keys = {requirement.key for requirement in term}
     allowed = _format_term(
         tuple(requirement for requirement in pool_requirements if requirement.key in keys)
@@ -248,9 +251,9 @@ def _explain_unmet(constraint: NodeConstraint, pool_requirements: Term, old: Nod
         else "The NodePool's template does not mention that label"
     )
     return (
-        "No new node can meet that requirement together with those of the node's other Pods."
-        f" {detail}. Allow the required value in the NodePool's spec.template, or change the"
-        " Pod"
+        "The Pod's node cannot be rotated, because no new node would suit both this Pod and the "
+        f"node's other Pods. {detail}. Allow the required value in the NodePool's spec.template, "
+        "or change the Pod"
     )
 
 

@@ -182,10 +182,10 @@ def _pods_per_domain(
 
 def _skew_message(term: PodTerm, detail: str) -> str:
     return (
-        "may stay Pending after the drain. The Pod has a topology spread constraint on"
-        f" {term.topology_key} with maxSkew {term.max_skew}, and {detail}, so the Pod may need"
-        " a node other than the successor. Raise maxSkew, or set whenUnsatisfiable to"
-        " ScheduleAnyway"
+        "may stay Pending after the drain. The Pod has a topology spread constraint on "
+        f"{term.topology_key} with maxSkew {term.max_skew}, and {detail}, so the Pod may need a "
+        "node other than the replacement node. Raise maxSkew, or set whenUnsatisfiable to "
+        "ScheduleAnyway"
     )
 
 

@@ -194,9 +194,10 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
             else ()
         ):
             return (
-                f"Pod {pod.key} requests the resource {name}, which the NodeClaim does not"
-                " list, so Karpenter would not provision a node for the evicted Pod. Rotate"
-                " this node with the Surge strategy, which provisions the successor node first"
+                f"Pod {pod.key} requests the resource {name}, which is missing from the "
+                "NodeClaim's status. Karpenter would therefore not provision a node for the "
+                "evicted Pod. Rotate this node with the Surge strategy, which provisions the "
+                "replacement node first"
             )
     return None
 

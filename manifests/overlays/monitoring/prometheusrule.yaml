@@ -180,7 +180,7 @@ spec:
               spans at least two maintenance windows. If a node is not rotated before it expires, Karpenter deletes the
               node without provisioning a replacement first. The NodePool's current state
               is{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
-              {{ .Labels.reason }}{{ end }}, but the cause may be visible only while a window is open. To see which nodes
+              {{ .Labels.reason }}{{ end }}. Between windows, that state may not show why the nodes wait. To see which nodes
               will not be rotated in time, and why, run `noderotation plan`.
             runbook_url: docs/runbook.md#noderotationcandidatesleft
 

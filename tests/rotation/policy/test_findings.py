@@ -108,10 +108,11 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
         Finding(
             "fatal",
             "ANonPositive",
-            "The expireAfter of NodePool api (14d) is too short for the maintenance windows. "
-            "Windows open up to 7d apart, each node must get 2 of them (minRotationChances), and a "
-            "rotation can take 1h17m. Raise expireAfter above 337h17m, or add windows so that they "
-            "open less than 6d23h21m30s apart, or lower minRotationChances to 1.",
+            "The expireAfter of NodePool api (14d) is too short for the maintenance windows. A "
+            "node must live through 2 window(s) (minRotationChances), and windows open up to 7d "
+            "apart. The rotation itself can take another 1h17m. Raise expireAfter above 337h17m, "
+            "or add windows so that they open less than 6d23h21m30s apart, or lower "
+            "minRotationChances to 1.",
         ),
     )
     assert found(policy, nodes=claims(40)) == expected
@@ -146,7 +147,7 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
 def test_the_advice_names_only_what_helps(policy: Policy, pool: Pool, advice: str) -> None:
     (finding,) = found(policy, pool)
     assert (finding.severity, finding.code) == ("fatal", "ANonPositive")
-    assert finding.message.split(" can take 1h17m. ")[1] == advice
+    assert finding.message.split(" can take another 1h17m. ")[1] == advice
 
 
 EXPLICIT = replace(WORKED, age_threshold=span(3))
@@ -225,10 +226,10 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
                 (
                     "OverrideGBelowOne",
                     (
-                        "Nodes of NodePool api become due for rotation at the age of 13d "
-                        "(ageThreshold) and expire at 14d (expireAfter). The time in between is "
-                        "too short to guarantee a maintenance window. Lower ageThreshold to "
-                        "238h43m or less, or set it to auto."
+                        "Nodes of NodePool api may expire before a maintenance window opens for "
+                        "their rotation. The ageThreshold (13d) is too close to the NodePool's "
+                        "expireAfter (14d). Lower ageThreshold to 238h43m or less, or set it to "
+                        "auto."
                     ),
                 )
             ],
@@ -241,10 +242,9 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
                 (
                     "OverrideGBelowOne",
                     (
-                        "Nodes of NodePool api become due for rotation at the age of 3d "
-                        "(ageThreshold) and expire at 4d (expireAfter). The time in between is too "
-                        "short to guarantee a maintenance window. Raise expireAfter above 97h17m, "
-                        "or add windows."
+                        "Nodes of NodePool api may expire before a maintenance window opens for "
+                        "their rotation. The ageThreshold (3d) is too close to the NodePool's "
+                        "expireAfter (4d). Raise expireAfter above 97h17m, or add windows."
                     ),
                 )
             ],
@@ -285,17 +285,17 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             WORKED,
             replace(POOL, expire_after=span(12)),
             "AVeryAggressive",
-            "Nodes are replaced very often. A node becomes due for rotation at the age of 3d22h43m "
-            "and windows open up to 4d apart, so each node is rotated by the age of 7d22h43m. "
-            "Raise expireAfter to 289h17m or more, or add windows.",
+            "Nodes are replaced very often, at the latest when they are 7d22h43m old. A node can "
+            "be rotated from the age of 3d22h43m, and then waits up to 4d for a maintenance "
+            "window. Raise expireAfter to 289h17m or more, or add windows.",
             id="A below P",
         ),
         pytest.param(
             EXPLICIT,
             replace(POOL, expire_after=None),
             "AVeryAggressive",
-            "Nodes are replaced very often. A node becomes due for rotation at the age of 3d and "
-            "windows open up to 4d apart, so each node is rotated by the age of 7d. Raise "
+            "Nodes are replaced very often, at the latest when they are 7d old. A node can be "
+            "rotated from the age of 3d, and then waits up to 4d for a maintenance window. Raise "
             "ageThreshold to 96h or more, or add windows.",
             id="explicit A below P, without E",
         ),
@@ -303,8 +303,8 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             EXPLICIT,
             replace(POOL, expire_after=span(30)),
             "AVeryAggressive",
-            "Nodes are replaced very often. A node becomes due for rotation at the age of 3d and "
-            "windows open up to 4d apart, so each node is rotated by the age of 7d. Raise "
+            "Nodes are replaced very often, at the latest when they are 7d old. A node can be "
+            "rotated from the age of 3d, and then waits up to 4d for a maintenance window. Raise "
             "ageThreshold to 96h or more, or add windows.",
             id="explicit A below P",
         ),
@@ -312,8 +312,8 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             EXPLICIT,
             replace(POOL, expire_after=span(12)),
             "AVeryAggressive",
-            "Nodes are replaced very often. A node becomes due for rotation at the age of 3d and "
-            "windows open up to 4d apart, so each node is rotated by the age of 7d. Raise "
+            "Nodes are replaced very often, at the latest when they are 7d old. A node can be "
+            "rotated from the age of 3d, and then waits up to 4d for a maintenance window. Raise "
             "expireAfter to 289h17m or more and ageThreshold to 96h or more, or add windows.",
             id="explicit A below P, and E leaves no room above",
         ),
@@ -374,9 +374,10 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             replace(WORKED, age_threshold=span(8)),
             POOL,
             "OverrideGBelowK",
-            "With ageThreshold 8d and expireAfter 14d, a node is guaranteed only 1 of the 2 "
-            "maintenance windows that minRotationChances asks for. Lower ageThreshold to 142h43m "
-            "or less, or set it to auto.",
+            "The ageThreshold (8d) is too close to the NodePool's expireAfter (14d). Between "
+            "those two ages, a node is guaranteed only 1 of the 2 maintenance windows that "
+            "minRotationChances requires. Lower ageThreshold to 142h43m or less, or set it to "
+            "auto.",
             id="G below K",
         ),
         pytest.param(
@@ -385,7 +386,7 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             "ZoneNotReplicated",
             "surge.matchNodeRequirements.required does not list topology.kubernetes.io/zone. A "
             "replacement node may be provisioned in another zone, where Pods with zonal volumes "
-            "cannot start. Add the label to the list.",
+            "cannot start. Add that label to surge.matchNodeRequirements.required.",
             id="zone not required",
         ),
         pytest.param(
@@ -410,10 +411,10 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             ),
             POOL,
             "RotationSpansNextWindow",
-            "Two maintenance windows are only 20m apart, but a rotation and its cooldown take "
-            "about 25m. A rotation that starts late in the first window runs into the second, "
-            "which may then fit fewer than the expected 8 rotations. Leave more time between the "
-            "windows, or merge them.",
+            "Two maintenance windows are only 20m apart, but a rotation and the pause after it "
+            "(cooldownAfter) take about 25m. A rotation that starts late in the first window "
+            "runs into the second, which then may not have time for its usual 8 rotation(s). "
+            "Leave more time between the windows, or merge them.",
             id="windows 20 minutes apart",
         ),
     ],
@@ -506,9 +507,9 @@ def test_arrival(count: int, *, is_told: bool) -> None:
         Finding(
             "warning",
             "ThroughputBelowArrival",
-            "Up to 11 of the 15 nodes become due for rotation every 4d, but only 10 can be rotated "
-            "in that time. Make each window longer than 4h10m, add windows, or shorten "
-            "cooldownAfter.",
+            "The maintenance windows cannot keep up with the NodePool's 15 nodes. Every 4d, up "
+            "to 11 rotations are needed, but the windows have time for only 10. Make each window "
+            "longer than 4h10m, add windows, or shorten cooldownAfter.",
         ),
     )
     assert found(nodes=spread) == (expected if is_told else ())
@@ -565,8 +566,9 @@ def test_arrival_of_a_union_that_never_closes_counts_by_the_day() -> None:
     assert finding == Finding(
         "warning",
         "ThroughputBelowArrival",
-        "Up to 72 of the 1000 nodes become due for rotation every 1d, but only 58 can be rotated "
-        "in that time. Raise expireAfter, or shorten cooldownAfter.",
+        "The maintenance windows cannot keep up with the NodePool's 1000 nodes. Every 1d, up to "
+        "72 rotations are needed, but the windows have time for only 58. Raise expireAfter, or "
+        "shorten cooldownAfter.",
     )
 
 
@@ -588,11 +590,11 @@ def test_forty_claims_of_one_creation_time() -> None:
         "ThroughputBurstShortfall",
         # Born on 28 November 22:00Z, last start on 18 December 20:43Z; that Friday 17:00Z the
         # window of Saturday in Tokyo opens.
-        "40 NodeClaims must be rotated by the end of the window that opens at "
-        "2026-12-18T17:00:00Z, but only 20 rotations can start by then (10 in each window). In "
-        "total, 20 will expire without a rotation. Make each window longer than 7h55m, add "
-        "windows, or shorten cooldownAfter. You can also rotate some nodes earlier with "
-        "`noderotation rotate`.",
+        "40 NodeClaims must be rotated by the end of the maintenance window that opens at "
+        "2026-12-18T17:00:00Z. Only 20 rotations can start by then, because each window has time "
+        "for 10. In total, 20 node(s) will expire without a rotation. Make each window longer "
+        "than 7h55m, add windows, or shorten cooldownAfter. You can also rotate some nodes "
+        "earlier with `noderotation rotate`.",
     )
     assert codes(WEEKLY, LONG_LIVED, batch) == [
         "AVeryAggressive",
@@ -625,11 +627,11 @@ def test_a_burst_with_fewer_windows_left_than_k() -> None:
     assert finding == Finding(
         "warning",
         "ThroughputBurstShortfall",
-        "21 NodeClaims must be rotated by the end of the window that opens at "
-        "2026-12-01T17:00:00Z, but only 10 rotations can start by then (10 in each window). In "
-        "total, 11 will expire without a rotation. Make each window longer than 4h10m, add "
-        "windows, or shorten cooldownAfter. You can also rotate some nodes earlier with "
-        "`noderotation rotate`.",
+        "21 NodeClaims must be rotated by the end of the maintenance window that opens at "
+        "2026-12-01T17:00:00Z. Only 10 rotations can start by then, because each window has time "
+        "for 10. In total, 11 node(s) will expire without a rotation. Make each window longer "
+        "than 4h10m, add windows, or shorten cooldownAfter. You can also rotate some nodes "
+        "earlier with `noderotation rotate`.",
     )
 
 
@@ -669,9 +671,10 @@ def test_burst_in_a_union_that_never_closes() -> None:
         Finding(
             "warning",
             "ThroughputBurstShortfall",
-            "7 of 10 NodeClaims will expire without a rotation, because they become due close "
-            "together and only one rotation can start every 25m. Set a lower ageThreshold, shorten "
-            "cooldownAfter, or rotate some nodes earlier with `noderotation rotate`.",
+            "7 of 10 NodeClaims will expire without a rotation, because they need rotation at "
+            "nearly the same time and only one rotation can start every 25m. Set a lower "
+            "ageThreshold, shorten cooldownAfter, or rotate some nodes earlier with "
+            "`noderotation rotate`.",
         ),
     )
     early = replace(policy, age_threshold=span(13))
@@ -692,10 +695,11 @@ def test_exclusions_that_leave_too_few_chances() -> None:
         Finding(
             "warning",
             "ExclusionShortensLead",
-            "The policy's exclusions leave NodeClaims c-00, c-01 with fewer maintenance windows "
-            "than minRotationChances (2) asks for. In the worst case, a node that is created at "
-            "2026-12-17T00:00:00Z and expires at 2026-12-31T00:00:00Z gets 0 of them. Shorten the "
-            "exclusions, open a window between them, or raise expireAfter (now 14d).",
+            "The policy's exclusions leave NodeClaims c-00, c-01 with fewer usable maintenance "
+            "windows than minRotationChances (2) requires. The worst case is a node that lives "
+            "from 2026-12-17T00:00:00Z to 2026-12-31T00:00:00Z. The number of usable windows for "
+            "that node is 0. Shorten the exclusions, open a window between them, or raise "
+            "expireAfter (now 14d).",
         ),
     )
 
@@ -706,10 +710,11 @@ def test_an_exclusion_to_come_is_told_long_before() -> None:
         Finding(
             "warning",
             "ExclusionShortensLead",
-            "The policy's exclusions leave new nodes with fewer maintenance windows than "
-            "minRotationChances (2) asks for. In the worst case, a node that is created at "
-            "2026-12-18T00:00:00Z and expires at 2027-01-01T00:00:00Z gets 0 of them. Shorten the "
-            "exclusions, open a window between them, or raise expireAfter (now 14d).",
+            "The policy's exclusions leave new nodes with fewer usable maintenance windows than "
+            "minRotationChances (2) requires. The worst case is a node that lives from "
+            "2026-12-18T00:00:00Z to 2027-01-01T00:00:00Z. The number of usable windows for that "
+            "node is 0. Shorten the exclusions, open a window between them, or raise expireAfter "
+            "(now 14d).",
         ),
     )
 
@@ -801,10 +806,10 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
         pytest.param(
             WORKED,
             claims(expire_after=span(8, hours=1, minutes=17))[0],
-            "NodeClaim c-00 has an expireAfter of 8d1h17m, but needs more than 8d1h17m to be sure "
-            "of the windows that minRotationChances (2) asks for. The node is rotated at the first "
-            "opportunity, but may expire before then. Raise expireAfter in the NodePool (this "
-            "affects only new nodes), or add windows.",
+            "The expireAfter of NodeClaim c-00 (8d1h17m) is too short. It must exceed 8d1h17m to "
+            "guarantee the windows that minRotationChances (2) asks for. The node is rotated at "
+            "the first opportunity, but may expire before then. Raise expireAfter in the "
+            "NodePool (this affects only new nodes), or add windows.",
             id="exactly K*P + t_rot is too short",
         ),
         pytest.param(
@@ -813,11 +818,10 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
         pytest.param(
             EXPLICIT,
             claims(expire_after=span(7, hours=1, minutes=17))[0],
-            "NodeClaim c-00 has an expireAfter of 7d1h17m, but needs more than 8d1h17m to be sure "
-            "of the windows that minRotationChances (2) asks for. Changing ageThreshold would "
-            "not give this node more windows. Raise expireAfter in the NodePool (this affects "
-            "only new nodes), or add "
-            "windows.",
+            "The expireAfter of NodeClaim c-00 (7d1h17m) is too short. It must exceed 8d1h17m to "
+            "guarantee the windows that minRotationChances (2) asks for. Changing ageThreshold "
+            "would not give this node more windows. Raise expireAfter in the NodePool (this "
+            "affects only new nodes), or add windows.",
             id="explicit age: one window where K = 2",
         ),
         pytest.param(
@@ -829,19 +833,19 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
         pytest.param(
             EXPLICIT,
             claims(expire_after=span(7))[0],
-            "NodeClaim c-00 has an expireAfter of 7d, but needs more than 7d1h17m to be sure of "
-            "one window after the node reaches ageThreshold. The node is rotated at the first "
-            "opportunity, but may expire before then. Raise expireAfter in the NodePool (this "
-            "affects only new nodes), or add windows.",
+            "The expireAfter of NodeClaim c-00 (7d) is too short. It must exceed 7d1h17m to "
+            "guarantee one maintenance window after the node reaches ageThreshold. The node is "
+            "rotated at the first opportunity, but may expire before then. Raise expireAfter in "
+            "the NodePool (this affects only new nodes), or add windows.",
             id="explicit age: not even one window",
         ),
         pytest.param(
             EXPLICIT,
             claims(expire_after=span(3))[0],
-            "NodeClaim c-00 has an expireAfter of 3d, but needs more than 7d1h17m to be sure of "
-            "one window after the node reaches ageThreshold. Karpenter will expire the node before "
-            "it becomes due for rotation. Raise expireAfter in the NodePool (this affects only new "
-            "nodes), or lower ageThreshold.",
+            "The expireAfter of NodeClaim c-00 (3d) is too short. It must exceed 7d1h17m to "
+            "guarantee one maintenance window after the node reaches ageThreshold. The node will "
+            "expire before it is old enough to be rotated. Raise expireAfter in the NodePool "
+            "(this affects only new nodes), or lower ageThreshold.",
             id="explicit age: never due",
         ),
     ],

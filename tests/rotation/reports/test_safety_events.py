@@ -21,7 +21,9 @@ def test_the_warnings_of_a_last_chance_name_each_of_250_pods() -> None:
     events = list(forced_drain_events(POOL, claim("old"), hazards, NOW, enforced=True))
     advice = ". Check that the affected workloads recover after the drain."
     assert all(event.note.endswith(advice) for event in events)
-    parts = [event.note.partition("miss a deadline). ")[2].removesuffix(advice) for event in events]
+    parts = [
+        event.note.partition("let a node expire. ")[2].removesuffix(advice) for event in events
+    ]
     assert ". ".join(parts).split(". ") == details
     assert len({event.name for event in events}) == len(events) < 20
     assert max(len(event.note) for event in events) <= MAX_NOTE_BYTES
