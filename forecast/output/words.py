@@ -322,7 +322,7 @@ def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
     if node.last_chance is None:
         outlook = "The node is not rotated until this problem is resolved."
     elif node.last_chance <= now:
-        outlook = "The node will be rotated anyway, because waiting longer would let a node expire."
+        outlook = "The node will be rotated anyway, so that no node expires while it waits."
     else:
         begins = local(node.last_chance, time_zone)
         outlook = f"From {begins}, the node cannot wait any longer and will be rotated anyway."

@@ -72,7 +72,8 @@ def problem_of(error: Exception) -> Problem:
     )
     match error:
         case ShapeError():
-            return Problem(status, code, error.field, error.message)
+            message = f"The server rejected the request, because its JSON is invalid ({error})."
+            return Problem(status, code, error.field, message)
         case ClusterError():
             return Problem(status, code, field, str(error))
         case HTTPException():

@@ -23,4 +23,6 @@ def parse_api_object(
         return parse(live)
     except ShapeError as error:
         # Callers take a ShapeError to mean a bad hook request, but this data came from the cluster.
-        raise MalformedObject(f"{what} cannot be parsed: {error}") from error
+        raise MalformedObject(
+            f"{what} cannot be used, because it has an invalid field: {error}"
+        ) from error

@@ -19,7 +19,15 @@ from tests.app.world import HEADERS, World, error
     [
         (
             ShapeError("object.metadata.name", "is missing"),
-            (400, error("WrongShape", "object.metadata.name", "is missing")),
+            (
+                400,
+                error(
+                    "WrongShape",
+                    "object.metadata.name",
+                    "The server rejected the request, because its JSON is invalid"
+                    " (object.metadata.name: is missing).",
+                ),
+            ),
         ),
         (Unavailable("no answer", 7), (503, error("ClusterUnavailable", "", "no answer"))),
         (Conflict("it changed"), (503, error("ClusterUnavailable", "", "it changed"))),
@@ -69,7 +77,7 @@ def test_a_refusal_is_logged(world: World) -> None:
             "status": 400,
             "code": "WrongShape",
             "field": "object",
-            "message": "is missing",
+            "message": "The server rejected the request, because its JSON is invalid (object: is missing).",
         }
     ]
 

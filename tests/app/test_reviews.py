@@ -35,7 +35,10 @@ def test_a_review_that_waited_too_long_is_answered_all_the_same(world: World) ->
 
 def test_a_review_that_nobody_can_be_answered_is_refused(world: World) -> None:
     world.hook.error = ShapeError("request.uid", "is missing")
-    refused = (400, error("WrongShape", "request.uid", "is missing"))
+    message = (
+        "The server rejected the request, because its JSON is invalid (request.uid: is missing)."
+    )
+    refused = (400, error("WrongShape", "request.uid", message))
     assert world.post(path=REVIEW, environ=TLS) == refused
     too_large = (
         413,

@@ -216,7 +216,8 @@ def test_the_cluster_is_read_without_files(monkeypatch: pytest.MonkeyPatch) -> N
 def test_an_object_of_the_cluster_that_cannot_be_read(monkeypatch: pytest.MonkeyPatch) -> None:
     connected(monkeypatch, BrokenCluster())
     with pytest.raises(
-        MalformedObject, match=r"NodeClaim c cannot be parsed: metadata\.uid: is missing"
+        MalformedObject,
+        match=r"NodeClaim c cannot be used, because it has an invalid field: metadata\.uid: is missing",
     ):
         read_inputs((), "config", "there")
 

@@ -119,12 +119,21 @@ def test_an_object_of_another_shape_is_named(server: StandIn, reader: Reader) ->
         (reader.node, "Node x"),
         (reader.placeholder, "Pod x"),
     ):
-        with pytest.raises(MalformedObject, match=f"^{what} cannot be parsed: metadata"):
+        with pytest.raises(
+            MalformedObject,
+            match=f"^{what} cannot be used, because it has an invalid field: metadata",
+        ):
             read("x")
     server.rules[:] = [lambda _: Reply(200, {"items": [{"metadata": {"name": 7}}]})]
-    with pytest.raises(MalformedObject, match=r"^a Pod on Node n1 cannot be parsed: metadata"):
+    with pytest.raises(
+        MalformedObject,
+        match=r"^a Pod on Node n1 cannot be used, because it has an invalid field: metadata",
+    ):
         reader.pods_on("n1")
-    with pytest.raises(MalformedObject, match=r"^a PodDisruptionBudget cannot be parsed: metadata"):
+    with pytest.raises(
+        MalformedObject,
+        match=r"^a PodDisruptionBudget cannot be used, because it has an invalid field: metadata",
+    ):
         reader.budgets("x")
 
 

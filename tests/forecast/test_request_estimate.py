@@ -126,8 +126,8 @@ def test_no_end_is_promised_while_something_is_in_the_way(seen: Observation, say
 @pytest.mark.parametrize(
     ("kind", "outlook", "done_by"),
     [
-        ("ReplicaSet", "when time runs out before its expiry", date(2026, 12, 29)),
-        ("Job", "until the Pod has finished", None),
+        ("ReplicaSet", "if it is about to expire", date(2026, 12, 29)),
+        ("Job", "while the Pod is running and protected", None),
     ],
 )
 def test_a_protected_pod_is_named_and_counts_in_the_estimate(

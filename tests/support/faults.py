@@ -61,6 +61,6 @@ def _raise(error: str) -> str | None:
         return "after"
     if error:
         kind: type[ReadError] = ListTooLongError if error == "TooMany" else getattr(errors, error)
-        message = "as the case says"
+        message = "the connection was reset"
         raise kind(message)
     return None

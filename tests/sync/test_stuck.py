@@ -15,7 +15,7 @@ JOBS = "; ".join(f"default/job-{at:02} (karpenter.sh/do-not-disrupt)" for at in 
 BLOCKED = "These Pods block the drain:"
 BY_WEB = f"{BLOCKED} default/web-1 (PodDisruptionBudget web allows no disruption)"
 BY_ANNOTATION = f"{BLOCKED} default/web-1 (karpenter.sh/do-not-disrupt)"
-NO_BUDGETS = "The API request to list the PodDisruptionBudgets failed"
+NO_BUDGETS = "noderotation could not check whether a PodDisruptionBudget blocks the drain"
 TOLD = {
     "stuck-behind-a-budget": (BY_WEB, DRAINING),
     "stuck-behind-two-budgets": (
@@ -41,7 +41,10 @@ TOLD = {
         DRAINING,
     ),
     "stuck-and-budgets-are-not-served": (NO_BUDGETS, DRAINING),
-    "stuck-and-the-pods-are-not-read": ("The API request to list the node's Pods failed", DRAINING),
+    "stuck-and-the-pods-are-not-read": (
+        "noderotation could not check which Pods block the drain",
+        DRAINING,
+    ),
     "stuck-and-the-claim-is-not-read": (
         BY_WEB,
         "unknown, because the API request for the NodeClaim failed",

@@ -100,12 +100,13 @@ def blocking_hazard(
     reason = blocking[0].reason
     if reason is Reason.JOB_PROTECTED:
         outlook = (
-            "The node is not drained until the Pod has finished, even if the node expires first"
+            "noderotation does not drain the node while the Pod is running and protected. Karpenter"
+            " still drains the node when the node expires"
         )
     elif safety.rotate_on_last_chance:
         outlook = (
             "noderotation postpones the node's rotation while this lasts, but rotates the node "
-            "anyway when time runs out before its expiry"
+            "anyway if it is about to expire"
         )
     else:
         outlook = (

@@ -121,7 +121,7 @@ def _check_burst(
         text = (
             f"{groups[last]} NodeClaims must be rotated by the end of the maintenance window that "
             f"opens at {opens}. Only {starts_left[last]} rotations can start by then, because "
-            f"each window has time for {schedule.capacity}. In total, {count} node(s) will expire "
+            f"each window has time for {schedule.capacity}. In total, {count} of them will expire "
             f"without a rotation. {_capacity_advice(schedule, -(-groups[last] // window_count))}. "
             "You can also rotate some nodes earlier with `noderotation rotate`."
         )
@@ -167,7 +167,7 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
         "rotation and the pause after it (cooldownAfter) take about "
         f"{format_human_duration(schedule.start_interval)}. A rotation that starts late in the "
         "first window runs into the second, which then may not have time for its usual "
-        f"{schedule.capacity} rotation(s). Leave more time between the windows, or merge them.",
+        f"number of rotations ({schedule.capacity}). Leave more time between the windows, or merge them.",
     )
 
 

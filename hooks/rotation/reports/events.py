@@ -379,13 +379,11 @@ def _format_clamped_resource(cut: ClampedResource) -> str:
     return f"{cut.resource}: {wanted} requested, {limit} available"
 
 
-def drain_stuck_event(
-    rotation: Rotation, since: datetime, blockers: str, progress: str
-) -> EmitEvent:
+def drain_stuck_event(rotation: Rotation, since: datetime, blockers: str) -> EmitEvent:
     """Return the DrainStuck Event, which reports that the old node's drain is taking too long.
 
     ``since`` is when the old NodeClaim was deleted. The Event's message includes ``blockers`` (what blocks
-    the drain, usually Pods) and ``progress`` (how far Karpenter has got in terminating the node).
+    the drain, usually Pods).
     """
     claim = rotation.claim
     # Events expire after an hour. A new name every half hour keeps one visible while the drain is stuck.
@@ -395,8 +393,8 @@ def drain_stuck_event(
     )
     note = (
         f"The drain of NodeClaim {claim.name} began at {format_timestamp(since)} and is taking "
-        f"too long. {blockers}. Karpenter reports this progress in the NodeClaim's conditions: "
-        f"{progress}. Remove what blocks the drain, or look for the cause in Karpenter's log."
+        f"too long. {blockers}. Remove what blocks the drain. The NodeClaim's conditions and "
+        "Karpenter's log show how far the drain has got."
     )
     return claim_event(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
 

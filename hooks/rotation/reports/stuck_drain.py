@@ -69,7 +69,7 @@ def _report_stuck_drain(
     # The line is logged whenever a field changes, so no field may change merely because time passes.
     fields = (("since", format_timestamp(since)), ("blockers", blockers), ("progress", progress))
     line = LogLine("drain stuck", fields, on_change=True, warning=True)
-    return (line,), (drain_stuck_event(rotation, since, blockers, progress),)
+    return (line,), (drain_stuck_event(rotation, since, blockers),)
 
 
 def _report_endless_drain(
@@ -103,11 +103,15 @@ def _report_endless_drain(
 def _describe_blockers(reader: Reader, node: str, now: datetime) -> str:
     pods = _read_or_none(lambda: reader.pods_on(node))
     if pods is None:
-        return "The API request to list the node's Pods failed"
+        return "noderotation could not check which Pods block the drain"
     budgets = _read_or_none(lambda: budgets_of(reader, pods))
     blocked_pods = join_for_event(blocking(pods, budgets or (), now))
     pod_list = f"These Pods block the drain: {blocked_pods}" if blocked_pods else ""
-    pdb_error = "The API request to list the PodDisruptionBudgets failed" if budgets is None else ""
+    pdb_error = (
+        "noderotation could not check whether a PodDisruptionBudget blocks the drain"
+        if budgets is None
+        else ""
+    )
     return ". ".join(part for part in (pod_list, pdb_error) if part) or "No Pod blocks the drain"
 
 

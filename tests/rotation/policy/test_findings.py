@@ -109,7 +109,7 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
             "fatal",
             "ANonPositive",
             "The expireAfter of NodePool api (14d) is too short for the maintenance windows. A "
-            "node must live through 2 window(s) (minRotationChances), and windows open up to 7d "
+            "node must live through 2 of the windows (minRotationChances), and windows open up to 7d "
             "apart. The rotation itself can take another 1h17m. Raise expireAfter above 337h17m, "
             "or add windows so that they open less than 6d23h21m30s apart, or lower "
             "minRotationChances to 1.",
@@ -413,7 +413,7 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             "RotationSpansNextWindow",
             "Two maintenance windows are only 20m apart, but a rotation and the pause after it "
             "(cooldownAfter) take about 25m. A rotation that starts late in the first window "
-            "runs into the second, which then may not have time for its usual 8 rotation(s). "
+            "runs into the second, which then may not have time for its usual number of rotations (8). "
             "Leave more time between the windows, or merge them.",
             id="windows 20 minutes apart",
         ),
@@ -592,7 +592,7 @@ def test_forty_claims_of_one_creation_time() -> None:
         # window of Saturday in Tokyo opens.
         "40 NodeClaims must be rotated by the end of the maintenance window that opens at "
         "2026-12-18T17:00:00Z. Only 20 rotations can start by then, because each window has time "
-        "for 10. In total, 20 node(s) will expire without a rotation. Make each window longer "
+        "for 10. In total, 20 of them will expire without a rotation. Make each window longer "
         "than 7h55m, add windows, or shorten cooldownAfter. You can also rotate some nodes "
         "earlier with `noderotation rotate`.",
     )
@@ -629,7 +629,7 @@ def test_a_burst_with_fewer_windows_left_than_k() -> None:
         "ThroughputBurstShortfall",
         "21 NodeClaims must be rotated by the end of the maintenance window that opens at "
         "2026-12-01T17:00:00Z. Only 10 rotations can start by then, because each window has time "
-        "for 10. In total, 11 node(s) will expire without a rotation. Make each window longer "
+        "for 10. In total, 11 of them will expire without a rotation. Make each window longer "
         "than 4h10m, add windows, or shorten cooldownAfter. You can also rotate some nodes "
         "earlier with `noderotation rotate`.",
     )

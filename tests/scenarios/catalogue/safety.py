@@ -108,7 +108,7 @@ def a_closed_budget_skips_its_nodes(stage: Stage) -> None:
     driver.stays("nothing starts", lambda: not driver.rotations())
 
     assert f"PodDisruptionBudget {driver.pool}, which allows no disruption" in warning
-    assert "when time runs out before its expiry" in warning
+    assert "if it is about to expire" in warning
     assert sum(map(is_ready, driver.world.pods())) == 2
 
 
