@@ -49,8 +49,8 @@ spec:
         - name: Held by
           type: string
           description: >-
-            The settings or states that currently keep rotations from starting, such as the policy's suspend
-            field.
+            What currently keeps rotations from starting. For example, "suspend" means that spec.suspend is
+            true, and "notReady" means that a NodePool cannot provision nodes.
           jsonPath: .status.heldBy
         - name: Age
           type: date
@@ -226,10 +226,10 @@ spec:
                         reason: FieldValueInvalid
                 ageThreshold:
                   description: >-
-                    The age from which noderotation rotates a node in the next maintenance window. With the
-                    default, auto, noderotation computes the age from the node's expireAfter, the
-                    maintenance windows and minRotationChances. To set the age yourself, write a duration
-                    such as 240h.
+                    How old a node must be before it is due for rotation. A node that is due is rotated in a
+                    maintenance window. With the default, auto, noderotation computes this age from the
+                    node's expireAfter, the maintenance windows and minRotationChances. To set the age
+                    yourself, write a duration such as 240h.
                   type: string
                   maxLength: 64
                   pattern: ^(auto|[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+))$
@@ -239,8 +239,8 @@ spec:
                       message: ageThreshold must be auto or a duration greater than zero, such as 240h
                 minRotationChances:
                   description: >-
-                    The minimum number of maintenance windows in which noderotation can try to rotate a node
-                    before the node expires. With a value of 1, a node that misses its window may expire
+                    A node becomes due for rotation early enough that at least this many maintenance windows
+                    remain before it expires. With a value of 1, a node that misses its window may expire
                     before the next window opens. The default is 2.
                   type: integer
                   minimum: 1
@@ -281,9 +281,9 @@ spec:
                   properties:
                     maxUnavailable:
                       description: >-
-                        Limits how many of one workload's nodes are rotated at once. The only supported
-                        value is 1. To rotate the nodes of different workloads at the same time, set
-                        parallelism.
+                        The only supported value is 1, which means that two nodes are never rotated at once
+                        if they run Pods of the same workload, such as a Deployment. To rotate several nodes
+                        at once, set parallelism.
                       type: integer
                       enum: [1]
                       default: 1
@@ -372,23 +372,20 @@ spec:
                           message: retryBackoff must be a duration greater than zero, such as 30m
                     matchNodeRequirements:
                       description: >-
-                        Lists the node labels, such as the zone, for which the replacement node should have
-                        the same value as the old node.
+                        Specifies which of the old node's labels, such as the zone, the replacement node
+                        should also have.
                       type: object
                       default: {}
                       properties:
                         required:
                           description: >-
-                            The label keys for which the replacement node must have the old node's value. If
-                            Karpenter provides no matching node, noderotation requires fewer labels on the
-                            next try. On the second try, the capacity type may differ, so an on-demand node
-                            can replace a spot node, or the reverse. From the third try, only
-                            kubernetes.io/arch and kubernetes.io/os must match. The dropped labels are still
-                            preferred. noderotation skips the step for the capacity type if the NodePool
-                            allows only one type, or if this list omits that label. To guarantee a zone or a
-                            capacity type, require it in the NodePool or in the Pods. If you set this list,
-                            include topology.kubernetes.io/zone so that the replacement stays in the zone of
-                            the Pods' volumes.
+                            The keys of node labels that must have the same value on the old node and the
+                            replacement node. If Karpenter cannot provision such a node, later attempts may
+                            use another capacity type or zone, until only kubernetes.io/arch and
+                            kubernetes.io/os must match. To guarantee a zone or a capacity type, require it
+                            in the NodePool or in the Pods. If you set this list, include
+                            topology.kubernetes.io/zone so that the replacement stays in the zone of the
+                            Pods' volumes.
                           type: array
                           maxItems: 32
                           x-kubernetes-list-type: atomic
@@ -402,8 +399,8 @@ spec:
                             - karpenter.sh/capacity-type
                         preferred:
                           description: >-
-                            The label keys for which the replacement node should have the old node's value, if
-                            such a node is available.
+                            The keys of node labels that should have the same value on the old node and the
+                            replacement node. If no matching node is available, the values may differ.
                           type: array
                           maxItems: 32
                           x-kubernetes-list-type: atomic
@@ -420,11 +417,10 @@ spec:
                       properties:
                         enabled:
                           description: >-
-                            Applies to nodes that may expire before a normal rotation can finish. If true,
-                            noderotation deletes such a node in a maintenance window without waiting for a
-                            replacement node. The drain still respects PodDisruptionBudgets. If false,
-                            noderotation attempts a normal rotation, and Karpenter may expire the node
-                            first. The default is false.
+                            If true, noderotation does not wait for a replacement node when the old node may
+                            expire during that wait. It deletes the old node in a maintenance window, and
+                            the drain still respects PodDisruptionBudgets. If false, noderotation waits, and
+                            Karpenter may expire the old node first. The default is false.
                           type: boolean
                           default: false
                 safety:
@@ -435,16 +431,16 @@ spec:
                   properties:
                     workloadChecks:
                       description: >-
-                        Specifies whether noderotation blocks rotations that put workloads at risk, or only
-                        warns about them. With Enforce, noderotation skips nodes whose drain would harm a
-                        workload, waits for moved workloads to recover, and halts the NodePool if they do
-                        not. With Warn, noderotation only emits Warning Events. The default is Enforce.
+                        With Enforce, noderotation skips a node that is not safe to drain, for example
+                        because a PodDisruptionBudget allows no disruption. It also stops rotating the
+                        NodePool if evicted workloads do not become Ready again. With Warn, noderotation
+                        only emits Warning Events in both cases. The default is Enforce.
                       type: string
                       enum: [Enforce, Warn]
                     onLastChance:
                       description: >-
-                        noderotation postpones the rotation of a node if the drain would harm a workload.
-                        This field specifies what happens when such a node is about to expire. With Rotate,
+                        Specifies what happens to a node that is about to expire but is not safe to drain,
+                        for example because a PodDisruptionBudget allows no disruption. With Rotate,
                         noderotation rotates the node anyway and emits a Warning Event. With Expire,
                         noderotation does nothing, and Karpenter deletes the node when it expires. The
                         default is Rotate.
@@ -452,10 +448,10 @@ spec:
                       enum: [Rotate, Expire]
                     recoveryTimeout:
                       description: >-
-                        How long the workloads of a rotated node may take to become Ready again after the
-                        old node is gone. If they take longer, the rotation counts towards failureThreshold,
-                        which halts the NodePool's rotations. The duration must be greater than zero. The
-                        default is 15m.
+                        How long the evicted workloads may take to become Ready again after the old node is
+                        gone. If they take longer, the rotation counts as failed. When the number of such
+                        failures in a row reaches failureThreshold, noderotation stops rotating the
+                        NodePool. The duration must be greater than zero. The default is 15m.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
@@ -464,8 +460,10 @@ spec:
                           message: recoveryTimeout must be a duration greater than zero, such as 15m
                     canarySoak:
                       description: >-
-                        How long the first node with a new image or template must run Ready Pods before
-                        noderotation drains more nodes. A value of 0s turns the wait off. The default is 5m.
+                        After the node image, the node class or the NodePool's spec.template changes,
+                        noderotation tests the change on one new node. This field sets how long Pods must
+                        stay Ready on that node before more nodes are drained. A value of 0s turns the wait
+                        off. The default is 5m.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
@@ -474,18 +472,18 @@ spec:
                           message: canarySoak must be 0s or longer
                     failureThreshold:
                       description: >-
-                        noderotation stops rotating a NodePool after this many rotations in a row have ended
-                        badly. A rotation ends badly if the evicted workloads do not become Ready again, or
-                        if the new node turns NotReady. The default is 1.
+                        How many rotations in a row must fail after the drain before noderotation stops
+                        rotating the NodePool. A rotation fails after the drain if the evicted workloads do
+                        not become Ready again, or if the new node turns NotReady. The default is 1.
                       type: integer
                       minimum: 1
                       maximum: 100
                     operatorManagedBudgets:
                       description: >-
-                        Some operators keep a PodDisruptionBudget at zero allowed disruptions until a node
-                        is cordoned or an eviction is tried. Select such PodDisruptionBudgets here by their
-                        labels, so that noderotation starts a rotation without waiting for them. By default
-                        none is selected. An empty selector ({}) selects all.
+                        Selects, by label, the PodDisruptionBudgets that do not delay a rotation even when
+                        they allow no disruption. Use this field if a Kubernetes operator relaxes its
+                        PodDisruptionBudget only after a cordon or an eviction attempt. By default none is
+                        selected. An empty selector ({}) selects all.
                       type: object
                       properties:
                         matchLabels:
@@ -576,9 +574,10 @@ spec:
                   type: boolean
                 heldBy:
                   description: >-
-                    A comma-separated list of the settings or states that currently keep rotations from
-                    starting. For example, "suspend" means that spec.suspend is true. An entry may affect
-                    only some of the NodePools. The message of the Ready condition has the details.
+                    What currently keeps rotations from starting in some or all of the NodePools, as a
+                    comma-separated list. For example, "suspend" means that spec.suspend is true, and
+                    "notReady" means that a NodePool cannot provision nodes. The message of the Ready
+                    condition has the details.
                   type: string
                   maxLength: 256
                 nextWindow:
@@ -612,8 +611,8 @@ spec:
                         maxLength: 64
                       nodeClaim:
                         description: >-
-                          The name of the NodeClaim that is being rotated. If several are being rotated,
-                          this field names the first one in the list "rotations".
+                          The name of the NodeClaim that is being rotated. If several NodeClaims are being
+                          rotated, this field names only the first, and the rotations field lists them all.
                         type: string
                         maxLength: 253
                       rotations:
@@ -638,8 +637,9 @@ spec:
                               maxLength: 64
                       ageThreshold:
                         description: >-
-                          The age from which noderotation rotates the NodePool's nodes, as a duration such
-                          as 142h43m0s.
+                          How old a node of this NodePool must be before it is due for rotation, for example
+                          142h43m0s. If spec.ageThreshold is auto, this is the age that noderotation
+                          computed.
                         type: string
                         maxLength: 64
                       capacity:
@@ -654,8 +654,9 @@ spec:
                         format: date-time
                       findings:
                         description: >-
-                          The codes of the errors and warnings about the settings of the NodePool and this
-                          policy. Run noderotation check to see the full messages.
+                          The problems that noderotation found in the settings of this policy or of the
+                          NodePool, as CamelCase codes. The command "noderotation check" explains each
+                          problem.
                         type: array
                         maxItems: 64
                         x-kubernetes-list-type: atomic
@@ -664,15 +665,15 @@ spec:
                           maxLength: 64
                       verifying:
                         description: >-
-                          The number of finished rotations whose evicted workloads noderotation is still
-                          watching, to confirm that they recover. The field is absent if there are none.
+                          The number of finished rotations for which noderotation has not yet confirmed that
+                          the evicted workloads are Ready again. The field is absent if there are none.
                         type: integer
                         minimum: 0
                       canary:
                         description: >-
-                          When the node image or the NodePool's template is new, noderotation first rotates
-                          a single node as a test. This field names the old NodeClaim of that test. No other
-                          node is drained until the evicted workloads have recovered.
+                          The name of the NodeClaim that noderotation rotates first, to test a change of the
+                          node image, the node class or the NodePool's spec.template. The next rotation
+                          waits until the workloads evicted from that node are Ready again.
                         type: string
                         maxLength: 253
                       halted:
@@ -688,14 +689,10 @@ spec:
                         type: boolean
                 conditions:
                   description: >-
-                    The Ready and Halted conditions of the policy. Ready is True, with the reason Accepted,
-                    if the policy is valid and does not conflict with another policy. Ready is False, with
-                    the reason Invalid, if a field is invalid or the settings cannot work for one of the
-                    NodePools. Ready is False, with the reason Conflict, if this policy is valid but another
-                    policy selects one of the NodePools with an equally specific selector. The Halted
-                    condition appears only when noderotation has stopped rotating a NodePool because a
-                    rotation ended badly. The condition has the status True and the reason
-                    VerificationFailed, and its message names the workloads and the images.
+                    The conditions of the policy. Ready is True if the policy is valid and does not conflict
+                    with another policy. Halted is present only while noderotation has stopped rotating a
+                    NodePool, because evicted workloads did not become Ready again or a new node turned
+                    NotReady. Each condition's message has the details.
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: map
