@@ -189,8 +189,8 @@ def is_successor(facts: Facts) -> Consequences:
     The new Pod must stay, because the Deployment controller is about to remove the old Pod.
     """
     cause = (
-        "This Pod is the replacement for another Pod of its Deployment, and cannot be evicted until "
-        "that other Pod is gone."
+        "The eviction is delayed because the Pod is a replacement Pod, and the old Pod"
+        " still exists."
     )
     return _deny(facts, cause, _since(facts))
 
@@ -229,7 +229,7 @@ def describe_obstacle(deployment: Deployment) -> str:
     The message names the field that is responsible and says how to change it.
     """
     field = find_obstacle(deployment)
-    advice = f" because of {field.value}. {ADVICE[field]}" if field else ""
+    advice = f" because of the value of {field.value}. {ADVICE[field]}" if field else ""
     return (
         f"Deployment {_name(deployment)} will have downtime when its only Pod is evicted. A "
         f"replacement Pod cannot start first{advice}."
@@ -337,7 +337,8 @@ def _deny(facts: Facts, cause: str, since: str) -> Consequences:
     deployment, terms = facts.deployment, facts.terms
     until = facts.tracking.until or _new_request_time(facts) + timeout_of(deployment, terms)
     return Consequences(
-        f"{MESSAGE_PREFIX}: {cause} The wait for Deployment {_name(deployment)} began at {since} and"
+        f"{MESSAGE_PREFIX}: {cause} The wait for a new Pod of Deployment {_name(deployment)}"
+        f" began at {since} and"
         f" times out at {format_stamp(until)}.",
         counts=not facts.is_for_another_pod,
     )

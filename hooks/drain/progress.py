@@ -159,8 +159,8 @@ def _complete(view: View) -> Step:
     took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
         note = (
-            f"The rollout requested at {_since(view)} was reverted, so Pod {survivor.pod.name} is"
-            " evicted without a replacement Pod. Configure the tool that manages the Deployment to"
+            f"The rollout requested at {_since(view)} was undone, probably by a GitOps tool, so Pod"
+            f" {survivor.pod.name} is evicted without a replacement Pod. Configure the tool to"
             f" ignore the annotation {names.POD_TEMPLATE_RESTARTED_AT} in the Pod template."
         )
         return _end_with_event(view, Outcome.REVERTED, names.DRAIN_REVERTED, note, took)
@@ -171,7 +171,7 @@ def _complete(view: View) -> Step:
     ):
         note = (
             f"The replacement Pod {survivor.pod.name} started on Node {survivor.node.name}, which is"
-            f" being drained, so this Pod will be terminated too. {scheduling_advice(deployment)}"
+            f" being drained, so the replacement will also be terminated. {scheduling_advice(deployment)}"
         )
         return _end_with_event(view, Outcome.MISPLACED, names.DRAIN_MISPLACED, note, took)
     note = (
@@ -212,7 +212,8 @@ def _start_rollout(view: View) -> Step:
     since, deployment = _since(view), view.deployment
     rolled_for = (names.DRAIN_ROLLED_FOR, since)
     note = (
-        "A rolling restart has begun, to create a replacement Pod before the Deployment's only Pod is"
+        "noderotation began a rolling restart, so that a new Pod is Ready before the Deployment's"
+        " only Pod is"
         " evicted."
     )
     return Step(

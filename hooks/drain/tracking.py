@@ -122,13 +122,14 @@ def _check_restarted_at(deployment: Deployment, terms: DrainContext) -> Finding 
         return Finding(
             Code.TRACKING_UNREADABLE,
             f"The annotation {names.DRAIN_RESTARTED_AT} ({_quoted(since.text)}) is not a valid "
-            "time, so noderotation removes the annotation.",
+            "time, so noderotation removes the annotation."
+            " The next eviction attempt can request a new rollout.",
         )
     if since is not None and since - terms.now > MAX_CLOCK_SKEW:
         return Finding(
             Code.TRACKING_AHEAD,
             f"The annotation {names.DRAIN_RESTARTED_AT} ({format_stamp(since)}) is too far ahead "
-            f"of the current time ({format_stamp(terms.now)}), so noderotation removes the "
-            "annotation.",
+            f"of the current time ({format_stamp(terms.now)}), so noderotation removes the annotation."
+            " The next eviction attempt can request a new rollout.",
         )
     return None

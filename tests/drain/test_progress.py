@@ -21,7 +21,8 @@ LATER = NOW + timedelta(seconds=70)
 AT_THE_END = NOW + TIMEOUT
 MICRO = timedelta(microseconds=1)
 BEGINS = (
-    "A rolling restart has begun, to create a replacement Pod before the Deployment's only Pod is"
+    "noderotation began a rolling restart, so that a new Pod is Ready before the Deployment's"
+    " only Pod is"
     " evicted."
 )
 
@@ -162,7 +163,7 @@ def test_a_rollout_that_cannot_bring_a_successor_first_is_given_up(deployment: D
     stuck = replace(deployment, strategy=Strategy(max_surge=0, max_unavailable=1))
     note = (
         "Deployment shop/web will have downtime when its only Pod is evicted. A replacement Pod "
-        "cannot start first because of spec.strategy.rollingUpdate.maxSurge. Set the field to 1 "
+        "cannot start first because of the value of spec.strategy.rollingUpdate.maxSurge. Set the field to 1 "
         "or more."
     )
     event = build_event(stuck, "GracefulDrainImpossible", STAMP, note, LATER)

@@ -127,7 +127,8 @@ def test_a_tracking_value_that_is_no_good_is_told() -> None:
         Finding(
             Code.TRACKING_UNREADABLE,
             "The annotation graceful-drain.stonal.com/restarted-at ('now') is not a valid time, "
-            "so noderotation removes the annotation.",
+            "so noderotation removes the annotation."
+            " The next eviction attempt can request a new rollout.",
         ),
     )
     ahead = replace(DEPLOYMENT, restarted_at=NOW + timedelta(hours=1))
@@ -135,8 +136,8 @@ def test_a_tracking_value_that_is_no_good_is_told() -> None:
         Finding(
             Code.TRACKING_AHEAD,
             "The annotation graceful-drain.stonal.com/restarted-at (2026-11-29T21:00:49Z) is too "
-            "far ahead of the current time (2026-11-29T20:00:49Z), so noderotation removes the "
-            "annotation.",
+            "far ahead of the current time (2026-11-29T20:00:49Z), so noderotation removes the annotation."
+            " The next eviction attempt can request a new rollout.",
         ),
     )
 

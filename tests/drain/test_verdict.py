@@ -148,7 +148,7 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
 WEB = "shop/web"
 RECREATE = (
     "Deployment shop/web will have downtime when its only Pod is evicted. A replacement Pod "
-    "cannot start first because of spec.strategy.type. Set the field to RollingUpdate."
+    "cannot start first because of the value of spec.strategy.type. Set the field to RollingUpdate."
 )
 REQUESTED = (
     "The eviction of Pod web-1-a is delayed while a rolling restart creates a replacement Pod."
@@ -159,7 +159,8 @@ UNNUMBERED = deployment(generation=3, template={"spec": "new"})
 ADOPTS = Verdict(
     Answer.DENY,
     Reason.ROLLOUT_ADOPTED,
-    message=f"{WHO}{ADOPTED} The wait for Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
+    message=f"{WHO}{ADOPTED} The wait for a new Pod of Deployment shop/web"
+    f" began at {STAMP} and times out at {UNTIL}.",
     patch=PatchDeployment(
         "shop",
         "web",
@@ -207,9 +208,9 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.IS_SUCCESSOR,
-            message=f"{WHO}This Pod is the replacement for another Pod of its Deployment, and"
-            " cannot be evicted until that other Pod is gone."
-            f" The wait for Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
+            message=f"{WHO}The eviction is delayed because the Pod is a replacement Pod, and the old Pod"
+            " still exists."
+            f" The wait for a new Pod of Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,
         ),
@@ -276,7 +277,7 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
             Answer.DENY,
             Reason.ROLLOUT_IN_PROGRESS,
             message=f"{WHO}The eviction is delayed because the replacement Pod is not Ready yet. "
-            f"The wait for Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
+            f"The wait for a new Pod of Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,
         ),
@@ -297,7 +298,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.ROLLOUT_REQUESTED,
-            message=f"{WHO}{REQUESTED} The wait for Deployment shop/web began at {STAMP} and times out at"
+            message=f"{WHO}{REQUESTED} The wait for a new Pod of Deployment shop/web"
+            f" began at {STAMP} and times out at"
             f" {UNTIL}.",
             patch=PatchDeployment(
                 "shop",

@@ -31,14 +31,15 @@ from tests.telemetry.halts import HALT
 def halted(deadline: str = "2026-12-02T03:00:00Z") -> Fired:
     return Fired(
         "NodeRotationHalted",
-        "NodePool api is halted because workloads or a new node became unhealthy.",
-        "noderotation has stopped rotating nodes in NodePool api, because the workloads of a rotated node"
-        " did not recover or the new node turned NotReady. Affected workloads: Deployment shop/web,"
+        "NodePool api is no longer rotated, because workloads or a new node became unhealthy.",
+        "noderotation has stopped rotating nodes in NodePool api, because workloads"
+        " did not become Ready again after a drain, or the new node turned NotReady."
+        " Affected workloads: Deployment shop/web,"
         " StatefulSet shop/db. The new node image is ami-bad, and the last good image is ami-good. Next"
         f" node expiry: {deadline}. Karpenter still replaces expired nodes and scales up with the new"
         " image. First find out why the Pods of the affected workloads are not Ready. If the image is the"
-        " cause, pin the last good image in the node class. Pinning does not repair existing nodes, so"
-        " then delete the NodeClaims of the broken nodes.",
+        " cause, pin the last good image in the node class. Then"
+        " delete the NodeClaims of the broken nodes.",
     )
 
 
@@ -46,15 +47,18 @@ DRIFT_LOOP = Fired(
     "NodeRotationDriftLoop",
     "Karpenter marks new nodes of NodePool api as Drifted right after launch.",
     "A node of NodePool api became Drifted within 10 minutes of its creation, and so did the node that"
-    " replaced it. noderotation has stopped rotating drifted nodes in this NodePool, unless the"
-    " RotationPolicy sets safety.workloadChecks to Warn. To find the cause, read the Drifted condition of"
+    " replaced it. To avoid an endless loop, noderotation has stopped rotating drifted nodes in this"
+    " NodePool. (If the RotationPolicy sets safety.workloadChecks to Warn, rotations continue.)"
+    " To find the cause, read the Drifted condition of"
     " the newest NodeClaim. After you fix the cause, run `noderotation resume api`.",
 )
 LAST_CHANCE = Fired(
     "NodeRotationLastChance",
-    "A node of NodePool api was drained despite a risk to its Pods.",
-    "In the last hour, noderotation drained 1 node(s) of NodePool api although the drain could harm a"
-    " Pod. Waiting any longer would have let a node expire. Check the workloads of the Pods that the"
+    "A node of NodePool api was drained although a workload safety check failed.",
+    "In the last hour, noderotation drained 1 node(s) of NodePool api although a"
+    " safety check had found a risk,"
+    " such as a running Job or a PodDisruptionBudget that allows no eviction."
+    " Waiting any longer would have let a node expire. Check the workloads of the Pods that the"
     " LastChance Events name: `kubectl get events -n default --field-selector reason=LastChance`.",
 )
 HEALTH_UNKNOWN = Fired(

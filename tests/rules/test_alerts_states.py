@@ -33,8 +33,9 @@ STATES = [
         Fired(
             "NodeRotationShortLead",
             "Nodes of NodePool api may expire before they can be rotated.",
-            "3 node(s) of NodePool api have such a short expireAfter that they may get fewer maintenance"
-            " windows than the RotationPolicy's minRotationChances requires. These nodes may expire before"
+            "3 node(s) of NodePool api have such a short expireAfter that too few maintenance windows"
+            " (fewer than the RotationPolicy's minRotationChances) may open in their"
+            " lifetime. These nodes may expire before"
             " noderotation can rotate them. To see which nodes will not be rotated in time, run"
             " `noderotation plan`.",
         ),

@@ -64,11 +64,8 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
         why = f"the NodePool's annotation {key} is invalid (run {resume} to remove the annotation)"
         yield HeldBy("invalidRecord", why)
     if isinstance(policy, Policy) and halt_of(pool, policy) is not None:
-        advice = f"fix the node image or the NodePool's template, or run {resume}"
-        why = (
-            f"the NodePool was halted after a rotation left workloads or the new node "
-            f"unhealthy ({advice})"
-        )
+        advice = f"fix the node image or the NodePool's spec.template, or run {resume}"
+        why = f"an earlier rotation left workloads or the new node unhealthy ({advice})"
         yield HeldBy("halted", why)
     if isinstance(pool.freeze, datetime) and now < pool.freeze:
         why = f"the NodePool is frozen until {format_timestamp(pool.freeze)} (annotation {names.FREEZE})"

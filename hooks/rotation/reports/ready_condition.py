@@ -180,7 +180,7 @@ def _join_problems(problems: tuple[str, ...]) -> str:
 def _conflict_message(standing: SelectedPools) -> str:
     pools = format_name_list(
         [
-            f"{pool.name} (also selected by {' and '.join(rivals)})"
+            f"{pool.name} (also selected by policy {' and policy '.join(rivals)})"
             for pool, rivals in standing.contested
         ]
     )

@@ -79,17 +79,16 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: NodePool {{ $labels.nodepool }} is halted because workloads or a new node became unhealthy.
+            summary: NodePool {{ $labels.nodepool }} is no longer rotated, because workloads or a new node became unhealthy.
             description: >-
-              noderotation has stopped rotating nodes in NodePool {{ $labels.nodepool }}, because the workloads of a
-              rotated node did not recover or the new node turned
+              noderotation has stopped rotating nodes in NodePool {{ $labels.nodepool }}, because workloads
+              did not become Ready again after a drain, or the new node turned
               NotReady.{{ with query (printf "max by (workloads, new_image, last_good_image, first_deadline) (noderotation_halt_info{nodepool=%q})" $labels.nodepool) | sortByLabel "first_deadline" }}{{ with first . }}
               Affected workloads: {{ .Labels.workloads }}. The new node image is {{ .Labels.new_image }}, and the last
               good image is {{ .Labels.last_good_image }}. Next node expiry:
               {{ .Labels.first_deadline }}.{{ end }}{{ end }} Karpenter still replaces expired nodes and scales up with
               the new image. First find out why the Pods of the affected workloads are not Ready. If the image is the
-              cause, pin the last good image in the node class. Pinning does not repair existing nodes, so then delete the
-              NodeClaims of the broken nodes.
+              cause, pin the last good image in the node class. Then delete the NodeClaims of the broken nodes.
             runbook_url: docs/runbook.md#noderotationhalted
 
         - alert: NodeRotationDriftLoop
@@ -100,8 +99,9 @@ spec:
             summary: Karpenter marks new nodes of NodePool {{ $labels.nodepool }} as Drifted right after launch.
             description: >-
               A node of NodePool {{ $labels.nodepool }} became Drifted within 10 minutes of its creation, and so did the
-              node that replaced it. noderotation has stopped rotating drifted nodes in this NodePool, unless the
-              RotationPolicy sets safety.workloadChecks to Warn. To find the cause, read the Drifted condition of the
+              node that replaced it. To avoid an endless loop, noderotation has stopped rotating drifted nodes in this
+              NodePool. (If the RotationPolicy sets safety.workloadChecks to Warn, rotations continue.)
+              To find the cause, read the Drifted condition of the
               newest NodeClaim. After you fix the cause, run `noderotation resume {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationdriftloop
 
@@ -115,10 +115,12 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: A node of NodePool {{ $labels.nodepool }} was drained despite a risk to its Pods.
+            summary: A node of NodePool {{ $labels.nodepool }} was drained although a workload safety check failed.
             description: >-
               In the last hour, noderotation drained {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }}
-              although the drain could harm a Pod. Waiting any longer would have let a node expire. Check the workloads of
+              although a safety check had found a risk,
+              such as a running Job or a PodDisruptionBudget that allows no eviction.
+              Waiting any longer would have let a node expire. Check the workloads of
               the Pods that the LastChance Events name: `kubectl get events -n default --field-selector
               reason=LastChance`.
             runbook_url: docs/runbook.md#noderotationlastchance
@@ -178,9 +180,9 @@ spec:
             description: >-
               NodePool {{ $labels.nodepool }} has had nodes waiting for rotation for {{ humanizeDuration $value }}, which
               spans at least two maintenance windows. If a node is not rotated before it expires, Karpenter deletes the
-              node without provisioning a replacement first. The NodePool's current state
+              node without provisioning a replacement first. The NodePool's status reason
               is{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
-              {{ .Labels.reason }}{{ end }}. Between windows, that state may not show why the nodes wait. To see which nodes
+              {{ .Labels.reason }}{{ end }}. Between windows, that reason may not show why the nodes wait. To see which nodes
               will not be rotated in time, and why, run `noderotation plan`.
             runbook_url: docs/runbook.md#noderotationcandidatesleft
 
@@ -201,7 +203,7 @@ spec:
             description: >-
               NodePool {{ $labels.nodepool }} has had an open maintenance window and nodes to rotate for
               {{ humanizeDuration $value }}, but no rotation has completed in that time. Either no rotation can start, or
-              a rotation is taking too long. The NodePool's current state
+              a rotation is taking too long. The NodePool's status reason
               is{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
               {{ .Labels.reason }}{{ end }}. To see what noderotation is waiting for, run `noderotation status
               {{ $labels.nodepool }}`.
@@ -229,7 +231,8 @@ spec:
             summary: Nodes of NodePool {{ $labels.nodepool }} may expire before they can be rotated.
             description: >-
               {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} have such a short expireAfter that
-              they may get fewer maintenance windows than the RotationPolicy's minRotationChances requires. These nodes
+              too few maintenance windows
+              (fewer than the RotationPolicy's minRotationChances) may open in their lifetime. These nodes
               may expire before noderotation can rotate them. To see which nodes will not be rotated in time, run
               `noderotation plan`.
             runbook_url: docs/runbook.md#noderotationshortlead

@@ -152,7 +152,7 @@ def test_a_tie_names_the_pool_and_the_rivals() -> None:
     tied = judged(POLICY, RIVAL, replace(RIVAL, name="another"))
     assert tied == ReadyCondition(
         ReadyReason.CONFLICT,
-        "NodePool api (also selected by another and rival) is not rotated, because several "
+        "NodePool api (also selected by policy another and policy rival) is not rotated, because several "
         "RotationPolicies have equally specific selectors. Add a label or an expression to "
         "spec.nodePoolSelector of the policy that should apply, or make the policies select "
         "different NodePools.",
@@ -164,8 +164,10 @@ def test_a_tie_names_the_pool_and_the_rivals() -> None:
 def test_of_many_contested_pools_five_are_named() -> None:
     tied = judged(POLICY, RIVAL, pools=named(*"gfedcba"))
     assert tied.message.startswith(
-        "NodePools a (also selected by rival), b (also selected by rival), c (also selected by rival), "
-        "d (also selected by rival), e (also selected by rival) and 2 more are not rotated, because"
+        "NodePools a (also selected by policy rival), b (also selected by policy rival),"
+        " c (also selected by policy rival), "
+        "d (also selected by policy rival), e (also selected by policy rival)"
+        " and 2 more are not rotated, because"
     )
 
 
