@@ -24,5 +24,5 @@ def parse_api_object(
     except ShapeError as error:
         # Callers take a ShapeError to mean a bad hook request, but this data came from the cluster.
         raise MalformedObject(
-            f"{what} cannot be used, because it has an invalid field: {error}"
+            f"{what} has a field that noderotation cannot parse: {error}"
         ) from error

@@ -217,7 +217,7 @@ def test_an_object_of_the_cluster_that_cannot_be_read(monkeypatch: pytest.Monkey
     connected(monkeypatch, BrokenCluster())
     with pytest.raises(
         MalformedObject,
-        match=r"NodeClaim c cannot be used, because it has an invalid field: metadata\.uid: is missing",
+        match=r"NodeClaim c has a field that noderotation cannot parse: metadata\.uid: is missing",
     ):
         read_inputs((), "config", "there")
 

@@ -121,18 +121,18 @@ def test_an_object_of_another_shape_is_named(server: StandIn, reader: Reader) ->
     ):
         with pytest.raises(
             MalformedObject,
-            match=f"^{what} cannot be used, because it has an invalid field: metadata",
+            match=f"^{what} has a field that noderotation cannot parse: metadata",
         ):
             read("x")
     server.rules[:] = [lambda _: Reply(200, {"items": [{"metadata": {"name": 7}}]})]
     with pytest.raises(
         MalformedObject,
-        match=r"^a Pod on Node n1 cannot be used, because it has an invalid field: metadata",
+        match=r"^a Pod on Node n1 has a field that noderotation cannot parse: metadata",
     ):
         reader.pods_on("n1")
     with pytest.raises(
         MalformedObject,
-        match=r"^a PodDisruptionBudget cannot be used, because it has an invalid field: metadata",
+        match=r"^a PodDisruptionBudget has a field that noderotation cannot parse: metadata",
     ):
         reader.budgets("x")
 

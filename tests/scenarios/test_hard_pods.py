@@ -98,7 +98,10 @@ def test_a_local_volume_keeps_a_node_that_its_pod_names(stage: Pools, strategy: 
     stage.api.apply_objects(volume, claim)
     stage.app("osd", "1", nodeSelector={HOST: host}, **mounting("data"))
     stage.renew(strategy=strategy)
-    _is_refused(stage, "(from volume data). Only an existing node can meet that requirement")
+    _is_refused(
+        stage,
+        "(from PersistentVolumeClaim 'data'). Only an existing node can meet that requirement",
+    )
 
 
 @pytest.mark.parametrize("strategy", ["Surge", "Recreate"])

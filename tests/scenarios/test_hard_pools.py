@@ -172,7 +172,7 @@ def test_to_wait_for_another_lanes_cooldown_is_no_failure(stage: Pools) -> None:
     stage.pause(600)
     assert (stage.told("RotationFailed"), len(stage.told("RotationCompleted"))) == ([], 2)
     (note,) = stage.told("RotationPostponed")
-    assert "one workload has Pods both on this node and on" in note
+    assert "A workload on this node also has Pods on" in note
 
 
 def test_a_replacement_that_never_comes_is_told_though_no_node_is_next(stage: Pools) -> None:

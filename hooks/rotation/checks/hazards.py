@@ -186,7 +186,9 @@ def _degradation_hazards(
         Fraction(1), wanted * _TOLERATED_SHARE
     ):
         title = (
-            workloads[0].title if len(workloads) == 1 else f"a group of {len(workloads)} workloads"
+            workloads[0].title
+            if len(workloads) == 1
+            else f"one application made of {len(workloads)} workloads"
         )
         why = f"{title}, which has only {ready} of {wanted} Pods Ready"
         yield Hazard(Reason.WORKLOAD_DEGRADED, f"Pod {pod.key} belongs to {why}")

@@ -146,9 +146,7 @@ def _check_successor_node(
         )
         return Objection(Reason.HOST_NOT_INITIALIZED, detail)
     if is_successor_due(write.policy, pool, owner, claim, write.now):
-        detail = (
-            f"Node {host.name} cannot be the replacement node, because it also needs to be rotated"
-        )
+        detail = f"Node {host.name} cannot be the replacement node, because it is itself due for rotation"
         return Objection(Reason.HOST_DUE, detail, AvoidReason.DUE)
     if not write.policy.safety.enforce:
         return None

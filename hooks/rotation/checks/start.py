@@ -275,8 +275,8 @@ def _paused(
 
 def _invalid_time(key: str, value: Malformed) -> StartBlocker:
     detail = (
-        f"The NodePool's {key} annotation has the invalid value {value.text!r}. Set an RFC 3339"
-        " time, or remove the annotation"
+        f"The NodePool's noderotation.io/{key} annotation has the invalid value {value.text!r}."
+        " Set an RFC 3339 time, or remove the annotation"
     )
     return StartBlocker(Reason.MALFORMED_STATE, detail=detail)
 
@@ -460,7 +460,8 @@ def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
     if ahead is None:
         return None
     detail = (
-        "The rotation waits, because one workload has Pods both on this node and on a node of "
+        "The rotation waits, so that no workload is disrupted twice at once. A workload on this "
+        "node also has Pods on a node of "
         f"NodePool {ahead.name}. That other node expires earlier and is rotated first"
     )
     return StartBlocker(Reason.WORKLOAD_BUSY, obs.now + POLL_DELAY, detail)
@@ -502,8 +503,8 @@ def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
     if expiry and near and chances_between(policy, obs.now, expiry - longest, longest) <= 1:
         return None
     detail = (
-        f"This rotation waits until NodeClaim {rivals[0].name}, which needs a node of a different "
-        "size, has its replacement node"
+        f"This rotation waits until NodeClaim {rivals[0].name} has its replacement node. The two "
+        "rotations need nodes of different sizes, and could otherwise take each other's new node"
     )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, obs.now + POLL_DELAY, detail)
 
@@ -549,8 +550,8 @@ def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
         return None
     return StartBlocker(
         Reason.OTHER_SURGES_FIRST,
-        detail="The next rotation waits until another rotation in this NodePool has been rolled "
-        "back",
+        detail="The next rotation waits until noderotation has rolled back another rotation in "
+        "this NodePool, which has exceeded surge.readyTimeout",
     )
 
 
@@ -574,8 +575,8 @@ def annotations_have_room(candidate: Candidate) -> StartBlocker | None:
     if pool.annotation_bytes + needed <= MAX_ANNOTATION_BYTES:
         return None
     detail = (
-        "The next rotation waits until a running rotation ends, because the NodePool's "
-        "annotations are too large to record one more rotation"
+        "The next rotation waits until a running rotation ends, because noderotation records "
+        "each rotation in the NodePool's annotations, which are near their size limit"
     )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, detail=detail)
 

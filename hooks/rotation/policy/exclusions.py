@@ -129,8 +129,8 @@ def _message(policy: Policy, affected: list[tuple[int, _Lifespan]]) -> str:
     subject = f"NodeClaims {format_name_list(claim_names)}" if claim_names else "new nodes"
     return (
         f"The policy's exclusions leave {subject} with fewer usable maintenance windows than "
-        f"minRotationChances ({policy.chances}) requires. The worst case is a node that lives "
-        f"from {format_timestamp(worst.begin)} to {format_timestamp(worst.end)}. The number of "
-        f"usable windows for that node is {fewest}. Shorten the exclusions, open a window between "
+        f"minRotationChances ({policy.chances}) requires. At worst, a node that lives "
+        f"from {format_timestamp(worst.begin)} to {format_timestamp(worst.end)} gets {fewest} of "
+        f"the required {policy.chances}. Shorten the exclusions, open a window between "
         f"them, or raise expireAfter (now {format_human_duration(worst.end - worst.begin)})."
     )

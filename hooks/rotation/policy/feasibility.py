@@ -214,10 +214,9 @@ def low_age_threshold_warning(
     # the next opening.
     return warning(
         Code.A_VERY_AGGRESSIVE,
-        "Nodes are replaced very often, at the latest when they are "
-        f"{format_human_duration(age + period)} old. A node can be rotated from the age of "
-        f"{format_human_duration(age)}, and then waits up to {format_human_duration(period)} for "
-        f"a maintenance window. {advice}.",
+        f"Nodes are replaced very often. They become due at the age of {format_human_duration(age)}, "
+        "which is less than the longest time between maintenance windows "
+        f"({format_human_duration(period)}). {advice}.",
     )
 
 

@@ -192,10 +192,10 @@ _CLAMP_REASONS: Final = {
 }
 _CLAMP_MESSAGES: Final = {
     ClampOutcome.CLAMPED: (
-        "noderotation reserves less capacity than the old node's Pods request, so that the "
-        "replacement node can have the same instance type ({cuts}). The Pods should still fit, "
-        "because this instance type has more capacity than Karpenter estimates. No action is "
-        "needed."
+        "The old node's Pods request more than Karpenter estimates for a new node of the same "
+        "instance type ({cuts}). noderotation asks Karpenter only for the estimated amount, to "
+        "avoid a larger instance type. The Pods should still fit, because real nodes have more "
+        "capacity than the estimate. No action is needed."
     ),
     ClampOutcome.REFUSED: (
         "The old node's Pods do not fit on a new node of the same instance type ({cuts}). "
@@ -393,8 +393,8 @@ def drain_stuck_event(rotation: Rotation, since: datetime, blockers: str) -> Emi
     )
     note = (
         f"The drain of NodeClaim {claim.name} began at {format_timestamp(since)} and is taking "
-        f"too long. {blockers}. Remove what blocks the drain. The NodeClaim's conditions and "
-        "Karpenter's log show how far the drain has got."
+        f"too long. {blockers}. Check the NodeClaim's conditions and Karpenter's log to see what "
+        "Karpenter is waiting for, and resolve that."
     )
     return claim_event(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
 

@@ -54,7 +54,7 @@ def _policy_conflict_event(view: View) -> EmitEvent:
     policy_versions = sorted(f"{policy.uid}/{policy.generation}" for policy in policies)
     name = event_name(view.pool.uid, Reason.POLICY_CONFLICT, *policy_versions)
     note = (
-        f"No node is rotated, because the RotationPolicies {', '.join(tied)} select this"
+        f"No node is rotated, because several RotationPolicies ({', '.join(tied)}) select this"
         " NodePool with equally specific selectors. Make one nodePoolSelector more specific,"
         " or change the others so that they do not match this NodePool."
     )

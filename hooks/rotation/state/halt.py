@@ -61,6 +61,6 @@ def describe_halt(pool: str, failures: Failures) -> str:
     return (
         f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces "
         "expired nodes and scales up with the new image. Pin the last good image or fix the "
-        "template, and then delete the NodeClaims of broken nodes. If neither the image nor the "
-        f"template was the cause, run `noderotation resume {pool}`."
+        "NodePool's spec.template, and then delete the NodeClaims of broken nodes. If the new "
+        f"nodes were not the cause, run `noderotation resume {pool}`."
     )

@@ -68,8 +68,8 @@ class WorkloadReservation:
         rotating = f"NodeClaim {self.pool.anchor}, which is being rotated"
         other = rotating if self.until is None else "the most recently rotated node"
         return (
-            "The rotation waits, because one workload has Pods both on this node and on "
-            f"{other} in NodePool {self.pool.name}"
+            "The rotation waits, so that no workload is disrupted twice at once. A workload on "
+            f"this node also has Pods on {other} in NodePool {self.pool.name}"
         )
 
 

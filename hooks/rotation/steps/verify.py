@@ -154,7 +154,10 @@ class _Verification:
 
     def _wait_for(self, workload: Workload) -> Review:
         move = self._move
-        note = f"{workload.title} has fewer Ready Pods than before the rotation of NodeClaim {move.claim}."
+        note = (
+            f"noderotation is waiting for {workload.title} to recover. It has fewer Ready Pods"
+            f" than before the rotation of NodeClaim {move.claim}."
+        )
         late = not move.surge and is_overdue(self._policy, self._completed, self._view.now)
         if late:
             with suppress(ListTooLongError):

@@ -167,12 +167,14 @@ def _check_volumes(
         attached.add((driver, pod.namespace, volume.claim))
         if driver not in limits:
             yield FitFailure(
-                pod, AvoidReason.UNPREPARED, f"needs the CSI driver {driver}, which the Node lacks"
+                pod,
+                AvoidReason.UNPREPARED,
+                f"needs the CSI driver {driver!r}, which the Node lacks",
             )
         elif limit is not None and sum(item[0] == driver for item in attached) > limit:
             why = (
-                f"cannot attach volume {volume.claim} there (the CSI driver {driver} allows at"
-                f" most {limit} volumes on the Node)"
+                f"cannot attach the volume of PersistentVolumeClaim {volume.claim!r} (the CSI"
+                f" driver {driver!r} allows at most {limit} volumes on the Node)"
             )
             yield FitFailure(pod, AvoidReason.SMALL, why)
 

@@ -99,9 +99,13 @@ def node_constraints_of(pod: Pod, old: Node) -> Iterator[NodeConstraint]:
     keep_labels.pop(names.HOSTNAME_LABEL, None)
     for volume in (mounted for mounted in pod.volumes if not mounted.ephemeral):
         if volume.node_terms is None:
-            keep_labels[names.ZONE_LABEL] = f"volume {volume.claim}, which may be zonal"
+            keep_labels[names.ZONE_LABEL] = (
+                f"PersistentVolumeClaim {volume.claim!r}, whose volume may be zonal"
+            )
         elif volume.node_terms:
-            yield NodeConstraint(pod, f"volume {volume.claim}", volume.node_terms, implied=True)
+            yield NodeConstraint(
+                pod, f"PersistentVolumeClaim {volume.claim!r}", volume.node_terms, implied=True
+            )
     if pod.claims_devices:
         keep_labels[names.INSTANCE_TYPE_LABEL] = "resourceClaims"
     for key in sorted(keep_labels.keys() & old.labels.keys()):
@@ -251,9 +255,8 @@ def _explain_unmet(constraint: NodeConstraint, pool_requirements: Term, old: Nod
         else "The NodePool's template does not mention that label"
     )
     return (
-        "The Pod's node cannot be rotated, because no new node would suit both this Pod and the "
-        f"node's other Pods. {detail}. Allow the required value in the NodePool's spec.template, "
-        "or change the Pod"
+        f"{detail}. The Pod's node cannot be rotated, because no new node would suit all of its "
+        "Pods. Allow the required value in the NodePool's spec.template, or change the Pod"
     )
 
 

@@ -194,9 +194,9 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
             else ()
         ):
             return (
-                f"Pod {pod.key} requests the resource {name}, which is missing from the "
-                "NodeClaim's status. Karpenter would therefore not provision a node for the "
-                "evicted Pod. Rotate this node with the Surge strategy, which provisions the "
+                f"Pod {pod.key} requests the resource {name}, which Karpenter does not know (the "
+                "NodeClaim's status.allocatable lacks it). Karpenter would provision no node for "
+                "the evicted Pod. Rotate this node with the Surge strategy, which provisions the "
                 "replacement node first"
             )
     return None

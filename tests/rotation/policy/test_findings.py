@@ -285,36 +285,36 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             WORKED,
             replace(POOL, expire_after=span(12)),
             "AVeryAggressive",
-            "Nodes are replaced very often, at the latest when they are 7d22h43m old. A node can "
-            "be rotated from the age of 3d22h43m, and then waits up to 4d for a maintenance "
-            "window. Raise expireAfter to 289h17m or more, or add windows.",
+            "Nodes are replaced very often. They become due at the age of 3d22h43m, which is "
+            "less than the longest time between maintenance windows (4d). "
+            "Raise expireAfter to 289h17m or more, or add windows.",
             id="A below P",
         ),
         pytest.param(
             EXPLICIT,
             replace(POOL, expire_after=None),
             "AVeryAggressive",
-            "Nodes are replaced very often, at the latest when they are 7d old. A node can be "
-            "rotated from the age of 3d, and then waits up to 4d for a maintenance window. Raise "
-            "ageThreshold to 96h or more, or add windows.",
+            "Nodes are replaced very often. They become due at the age of 3d, which is "
+            "less than the longest time between maintenance windows (4d). "
+            "Raise ageThreshold to 96h or more, or add windows.",
             id="explicit A below P, without E",
         ),
         pytest.param(
             EXPLICIT,
             replace(POOL, expire_after=span(30)),
             "AVeryAggressive",
-            "Nodes are replaced very often, at the latest when they are 7d old. A node can be "
-            "rotated from the age of 3d, and then waits up to 4d for a maintenance window. Raise "
-            "ageThreshold to 96h or more, or add windows.",
+            "Nodes are replaced very often. They become due at the age of 3d, which is "
+            "less than the longest time between maintenance windows (4d). "
+            "Raise ageThreshold to 96h or more, or add windows.",
             id="explicit A below P",
         ),
         pytest.param(
             EXPLICIT,
             replace(POOL, expire_after=span(12)),
             "AVeryAggressive",
-            "Nodes are replaced very often, at the latest when they are 7d old. A node can be "
-            "rotated from the age of 3d, and then waits up to 4d for a maintenance window. Raise "
-            "expireAfter to 289h17m or more and ageThreshold to 96h or more, or add windows.",
+            "Nodes are replaced very often. They become due at the age of 3d, which is "
+            "less than the longest time between maintenance windows (4d). "
+            "Raise expireAfter to 289h17m or more and ageThreshold to 96h or more, or add windows.",
             id="explicit A below P, and E leaves no room above",
         ),
         pytest.param(
@@ -696,9 +696,9 @@ def test_exclusions_that_leave_too_few_chances() -> None:
             "warning",
             "ExclusionShortensLead",
             "The policy's exclusions leave NodeClaims c-00, c-01 with fewer usable maintenance "
-            "windows than minRotationChances (2) requires. The worst case is a node that lives "
-            "from 2026-12-17T00:00:00Z to 2026-12-31T00:00:00Z. The number of usable windows for "
-            "that node is 0. Shorten the exclusions, open a window between them, or raise "
+            "windows than minRotationChances (2) requires. At worst, a node that lives "
+            "from 2026-12-17T00:00:00Z to 2026-12-31T00:00:00Z gets 0 of the required "
+            "2. Shorten the exclusions, open a window between them, or raise "
             "expireAfter (now 14d).",
         ),
     )
@@ -711,9 +711,9 @@ def test_an_exclusion_to_come_is_told_long_before() -> None:
             "warning",
             "ExclusionShortensLead",
             "The policy's exclusions leave new nodes with fewer usable maintenance windows than "
-            "minRotationChances (2) requires. The worst case is a node that lives from "
-            "2026-12-18T00:00:00Z to 2027-01-01T00:00:00Z. The number of usable windows for that "
-            "node is 0. Shorten the exclusions, open a window between them, or raise expireAfter "
+            "minRotationChances (2) requires. At worst, a node that lives from "
+            "2026-12-18T00:00:00Z to 2027-01-01T00:00:00Z gets 0 of the required "
+            "2. Shorten the exclusions, open a window between them, or raise expireAfter "
             "(now 14d).",
         ),
     )

@@ -186,7 +186,8 @@ def test_the_volume_of_a_pod_that_names_its_node_counts(*, local: bool) -> None:
     volume = Volume("data", node_terms=here if local else ())
     pods = [Pod("osd", node_selector={names.HOSTNAME_LABEL: "old"}, volumes=(volume,))]
     assert (
-        "volume data" in str(find_template_problem(pool(), OLD, pods, Mode.SURGE, tuple))
+        "PersistentVolumeClaim 'data'"
+        in str(find_template_problem(pool(), OLD, pods, Mode.SURGE, tuple))
     ) is local
 
 
