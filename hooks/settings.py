@@ -252,9 +252,8 @@ OPTIONS: Final = (
     Option(
         "bind",
         ":8080",
-        "The address and port to listen on. For the eviction webhook, give two addresses "
-        "separated by a comma. The first serves the webhook, and the second serves metrics and "
-        "health checks.",
+        "The address and port to listen on. The eviction webhook needs two, written as "
+        "WEBHOOK_ADDRESS,METRICS_ADDRESS. Health checks use the metrics address.",
         _parse_bind,
     ),
     Option(
@@ -285,9 +284,8 @@ OPTIONS: Final = (
     Option(
         "hook_timeout",
         "10s",
-        "How long Metacontroller waits for this server to respond. Use the same value as the "
-        "webhook `timeout` in noderotation's Metacontroller objects. To respond in time, the "
-        "server makes no more Kubernetes API writes in the last 2s before the timeout.",
+        "How long Metacontroller waits for this server to respond. Set it to the `timeout` of "
+        "the hooks in noderotation's DecoratorController, so that the server responds in time.",
         _parse_hook_timeout,
     ),
     Option("suspend", "false", "If true, no rotation starts in any NodePool.", _parse_suspend),

@@ -42,7 +42,7 @@ def command(*, source: Source, assumed: Assumptions, output: str) -> None:
 
     The command reads the given files, or the cluster of your kubeconfig if you give no file. It does not
     change anything. The exit status is 1 if a node will expire before it is rotated, or if the plan
-    reports a fatal finding (a problem that stops all rotations in a NodePool).
+    reports a problem that stops all rotations in a NodePool.
     """
     with _progress_reporter() as progress:
         result = build_report(*source.read(), assumed, progress)

@@ -55,7 +55,7 @@ def command(
 
     Use this command to replace nodes early, for example because their image has a CVE. Name a NodePool
     (POOL) together with --created-before, or name one NodeClaim with --claim. The rotations still wait for
-    a maintenance window and for the usual safety checks.
+    a maintenance window, and still respect PodDisruptionBudgets.
     """
     if (pool is None) == (claim is None):
         raise click.UsageError(

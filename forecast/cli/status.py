@@ -46,10 +46,12 @@ def command(
 ) -> None:
     """Show the rotations in progress in each NodePool, or why no rotation starts.
 
-    Pass a name to see only that NodePool. If the NodePool is waiting, for example for a maintenance
-    window, the column NEXT shows when the wait ends.
-    LEFT is the number of nodes that are due for rotation or are being rotated.
-    DONE is the estimated time at which those rotations will have finished.
+    Give a NodePool's name (POOL) to see only that NodePool.
+
+    The column NEXT shows when rotations can start again, for example when a maintenance window opens.
+
+    The column LEFT counts the nodes that are due for rotation or are being rotated, and DONE estimates
+    when the last of these nodes will have been rotated.
     """
     if not watch:
         click.echo(_render_status(source, assumed, pool, output, watching=False))

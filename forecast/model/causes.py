@@ -96,10 +96,9 @@ EXPLANATIONS: Final = MappingProxyType(
             "a PodDisruptionBudget allows no disruption of a Pod on the node",
             (
                 "Repair the workload's unready Pods, or change the PodDisruptionBudget to "
-                "allow one eviction. If a Kubernetes operator (such as a database operator) "
-                "relaxes the PodDisruptionBudget during drains, match the "
-                "PodDisruptionBudget's labels in the RotationPolicy's "
-                "safety.operatorManagedBudgets, so that the rotation does not wait."
+                "allow one eviction. If an operator (such as a database operator) unblocks the "
+                "PodDisruptionBudget when a drain starts, add a matching label selector to "
+                "safety.operatorManagedBudgets in the RotationPolicy."
             ),
         ),
         Reason.POD_PROTECTED: (

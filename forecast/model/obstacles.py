@@ -80,7 +80,7 @@ def find_obstacles(
             yield Obstacle(
                 node,
                 DRAIN_FORCED,
-                f"the drain will be blocked for the whole terminationGracePeriod"
+                f"the drain will be stuck until the NodeClaim's terminationGracePeriod ends"
                 f" ({format_human_duration(grace)}), and Karpenter will then delete the remaining Pods"
                 " by force",
                 f"The drain cannot evict {join_first_ten(node.load.held)}.",
@@ -103,10 +103,10 @@ def find_obstacles(
                     "a Deployment has only one replica, so the Deployment will be down during the "
                     "drain until its new Pod is Ready"
                 ),
-                f"Evicting {join_first_ten(single_replicas_on_node)} causes downtime.",
+                f"Evicting {join_first_ten(single_replicas_on_node)} leaves no replica running.",
                 (
                     "Run two replicas of the Deployment, or install noderotation's optional "
-                    "eviction webhook (the graceful drain), which starts the new Pod before the "
+                    "eviction webhook, which starts the new Pod before the "
                     "old Pod is evicted."
                 ),
             )
@@ -119,9 +119,6 @@ def _hazard_obstacle(
     if node.deadline is None or never_forced:
         outlook = "the node is not rotated while this problem lasts"
     else:
-        outlook = (
-            "the node's rotation is postponed until this problem is fixed or the node is about to "
-            "expire"
-        )
+        outlook = "the rotation waits until you fix this or the node is about to expire"
     meaning = f"{causes.meaning(cause.code)}, so {outlook}"
     return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code))

@@ -35,9 +35,9 @@ _REASON_EXPLANATIONS: Final = {
 }
 """The explanations that ``status`` prints for reason codes whose names are unclear or misleading alone."""
 _STATUS_LEGEND: Final = (
-    "NEXT: When the NodePool stops waiting, for example because a window opens.",
+    "NEXT: When rotations can start again, for example because a window opens.",
     "LEFT: How many nodes are waiting for rotation or are being rotated.",
-    "DONE: The estimated time at which all waiting nodes will have been rotated.",
+    "DONE: The estimated time at which all nodes counted in LEFT will have been rotated.",
 )
 _MAX_SIMILAR_ROWS: Final = 8
 _MAX_LISTED: Final = 10

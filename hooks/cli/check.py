@@ -16,7 +16,7 @@ from hooks.cli.inputs import input_flags, parse_at_flag, read_inputs
 @click.option(
     "--strict",
     is_flag=True,
-    help="Exit with status 1 if the check prints any warning or note, not only if it finds a fatal problem.",
+    help="Exit with status 1 also for warnings and notes, not just for problems that block rotations.",
 )
 def command(
     *,
@@ -32,9 +32,9 @@ def command(
     """Check whether the maintenance windows leave enough time to rotate every node before it expires.
 
     The command reads RotationPolicies, NodePools and NodeClaims from the given files, or from the cluster
-    if you give no file. It prints the age at which nodes are rotated, how many rotations fit in a window,
-    and any problems with the settings. It also suggests NodePool disruption budgets that pause
-    consolidation during the windows.
+    if you give no file. It prints the age at which nodes are rotated, how many rotations fit in one
+    maintenance window, and any problems. It also suggests NodePool disruption budgets that keep Karpenter
+    from consolidating nodes while a maintenance window is open.
     """
     now = parse_at_flag(at)
     inputs = read_inputs((*files, *more), kubeconfig, context, recursive=recursive)

@@ -123,7 +123,8 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
     sentence = f"A node becomes due for rotation at the age of {format_human_duration(age)}"
     if lifetime is not None:
         if not schedule.continuous and schedule.chances is not None and schedule.chances > 0:
-            sentence += f", then gets at least {_pluralize(schedule.chances, 'window')},"
+            windows = _pluralize(schedule.chances, "window")
+            sentence += f", has at least {windows} in which to be rotated,"
         sentence += f" and expires at the age of {format_human_duration(lifetime)}"
     yield f"{sentence}."
 

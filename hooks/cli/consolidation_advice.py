@@ -125,13 +125,14 @@ def _advise(
     else:
         effect = (
             "The disruption budgets below pause consolidation during each maintenance window and for "
-            f"{format_human_duration(after)} afterwards, so that the last rotation can finish."
+            f"{format_human_duration(after)} afterwards, so that a rotation "
+            "that starts late in the window can finish."
         )
         weekly = format_human_duration(paused_time((*existing, *pauses)))
         cost = (
             f"With these budgets, consolidation is paused for {weekly} a week, but empty nodes "
             "are still removed. "
-            "The budgets' schedules are in UTC, and cover the windows in both summer time and winter time."
+            "The budgets' schedules are in UTC, and cover the windows with and without daylight saving time."
         )
     replaces = (
         "Add the budgets below to the budgets that your NodePool already has. To get the "

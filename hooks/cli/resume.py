@@ -51,10 +51,14 @@ class Resumption:
     is_flag=True,
     help=(
         "After a rotation, noderotation waits for the evicted workloads to become Ready again. "
-        "This flag ends that wait, even if the NodePool is not halted."
+        "This flag skips the wait for the NodePool's finished rotations."
     ),
 )
-@click.option("--dry-run", is_flag=True, help="Print what would be removed, and change nothing.")
+@click.option(
+    "--dry-run",
+    is_flag=True,
+    help="Print which annotations would be removed from the NodePool, and change nothing.",
+)
 @cluster_flags
 def command(
     *,
@@ -67,9 +71,9 @@ def command(
 ) -> None:
     """Restart rotations in the NodePool POOL after noderotation has stopped them.
 
-    noderotation halts a NodePool when the workloads of a rotated node do not recover. This command ends the
-    halt. It also restarts rotations that stopped because every new node drifted (a drift loop), or because
-    one of noderotation's annotations on the NodePool is invalid.
+    Run this command after you have fixed the cause. noderotation stops rotating a NodePool if evicted
+    workloads do not become Ready again, if Karpenter marks every new node as Drifted, or if one of
+    noderotation's annotations on the NodePool is invalid.
     """
     resumption = Resumption()
     with open_cluster(kubeconfig, context) as cluster:

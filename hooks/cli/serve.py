@@ -67,8 +67,8 @@ def _describe_defaults(hook: Option, eviction: Option) -> str:
 @click.option(
     "--only",
     type=click.Choice([only.value for only in Only]),
-    help="Run only the eviction webhook, which delays the eviction of a Deployment's only Pod until a "
-    "replacement Pod is Ready.",
+    help="Run the eviction webhook instead of the controller. For a Deployment with one replica, the "
+    "webhook delays the Pod's eviction until a replacement Pod is Ready.",
 )
 @setting_flags
 def command(only: str | None, **flag_values: str | None) -> None:

@@ -37,15 +37,13 @@ def command(
 ) -> None:
     """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
 
-    Run this command when you uninstall noderotation. It refuses to run while noderotation's
-    DecoratorController exists. Cordons, do-not-disrupt annotations and noderotation.io/freeze
-    annotations that you set yourself are kept.
+    Run this command when you uninstall noderotation. First delete the DecoratorController node-rotation,
+    the Metacontroller object that runs noderotation. Until then, the command refuses to change anything.
 
-    The command also removes the annotations that noderotation's eviction webhook wrote on Deployments and
-    ReplicaSets. Delete the webhook before you run sweep, or the webhook writes the annotations
-    again. If the webhook has started a Deployment's rollout, the rollout continues, but the old Pod can
-    be evicted before the new Pod is Ready. The command does not change Pod templates, or the
-    rollout-timeout annotations that you set yourself.
+    If you installed noderotation's eviction webhook, delete it first too. Otherwise the webhook annotates
+    Deployments and ReplicaSets again.
+
+    The command keeps any cordons and annotations that you set yourself, such as noderotation.io/freeze.
     """
     with open_cluster(kubeconfig, context) as cluster:
         if dry_run and is_controller_installed(cluster.connection):

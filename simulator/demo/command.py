@@ -40,8 +40,8 @@ _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
     "--no-page",
     is_flag=True,
     help=(
-        f"Do not save the demo's rotation plan as the web page {PAGE}. With --output json, the page "
-        "is never saved."
+        f"Do not write {PAGE}, the web page that shows the demo's rotation plan. "
+        "--output json implies this flag."
     ),
 )
 @click.option(
@@ -69,7 +69,7 @@ _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
     default=1.0,
     show_default=True,
     metavar="FACTOR",
-    help="Multiply the demo's duration by FACTOR. Use 2 for more time to read, or 0 to run without pauses.",
+    help="Multiply the pauses in the demo by FACTOR. Use 2 for more time to read, or 0 for no pauses.",
 )
 def command(
     *, seed: int, no_page: bool, history: Path | None, log: Path | None, output: str, pace: float

@@ -25,9 +25,9 @@ Advice for NodePool "api":
   Karpenter may consolidate one node while noderotation drains another, so Pods on both nodes \
 could be evicted at once.
   The disruption budgets below pause consolidation during each maintenance window and for 1h37m afterwards, \
-so that the last rotation can finish.
+so that a rotation that starts late in the window can finish.
   With these budgets, consolidation is paused for {weekly} a week, but empty nodes are still removed. \
-The budgets' schedules are in UTC, and cover the windows in both summer time and winter time.
+The budgets' schedules are in UTC, and cover the windows with and without daylight saving time.
   Replace the NodePool's spec.disruption.budgets with the list below, which already includes the \
 NodePool's existing budgets.
   spec:
@@ -44,7 +44,8 @@ AT_RISK = (
     "See the warnings below."
 )
 AGES = (
-    "  A node becomes due for rotation at the age of 5d22h43m, then gets at least 2 windows, and expires "
+    "  A node becomes due for rotation at the age of 5d22h43m, has at least 2 windows "
+    "in which to be rotated, and expires "
     "at the age of 14d."
 )
 
