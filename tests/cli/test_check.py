@@ -16,7 +16,7 @@ EXAMPLES = Path(__file__).parents[2] / "examples"
 AT = "2026-11-29T22:00:00Z"
 FATAL = (
     "The expireAfter of NodePool api (14d) is too short for the maintenance windows. A node must "
-    "live through 2 of the windows (minRotationChances), and windows open up to 7d apart. The "
+    "live through 2 window(s) (minRotationChances), and windows open up to 7d apart. The "
     "rotation itself can take another 1h17m. Raise expireAfter above 337h17m, or add windows so "
     "that they open less than 6d23h21m30s apart, or lower minRotationChances to 1."
 )

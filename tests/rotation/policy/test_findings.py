@@ -109,7 +109,7 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
             "fatal",
             "ANonPositive",
             "The expireAfter of NodePool api (14d) is too short for the maintenance windows. A "
-            "node must live through 2 of the windows (minRotationChances), and windows open up to 7d "
+            "node must live through 2 window(s) (minRotationChances), and windows open up to 7d "
             "apart. The rotation itself can take another 1h17m. Raise expireAfter above 337h17m, "
             "or add windows so that they open less than 6d23h21m30s apart, or lower "
             "minRotationChances to 1.",
