@@ -37,7 +37,7 @@ _REASON_EXPLANATIONS: Final = {
 _STATUS_LEGEND: Final = (
     "NEXT: When rotations can start again, for example because a window opens.",
     "LEFT: How many nodes are waiting for rotation or are being rotated.",
-    "DONE: The estimated time at which all nodes counted in LEFT will have been rotated.",
+    "DONE: An estimate of when all nodes counted in LEFT will have been rotated.",
 )
 _MAX_SIMILAR_ROWS: Final = 8
 _MAX_LISTED: Final = 10

@@ -66,7 +66,7 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
         "",
         "NEXT: When rotations can start again, for example because a window opens.",
         "LEFT: How many nodes are waiting for rotation or are being rotated.",
-        "DONE: The estimated time at which all nodes counted in LEFT will have been rotated.",
+        "DONE: An estimate of when all nodes counted in LEFT will have been rotated.",
     ]
     told = status(*world)
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))
