@@ -36,8 +36,8 @@ PROBING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN))}
 LOOPING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN, looping="api-5"))}
 UNRELATED = {**ours(freeze="2027-01-01T00:00:00Z"), "example.com/team": "shop"}
 CAUSE = (
-    "Rotations were halted. After the rotation of NodeClaim api-1, Deployment shop/web did not"
-    " recover. The new image is ami-bad, and the last good image is ami-good."
+    "Rotations were halted. After NodeClaim api-1 was rotated, these workloads did not recover:"
+    " Deployment shop/web. The new image is ami-bad, and the last good image is ami-good."
 )
 
 

@@ -226,7 +226,7 @@ def test_a_request_for_a_halted_pool_says_once_how_to_resume(server: StandIn, ru
     told = json.loads(run("rotate", "--claim", "api-1", "--output", "json").stdout)
     (obstacle,) = told["obstacles"]
     assert told["doneBy"] is None
-    assert obstacle.startswith("Rotations are halted. After the rotation of NodeClaim api-0")
+    assert obstacle.startswith("Rotations are halted. After NodeClaim api-0 was rotated")
     assert "noderotation resume api" in obstacle
 
 

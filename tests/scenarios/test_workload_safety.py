@@ -87,7 +87,7 @@ def test_a_bad_image_costs_one_node_and_a_fixed_image_ends_the_halt(stage: Pools
     (broken,) = (pod for pod in stage.pods("Running") if not is_ready(pod))
     (halted,) = stage.told("RotationHalted")
     assert (len(_deleted(stage)), len(world.claims())) == (1, 4)
-    assert f"Deployment {NAMESPACE}/{label(broken, 'app')} did not recover" in halted
+    assert f"did not recover: Deployment {NAMESPACE}/{label(broken, 'app')}" in halted
     assert "Karpenter still replaces expired nodes and scales up" in halted
 
     set_image(world, None)

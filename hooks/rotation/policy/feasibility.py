@@ -237,7 +237,7 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
     # With a fixed ageThreshold, there must also be one window between that age and expiry.
     for_one_window = _lifetime_for_one_window(policy, schedule, claim)
     if for_one_window is not None and lifetime < for_one_window:
-        goal, needed = "one maintenance window after the node reaches ageThreshold", for_one_window
+        goal, needed = "that a maintenance window opens in time to rotate the node", for_one_window
     elif for_one_window is not None:
         consequence = "Changing ageThreshold would not give this node more windows."
     if policy.age_threshold is not None and lifetime <= policy.age_threshold:

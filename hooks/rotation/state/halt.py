@@ -38,14 +38,14 @@ def name_image(revision: Revision | None) -> str:
 def describe_failure(failures: Failures) -> str:
     """Return sentences that say how the last rotation failed verification, and on which image."""
     move, workloads = failures.move, name_workloads(failures.move.workloads)
-    what = f"{workloads} did not recover"
+    what = f"these workloads did not recover: {workloads}"
     if failures.node_failed:
         what = f"the new Node {move.successor} turned NotReady"
-        what += f", which affects {workloads}" if workloads else ""
+        what += f". These workloads are affected: {workloads}" if workloads else ""
     elif move.successor:
-        what += f" (the new Node is {move.successor})"
+        what += f". The new Node is {move.successor}"
     return (
-        f"After the rotation of NodeClaim {move.claim}, {what}. The new image is"
+        f"After NodeClaim {move.claim} was rotated, {what}. The new image is"
         f" {name_image(move.new)}, and the last good image is {name_image(move.old)}."
     )
 

@@ -834,7 +834,7 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
             EXPLICIT,
             claims(expire_after=span(7))[0],
             "The expireAfter of NodeClaim c-00 (7d) is too short. It must exceed 7d1h17m to "
-            "guarantee one maintenance window after the node reaches ageThreshold. The node is "
+            "guarantee that a maintenance window opens in time to rotate the node. The node is "
             "rotated at the first opportunity, but may expire before then. Raise expireAfter in "
             "the NodePool (this affects only new nodes), or add windows.",
             id="explicit age: not even one window",
@@ -843,7 +843,7 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
             EXPLICIT,
             claims(expire_after=span(3))[0],
             "The expireAfter of NodeClaim c-00 (3d) is too short. It must exceed 7d1h17m to "
-            "guarantee one maintenance window after the node reaches ageThreshold. The node will "
+            "guarantee that a maintenance window opens in time to rotate the node. The node will "
             "expire before it is old enough to be rotated. Raise expireAfter in the NodePool "
             "(this affects only new nodes), or lower ageThreshold.",
             id="explicit age: never due",

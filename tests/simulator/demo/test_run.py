@@ -94,8 +94,11 @@ def test_a_bad_image_is_stopped_after_one_node(text: Ran, data: Ran) -> None:
     (canary,) = outcome["drainedNodeClaims"]
     assert outcome["resumed"]
     assert outcome["haltMessage"].startswith(
-        f"Rotations are halted. After the rotation of NodeClaim {canary}, StatefulSet shop/orders did"
-        " not recover. The new image is image-v2, and the last good image is image-v1."
+        f"Rotations are halted. After NodeClaim {canary} was rotated, these workloads did not recover:"
+        " StatefulSet shop/orders. The new Node is "
+    )
+    assert (
+        "The new image is image-v2, and the last good image is image-v1." in outcome["haltMessage"]
     )
     shown = " ".join(one for _, _, one in text.messages).partition("the bad image image-v2")[2]
     steps = [
