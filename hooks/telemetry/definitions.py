@@ -98,7 +98,7 @@ CANARY: Final = _gauge(
 )
 DRIFT_LOOP: Final = _gauge(
     "drift_loop",
-    "1 while Karpenter is known to mark the NodePool's new nodes as Drifted right after creation.",
+    "1 after noderotation has found that Karpenter marks new nodes as Drifted right after creation.",
 )
 HEALTH_UNKNOWN: Final = _gauge(
     "health_unknown", "1 while a rotation waits because a workload's health cannot be determined."
