@@ -252,7 +252,7 @@ OPTIONS: Final = (
     Option(
         "bind",
         ":8080",
-        "The address and port to listen on. The eviction webhook needs two, written as "
+        "The address and port to listen on. With --only eviction, give two addresses as "
         "WEBHOOK_ADDRESS,METRICS_ADDRESS. Health checks use the metrics address.",
         _parse_bind,
     ),
@@ -284,8 +284,8 @@ OPTIONS: Final = (
     Option(
         "hook_timeout",
         "10s",
-        "How long Metacontroller waits for this server to respond. Set it to the `timeout` of "
-        "the hooks in noderotation's DecoratorController, so that the server responds in time.",
+        "The time that this server has to answer a request from Metacontroller. Use the same value as "
+        "the `timeout` fields in noderotation's DecoratorController.",
         _parse_hook_timeout,
     ),
     Option("suspend", "false", "If true, no rotation starts in any NodePool.", _parse_suspend),

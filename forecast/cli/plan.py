@@ -40,7 +40,7 @@ _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
 def command(*, source: Source, assumed: Assumptions, output: str) -> None:
     """Forecast when each node will be rotated, and which nodes will expire before they can be rotated.
 
-    The command reads the given files, or the cluster of your kubeconfig if you give no file. It does not
+    The command reads the given files. If you give no file, it reads your cluster. It does not
     change anything. The exit status is 1 if a node will expire before it is rotated, or if the plan
     reports a problem that stops all rotations in a NodePool.
     """

@@ -96,8 +96,8 @@ EXPLANATIONS: Final = MappingProxyType(
             "a PodDisruptionBudget allows no disruption of a Pod on the node",
             (
                 "Repair the workload's unready Pods, or change the PodDisruptionBudget to "
-                "allow one eviction. If an operator (such as a database operator) unblocks the "
-                "PodDisruptionBudget when a drain starts, add a matching label selector to "
+                "allow one eviction. If a database operator or another controller relaxes the "
+                "PodDisruptionBudget when a drain starts, add a selector for its labels to "
                 "safety.operatorManagedBudgets in the RotationPolicy."
             ),
         ),

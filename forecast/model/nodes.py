@@ -149,7 +149,8 @@ def _skip_cause(
     skip = None if blocker is None else blocker.skip
     if skip is SkipReason.OPTED_OUT:
         return _template_opt_out_cause(obs.pool) or Cause(
-            causes.OPTED_OUT, f"The do-not-disrupt annotation is set on Node {claim.node_name}."
+            causes.OPTED_OUT,
+            f"The do-not-disrupt annotation prevents the rotation of Node {claim.node_name}.",
         )
     failed_at = claim.failed_at if claim.state is ClaimState.FAILED else None
     for key, value in (("state", claim.state), ("failed-at", failed_at)):
@@ -179,7 +180,8 @@ def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
     """
     if load.held and claim.termination_grace_period is None:
         return Cause(
-            Reason.DRAIN_CANNOT_END, f"The drain cannot evict {join_first_ten(load.held)}."
+            Reason.DRAIN_CANNOT_END,
+            f"Karpenter will not be able to evict {join_first_ten(load.held)}.",
         )
     return None
 

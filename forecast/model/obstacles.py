@@ -80,10 +80,10 @@ def find_obstacles(
             yield Obstacle(
                 node,
                 DRAIN_FORCED,
-                f"the drain will be stuck until the NodeClaim's terminationGracePeriod ends"
-                f" ({format_human_duration(grace)}), and Karpenter will then delete the remaining Pods"
+                f"the drain will be stuck for {format_human_duration(grace)}"
+                " (the NodeClaim's terminationGracePeriod), and Karpenter will then delete the remaining Pods"
                 " by force",
-                f"The drain cannot evict {join_first_ten(node.load.held)}.",
+                f"Karpenter will not be able to evict {join_first_ten(node.load.held)}.",
                 (
                     "Change each blocking PodDisruptionBudget to allow an eviction, and make sure "
                     "that no Pod is covered by more than one. Remove any do-not-disrupt annotation "
@@ -103,7 +103,8 @@ def find_obstacles(
                     "a Deployment has only one replica, so the Deployment will be down during the "
                     "drain until its new Pod is Ready"
                 ),
-                f"Evicting {join_first_ten(single_replicas_on_node)} leaves no replica running.",
+                f"Evicting {join_first_ten(single_replicas_on_node)} leaves its Deployment "
+                "with no running Pod.",
                 (
                     "Run two replicas of the Deployment, or install noderotation's optional "
                     "eviction webhook, which starts the new Pod before the "
@@ -119,6 +120,9 @@ def _hazard_obstacle(
     if node.deadline is None or never_forced:
         outlook = "the node is not rotated while this problem lasts"
     else:
-        outlook = "the rotation waits until you fix this or the node is about to expire"
+        outlook = (
+            "noderotation postpones the rotation until the problem is fixed "
+            "or the node is about to expire"
+        )
     meaning = f"{causes.meaning(cause.code)}, so {outlook}"
     return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code))

@@ -104,8 +104,8 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
     """Return the problems in a NodePool's forecast, such as nodes that will expire, most serious first."""
     groups: dict[tuple[str, str], Trouble] = {}
     tried = [
-        f"If you {remedy.change}, the number of nodes that are not rotated in time falls from "
-        f"{remedy.before} to {remedy.after}."
+        f"If you {remedy.change}, the number of nodes that miss their rotation will be "
+        f"{remedy.after} instead of {remedy.before}."
         for remedy in pool.remedies
     ]
     # Nodes that will expire come first, then nodes that will be drained before a new node exists.
@@ -184,7 +184,9 @@ def _deadline_verdict(plan: Plan) -> str:
     fates = Counter(map(fate, plan.lives))
     if fates[EXPIRED]:
         future_count = sum(life.missed and life.generation > 0 for life in plan.lives)
-        future_note = f", including {counted(future_count, 'future node')}" if future_count else ""
+        future_note = (
+            f", including {counted(future_count, 'node')} not yet created" if future_count else ""
+        )
         return f"{counted(fates[EXPIRED], 'node')} will expire before being rotated{future_note}"
     fallback_note = (
         f", but {counted(fates[FALLBACK], 'node')} will be drained without waiting for a new node"

@@ -32,9 +32,10 @@ def command(
     """Check whether the maintenance windows leave enough time to rotate every node before it expires.
 
     The command reads RotationPolicies, NodePools and NodeClaims from the given files, or from the cluster
-    if you give no file. It prints the age at which nodes are rotated, how many rotations fit in one
-    maintenance window, and any problems. It also suggests NodePool disruption budgets that keep Karpenter
-    from consolidating nodes while a maintenance window is open.
+    if you give no file. The output shows when nodes become due for rotation, how many rotations fit in a
+    window, and any problems.
+
+    The command also suggests NodePool disruption budgets that pause consolidation during the windows.
     """
     now = parse_at_flag(at)
     inputs = read_inputs((*files, *more), kubeconfig, context, recursive=recursive)

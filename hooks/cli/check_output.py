@@ -120,12 +120,12 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
     if age is None:
         yield "To rotate these nodes, set ageThreshold in the policy or run `noderotation rotate`."
         return
-    sentence = f"A node becomes due for rotation at the age of {format_human_duration(age)}"
+    sentence = f"A node becomes due for rotation when its age reaches {format_human_duration(age)}"
     if lifetime is not None:
         if not schedule.continuous and schedule.chances is not None and schedule.chances > 0:
             windows = _pluralize(schedule.chances, "window")
-            sentence += f", has at least {windows} in which to be rotated,"
-        sentence += f" and expires at the age of {format_human_duration(lifetime)}"
+            sentence += f". The node then has at least {windows} for its rotation,"
+        sentence += f" and expires when its age reaches {format_human_duration(lifetime)}"
     yield f"{sentence}."
 
 

@@ -132,7 +132,7 @@ def _advise(
         cost = (
             f"With these budgets, consolidation is paused for {weekly} a week, but empty nodes "
             "are still removed. "
-            "The budgets' schedules are in UTC, and cover the windows with and without daylight saving time."
+            "The budgets' schedules are in UTC, and need no change for daylight saving time."
         )
     replaces = (
         "Add the budgets below to the budgets that your NodePool already has. To get the "

@@ -51,7 +51,7 @@ class Resumption:
     is_flag=True,
     help=(
         "After a rotation, noderotation waits for the evicted workloads to become Ready again. "
-        "This flag skips the wait for the NodePool's finished rotations."
+        "With this flag, noderotation stops waiting for workloads that it has already evicted."
     ),
 )
 @click.option(

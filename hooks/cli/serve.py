@@ -67,16 +67,17 @@ def _describe_defaults(hook: Option, eviction: Option) -> str:
 @click.option(
     "--only",
     type=click.Choice([only.value for only in Only]),
-    help="Run the eviction webhook instead of the controller. For a Deployment with one replica, the "
-    "webhook delays the Pod's eviction until a replacement Pod is Ready.",
+    help="Pass --only eviction to run the eviction webhook instead of the controller. "
+    "For a Deployment with one replica, the webhook delays the Pod's eviction "
+    "until a replacement Pod is Ready.",
 )
 @setting_flags
 def command(only: str | None, **flag_values: str | None) -> None:
     """Run noderotation's controller, an HTTP server that Metacontroller calls to rotate nodes.
 
     The server connects to the cluster with your kubeconfig, or with its Pod's service account. At
-    startup, the server checks that the required CRDs and permissions exist, and cleans up after
-    interrupted rotations.
+    startup, the server checks that the required CRDs and permissions exist, and removes the
+    annotations and cordons that interrupted rotations left behind.
     """
     server = None if only is None else Only(only)
     settings = _load_settings(flag_values, server)

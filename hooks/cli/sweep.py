@@ -38,10 +38,10 @@ def command(
     """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
 
     Run this command when you uninstall noderotation. First delete the DecoratorController node-rotation,
-    the Metacontroller object that runs noderotation. Until then, the command refuses to change anything.
+    the Metacontroller object that runs noderotation. The command changes nothing while that object exists.
 
-    If you installed noderotation's eviction webhook, delete it first too. Otherwise the webhook annotates
-    Deployments and ReplicaSets again.
+    If you installed noderotation's eviction webhook, uninstall the webhook before you run this command.
+    Otherwise the webhook annotates Deployments and ReplicaSets again.
 
     The command keeps any cordons and annotations that you set yourself, such as noderotation.io/freeze.
     """

@@ -76,10 +76,9 @@ def command(
 ) -> None:
     """Watch noderotation rotate a simulated NodePool, in about a minute.
 
-    The demo needs no cluster and does not touch yours. First, noderotation rotates twelve simulated
-    nodes in two maintenance windows, while the demo causes failures on purpose and announces each one.
-    Then the demo introduces a broken node image, and noderotation stops rotating after the first node.
-    Finally, the demo simulates the same NodePool with Karpenter alone and compares the two runs.
+    The demo needs no cluster and does not touch yours. You see noderotation rotate twelve nodes despite
+    simulated failures, and then stop when a node image is broken. The demo ends with a comparison to
+    Karpenter without noderotation.
 
     At the end, the demo checks that noderotation followed its safety rules in the simulation, for
     example that rotations started only in maintenance windows. The exit status is 0 if all checks

@@ -27,7 +27,7 @@ could be evicted at once.
   The disruption budgets below pause consolidation during each maintenance window and for 1h37m afterwards, \
 so that a rotation that starts late in the window can finish.
   With these budgets, consolidation is paused for {weekly} a week, but empty nodes are still removed. \
-The budgets' schedules are in UTC, and cover the windows with and without daylight saving time.
+The budgets' schedules are in UTC, and need no change for daylight saving time.
   Replace the NodePool's spec.disruption.budgets with the list below, which already includes the \
 NodePool's existing budgets.
   spec:
@@ -44,9 +44,9 @@ AT_RISK = (
     "See the warnings below."
 )
 AGES = (
-    "  A node becomes due for rotation at the age of 5d22h43m, has at least 2 windows "
-    "in which to be rotated, and expires "
-    "at the age of 14d."
+    "  A node becomes due for rotation when its age reaches 5d22h43m. The node then has at least 2 windows "
+    "for its rotation, and expires "
+    "when its age reaches 14d."
 )
 
 POLICY = """
@@ -376,7 +376,7 @@ def test_a_nodepool_whose_nodes_never_expire() -> None:
     ]
     explicit = policy().replace("spec:", "spec:\n  ageThreshold: 240h")
     assert told(explicit, pool().replace("336h", "Never"))[2:4] == [
-        "  A node becomes due for rotation at the age of 10d.",
+        "  A node becomes due for rotation when its age reaches 10d.",
         CAPACITY,
     ]
 
@@ -388,7 +388,10 @@ def test_windows_that_never_close() -> None:
     )
     assert told(always, pool())[1:4] == [
         SUFFICIENT,
-        "  A node becomes due for rotation at the age of 13d22h41m and expires at the age of 14d.",
+        (
+            "  A node becomes due for rotation when its age reaches 13d22h41m "
+            "and expires when its age reaches 14d."
+        ),
         f"  The windows never close, and 58 rotations can start each day. {LONGEST}",
     ]
 
@@ -500,7 +503,7 @@ def test_windows_are_not_called_sufficient_while_nodes_are_at_risk(
 def test_an_age_threshold_that_leaves_no_window_promises_none() -> None:
     assert told(policy() + "  ageThreshold: 312h", pool())[1:3] == [
         "  The maintenance windows are not sufficient. See the fatal finding below.",
-        "  A node becomes due for rotation at the age of 13d and expires at the age of 14d.",
+        "  A node becomes due for rotation when its age reaches 13d and expires when its age reaches 14d.",
     ]
 
 

@@ -35,7 +35,7 @@ def test_a_pool_that_waits_for_its_window() -> None:
         "blockers": [
             (
                 "NodeClaim c cannot be rotated. The Node has the annotation karpenter.sh/do-not-disrupt."
-                " The do-not-disrupt annotation is set on Node c."
+                " The do-not-disrupt annotation prevents the rotation of Node c."
             )
         ],
         "nextEdge": at("2h"),

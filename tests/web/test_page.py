@@ -60,7 +60,7 @@ def test_the_first_screen_tells_who_is_late_why_and_what_to_change(
         "search-v7x4c",
         "shop-t5hzn",
         "than fit into",
-        "parallelism to 2, the number of nodes that are not rotated in time falls from 2 to 0",
+        "parallelism to 2, the number of nodes that miss their rotation will be 0 instead of 2",
         "kubectl annotate",
     ):
         expect(page.get_by_role("article").get_by_text(text)).to_be_in_viewport()
