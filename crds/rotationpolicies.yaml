@@ -49,8 +49,7 @@ spec:
         - name: Held by
           type: string
           description: >-
-            What currently keeps rotations from starting. For example, "suspend" means that spec.suspend is
-            true, and "notReady" means that a NodePool cannot provision nodes.
+            Why no rotation can start now. For example, the value "suspend" means that spec.suspend is true.
           jsonPath: .status.heldBy
         - name: Age
           type: date
@@ -239,9 +238,9 @@ spec:
                       message: ageThreshold must be auto or a duration greater than zero, such as 240h
                 minRotationChances:
                   description: >-
-                    A node becomes due for rotation early enough that at least this many maintenance windows
-                    remain before it expires. With a value of 1, a node that misses its window may expire
-                    before the next window opens. The default is 2.
+                    The minimum number of maintenance windows in which noderotation can try to rotate a node
+                    before the node expires. A higher value makes rotations start earlier. With 1, there may
+                    be no second try. The default is 2.
                   type: integer
                   minimum: 1
                   maximum: 100000
@@ -281,9 +280,9 @@ spec:
                   properties:
                     maxUnavailable:
                       description: >-
-                        The only supported value is 1, which means that two nodes are never rotated at once
-                        if they run Pods of the same workload, such as a Deployment. To rotate several nodes
-                        at once, set parallelism.
+                        Must be 1. noderotation never rotates two nodes at once if both run Pods of the same
+                        workload, such as a Deployment. To rotate other nodes at the same time, set
+                        parallelism.
                       type: integer
                       enum: [1]
                       default: 1
@@ -379,13 +378,11 @@ spec:
                       properties:
                         required:
                           description: >-
-                            The keys of node labels that must have the same value on the old node and the
-                            replacement node. If Karpenter cannot provision such a node, later attempts may
-                            use another capacity type or zone, until only kubernetes.io/arch and
-                            kubernetes.io/os must match. To guarantee a zone or a capacity type, require it
-                            in the NodePool or in the Pods. If you set this list, include
-                            topology.kubernetes.io/zone so that the replacement stays in the zone of the
-                            Pods' volumes.
+                            The keys of node labels that the replacement node must share with the old node.
+                            Include topology.kubernetes.io/zone to stay in the zone of the Pods' volumes. If
+                            Karpenter cannot provision a matching node, noderotation retries with fewer
+                            labels, but never drops kubernetes.io/arch or kubernetes.io/os. To guarantee a
+                            zone or a capacity type, require it in the NodePool or in the Pods.
                           type: array
                           maxItems: 32
                           x-kubernetes-list-type: atomic
@@ -417,10 +414,10 @@ spec:
                       properties:
                         enabled:
                           description: >-
-                            If true, noderotation does not wait for a replacement node when the old node may
-                            expire during that wait. It deletes the old node in a maintenance window, and
-                            the drain still respects PodDisruptionBudgets. If false, noderotation waits, and
-                            Karpenter may expire the old node first. The default is false.
+                            If true, noderotation deletes a node that is about to expire without first
+                            provisioning a replacement. It does so only in a maintenance window, and the
+                            drain respects PodDisruptionBudgets. The default is false, so Karpenter may
+                            expire such a node before its replacement is ready.
                           type: boolean
                           default: false
                 safety:
@@ -431,19 +428,18 @@ spec:
                   properties:
                     workloadChecks:
                       description: >-
-                        With Enforce, noderotation skips a node that is not safe to drain, for example
-                        because a PodDisruptionBudget allows no disruption. It also stops rotating the
-                        NodePool if evicted workloads do not become Ready again. With Warn, noderotation
-                        only emits Warning Events in both cases. The default is Enforce.
+                        How noderotation reacts to unhealthy workloads. With Enforce (the default), it skips
+                        nodes that are not safe to drain, and stops rotating a NodePool whose evicted
+                        workloads do not become Ready again. With Warn, it emits Warning Events and keeps
+                        rotating.
                       type: string
                       enum: [Enforce, Warn]
                     onLastChance:
                       description: >-
-                        Specifies what happens to a node that is about to expire but is not safe to drain,
-                        for example because a PodDisruptionBudget allows no disruption. With Rotate,
-                        noderotation rotates the node anyway and emits a Warning Event. With Expire,
-                        noderotation does nothing, and Karpenter deletes the node when it expires. The
-                        default is Rotate.
+                        What noderotation does if a node is about to expire but is not safe to drain, for
+                        example because of a PodDisruptionBudget. Rotate (the default) rotates the node
+                        anyway and emits a Warning Event. Expire leaves the node for Karpenter to delete
+                        when it expires.
                       type: string
                       enum: [Rotate, Expire]
                     recoveryTimeout:
@@ -472,16 +468,16 @@ spec:
                           message: canarySoak must be 0s or longer
                     failureThreshold:
                       description: >-
-                        How many rotations in a row must fail after the drain before noderotation stops
-                        rotating the NodePool. A rotation fails after the drain if the evicted workloads do
-                        not become Ready again, or if the new node turns NotReady. The default is 1.
+                        noderotation stops rotating a NodePool after this many rotations in a row leave
+                        evicted workloads or the new node unhealthy. The default is 1.
                       type: integer
                       minimum: 1
                       maximum: 100
                     operatorManagedBudgets:
                       description: >-
-                        Selects, by label, the PodDisruptionBudgets that do not delay a rotation even when
-                        they allow no disruption. Use this field if a Kubernetes operator relaxes its
+                        Normally, noderotation postpones a rotation while a PodDisruptionBudget allows no
+                        disruption. It skips that check for the PodDisruptionBudgets that this label
+                        selector matches. Use this field if a Kubernetes operator relaxes its
                         PodDisruptionBudget only after a cordon or an eviction attempt. By default none is
                         selected. An empty selector ({}) selects all.
                       type: object
@@ -574,10 +570,9 @@ spec:
                   type: boolean
                 heldBy:
                   description: >-
-                    What currently keeps rotations from starting in some or all of the NodePools, as a
-                    comma-separated list. For example, "suspend" means that spec.suspend is true, and
-                    "notReady" means that a NodePool cannot provision nodes. The message of the Ready
-                    condition has the details.
+                    A comma-separated list of the reasons why no rotation can start now in one or more
+                    NodePools. For example, the value "suspend" means that spec.suspend is true. The message
+                    of the Ready condition explains each reason.
                   type: string
                   maxLength: 256
                 nextWindow:
@@ -671,9 +666,9 @@ spec:
                         minimum: 0
                       canary:
                         description: >-
-                          The name of the NodeClaim that noderotation rotates first, to test a change of the
-                          node image, the node class or the NodePool's spec.template. The next rotation
-                          waits until the workloads evicted from that node are Ready again.
+                          After the node image, the node class or the NodePool's spec.template changes,
+                          noderotation tests the change by replacing one NodeClaim. This field names that
+                          NodeClaim. The next rotation waits until the evicted workloads are Ready again.
                         type: string
                         maxLength: 253
                       halted:

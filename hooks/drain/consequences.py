@@ -188,10 +188,7 @@ def is_successor(facts: Facts) -> Consequences:
 
     The new Pod must stay, because the Deployment controller is about to remove the old Pod.
     """
-    cause = (
-        "The eviction is delayed because the Pod is a replacement Pod, and the old Pod"
-        " still exists."
-    )
+    cause = "The eviction is delayed until the older Pod that this Pod replaces is gone."
     return _deny(facts, cause, _since(facts))
 
 
@@ -229,7 +226,9 @@ def describe_obstacle(deployment: Deployment) -> str:
     The message names the field that is responsible and says how to change it.
     """
     field = find_obstacle(deployment)
-    advice = f" because of the value of {field.value}. {ADVICE[field]}" if field else ""
+    advice = (
+        f" because of the Deployment's setting in {field.value}. {ADVICE[field]}" if field else ""
+    )
     return (
         f"Deployment {_name(deployment)} will have downtime when its only Pod is evicted. A "
         f"replacement Pod cannot start first{advice}."

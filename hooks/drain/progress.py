@@ -159,8 +159,9 @@ def _complete(view: View) -> Step:
     took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
         note = (
-            f"The rollout requested at {_since(view)} was undone, probably by a GitOps tool, so Pod"
-            f" {survivor.pod.name} is evicted without a replacement Pod. Configure the tool to"
+            f"The rollout requested at {_since(view)} was undone, probably by a GitOps"
+            " tool. No replacement is coming, so Pod"
+            f" {survivor.pod.name} can now be evicted. Configure your GitOps tool to"
             f" ignore the annotation {names.POD_TEMPLATE_RESTARTED_AT} in the Pod template."
         )
         return _end_with_event(view, Outcome.REVERTED, names.DRAIN_REVERTED, note, took)
@@ -175,7 +176,8 @@ def _complete(view: View) -> Step:
         )
         return _end_with_event(view, Outcome.MISPLACED, names.DRAIN_MISPLACED, note, took)
     note = (
-        "The rollout that replaces the Deployment's Pod before an eviction was requested at "
+        "noderotation requested a rollout to replace the Deployment's Pod before its"
+        " eviction. The rollout began at "
         f"{_since(view)} and completed after {format_span(took)}."
     )
     return _end_with_event(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note, took)

@@ -107,8 +107,8 @@ def _check_timeout(deployment: Deployment, terms: DrainContext) -> Finding | Non
     effective = timeout_of(deployment, terms)
     return Finding(
         Code.TIMEOUT_INVALID,
-        f"The annotation {names.DRAIN_ROLLOUT_TIMEOUT} ({_quoted(text)}) is {problem}. A timeout of"
-        f" {format_span(effective)} is used instead.",
+        f"The annotation {names.DRAIN_ROLLOUT_TIMEOUT} ({_quoted(text)}) is {problem}. noderotation"
+        f" uses a timeout of {format_span(effective)} instead.",
     )
 
 

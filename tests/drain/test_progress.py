@@ -125,7 +125,8 @@ def test_the_timeout_is_an_edge_of_its_own(left: timedelta, look_again: timedelt
 
 def test_a_complete_rollout_is_cleared_and_told_with_what_it_took() -> None:
     note = (
-        "The rollout that replaces the Deployment's Pod before an eviction was requested at "
+        "noderotation requested a rollout to replace the Deployment's Pod before its"
+        " eviction. The rollout began at "
         f"{STAMP} and completed after 1m10s."
     )
     event = build_event(ROLLED, "GracefulDrainCompleted", STAMP, note, LATER)
@@ -163,7 +164,8 @@ def test_a_rollout_that_cannot_bring_a_successor_first_is_given_up(deployment: D
     stuck = replace(deployment, strategy=Strategy(max_surge=0, max_unavailable=1))
     note = (
         "Deployment shop/web will have downtime when its only Pod is evicted. A replacement Pod "
-        "cannot start first because of the value of spec.strategy.rollingUpdate.maxSurge. Set the field to 1 "
+        "cannot start first because of the Deployment's setting in"
+        " spec.strategy.rollingUpdate.maxSurge. Set the field to 1 "
         "or more."
     )
     event = build_event(stuck, "GracefulDrainImpossible", STAMP, note, LATER)

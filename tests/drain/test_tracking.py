@@ -86,7 +86,7 @@ def test_an_invalid_timeout_is_told(own: Span, text: str) -> None:
         Finding(
             Code.TIMEOUT_INVALID,
             f"The annotation graceful-drain.stonal.com/rollout-timeout ({text}) is not a positive"
-            " duration such as 15m. A timeout of 10m0s is used instead.",
+            " duration such as 15m. noderotation uses a timeout of 10m0s instead.",
         ),
     )
 
@@ -98,7 +98,7 @@ def test_a_timeout_that_is_too_long_is_cut_and_told() -> None:
         Finding(
             Code.TIMEOUT_INVALID,
             "The annotation graceful-drain.stonal.com/rollout-timeout ('25h0m0s') is longer than 24h."
-            " A timeout of 24h0m0s is used instead.",
+            " noderotation uses a timeout of 24h0m0s instead.",
         ),
     )
 

@@ -148,7 +148,8 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
 WEB = "shop/web"
 RECREATE = (
     "Deployment shop/web will have downtime when its only Pod is evicted. A replacement Pod "
-    "cannot start first because of the value of spec.strategy.type. Set the field to RollingUpdate."
+    "cannot start first because of the Deployment's setting in spec.strategy.type. Set"
+    " the field to RollingUpdate."
 )
 REQUESTED = (
     "The eviction of Pod web-1-a is delayed while a rolling restart creates a replacement Pod."
@@ -208,8 +209,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.IS_SUCCESSOR,
-            message=f"{WHO}The eviction is delayed because the Pod is a replacement Pod, and the old Pod"
-            " still exists."
+            message=f"{WHO}The eviction is delayed until the older Pod that this Pod replaces"
+            " is gone."
             f" The wait for a new Pod of Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,

@@ -35,7 +35,7 @@ EXPIRY = Fired(
 )
 FELL_BACK = Fired(
     "NodeRotationForcefulFallback",
-    "A node of NodePool api was deleted without waiting for a replacement.",
+    "noderotation deleted a node of NodePool api without waiting for a replacement.",
     "In the last hour, noderotation deleted 1 node(s) of NodePool api without provisioning a replacement"
     " first, because they were about to expire. The RotationPolicy allows this with"
     " surge.forcefulFallback. Check that the evicted Pods have found a node: `kubectl get pods -A"

@@ -37,8 +37,8 @@ def halted(deadline: str = "2026-12-02T03:00:00Z") -> Fired:
         " Affected workloads: Deployment shop/web,"
         " StatefulSet shop/db. The new node image is ami-bad, and the last good image is ami-good. Next"
         f" node expiry: {deadline}. Karpenter still replaces expired nodes and scales up with the new"
-        " image. First find out why the Pods of the affected workloads are not Ready. If the image is the"
-        " cause, pin the last good image in the node class. Then"
+        " image. Check why the workloads are not Ready. If the image is the cause, pin"
+        " the last good image in the node class and"
         " delete the NodeClaims of the broken nodes.",
     )
 
@@ -48,7 +48,7 @@ DRIFT_LOOP = Fired(
     "Karpenter marks new nodes of NodePool api as Drifted right after launch.",
     "A node of NodePool api became Drifted within 10 minutes of its creation, and so did the node that"
     " replaced it. To avoid an endless loop, noderotation has stopped rotating drifted nodes in this"
-    " NodePool. (If the RotationPolicy sets safety.workloadChecks to Warn, rotations continue.)"
+    " NodePool, unless the RotationPolicy sets safety.workloadChecks to Warn."
     " To find the cause, read the Drifted condition of"
     " the newest NodeClaim. After you fix the cause, run `noderotation resume api`.",
 )

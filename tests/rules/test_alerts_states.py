@@ -19,8 +19,8 @@ STATES = [
         Fired(
             "NodeRotationDrainStuck",
             "The drain of a node in NodePool api is stuck.",
-            "Karpenter has been draining a node of NodePool api for more than 2 minutes beyond the node's"
-            " terminationGracePeriod, or for more than 62 minutes if the node has none. With the default"
+            "Karpenter has been draining a node of NodePool api for longer than the node's"
+            " terminationGracePeriod (or 1 hour if that is not set). With the default"
             " surge.parallelism of 1, no other node of this NodePool is rotated until the drain ends. To"
             " see what blocks the drain, run `kubectl get events -n default --field-selector"
             " reason=DrainStuck`.",
@@ -33,9 +33,9 @@ STATES = [
         Fired(
             "NodeRotationShortLead",
             "Nodes of NodePool api may expire before they can be rotated.",
-            "3 node(s) of NodePool api have such a short expireAfter that too few maintenance windows"
-            " (fewer than the RotationPolicy's minRotationChances) may open in their"
-            " lifetime. These nodes may expire before"
+            "3 node(s) of NodePool api have an expireAfter that is too short. They may"
+            " get fewer maintenance windows than minRotationChances in the RotationPolicy"
+            " requires. These nodes may expire before"
             " noderotation can rotate them. To see which nodes will not be rotated in time, run"
             " `noderotation plan`.",
         ),

@@ -30,7 +30,8 @@ def left(reason: str, span: str) -> Fired:
         "NodePool api still has nodes to rotate after two maintenance windows.",
         f"NodePool api has had nodes waiting for rotation for {span}, which spans at least two maintenance"
         " windows. If a node is not rotated before it expires, Karpenter deletes the node without"
-        f" provisioning a replacement first. The NodePool's status reason is {reason}. Between windows,"
+        " provisioning a replacement first. The reason that noderotation reports is"
+        f" {reason}. Between windows,"
         " that reason may not show why the nodes wait. To see which nodes will not be rotated in time, and"
         " why, run `noderotation plan`.",
     )
@@ -79,7 +80,7 @@ def stalled(reason: str, span: str) -> Fired:
         "NodePool api has completed no rotation in its open maintenance window.",
         f"NodePool api has had an open maintenance window and nodes to rotate for {span}, but no rotation"
         " has completed in that time. Either no rotation can start, or a rotation is taking too long. The"
-        f" NodePool's status reason is {reason}. To see what noderotation is waiting"
+        f" reason that noderotation reports is {reason}. To see what noderotation is waiting"
         " for, run `noderotation status api`.",
     )
 

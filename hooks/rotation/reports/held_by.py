@@ -65,7 +65,7 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
         yield HeldBy("invalidRecord", why)
     if isinstance(policy, Policy) and halt_of(pool, policy) is not None:
         advice = f"fix the node image or the NodePool's spec.template, or run {resume}"
-        why = f"an earlier rotation left workloads or the new node unhealthy ({advice})"
+        why = f"workloads or the new node were unhealthy after an earlier rotation (to continue, {advice})"
         yield HeldBy("halted", why)
     if isinstance(pool.freeze, datetime) and now < pool.freeze:
         why = f"the NodePool is frozen until {format_timestamp(pool.freeze)} (annotation {names.FREEZE})"

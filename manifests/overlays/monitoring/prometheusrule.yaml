@@ -87,8 +87,8 @@ spec:
               Affected workloads: {{ .Labels.workloads }}. The new node image is {{ .Labels.new_image }}, and the last
               good image is {{ .Labels.last_good_image }}. Next node expiry:
               {{ .Labels.first_deadline }}.{{ end }}{{ end }} Karpenter still replaces expired nodes and scales up with
-              the new image. First find out why the Pods of the affected workloads are not Ready. If the image is the
-              cause, pin the last good image in the node class. Then delete the NodeClaims of the broken nodes.
+              the new image. Check why the workloads are not Ready. If the image is the cause, pin
+              the last good image in the node class and delete the NodeClaims of the broken nodes.
             runbook_url: docs/runbook.md#noderotationhalted
 
         - alert: NodeRotationDriftLoop
@@ -100,7 +100,7 @@ spec:
             description: >-
               A node of NodePool {{ $labels.nodepool }} became Drifted within 10 minutes of its creation, and so did the
               node that replaced it. To avoid an endless loop, noderotation has stopped rotating drifted nodes in this
-              NodePool. (If the RotationPolicy sets safety.workloadChecks to Warn, rotations continue.)
+              NodePool, unless the RotationPolicy sets safety.workloadChecks to Warn.
               To find the cause, read the Drifted condition of the
               newest NodeClaim. After you fix the cause, run `noderotation resume {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationdriftloop
@@ -180,7 +180,7 @@ spec:
             description: >-
               NodePool {{ $labels.nodepool }} has had nodes waiting for rotation for {{ humanizeDuration $value }}, which
               spans at least two maintenance windows. If a node is not rotated before it expires, Karpenter deletes the
-              node without provisioning a replacement first. The NodePool's status reason
+              node without provisioning a replacement first. The reason that noderotation reports
               is{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
               {{ .Labels.reason }}{{ end }}. Between windows, that reason may not show why the nodes wait. To see which nodes
               will not be rotated in time, and why, run `noderotation plan`.
@@ -203,7 +203,7 @@ spec:
             description: >-
               NodePool {{ $labels.nodepool }} has had an open maintenance window and nodes to rotate for
               {{ humanizeDuration $value }}, but no rotation has completed in that time. Either no rotation can start, or
-              a rotation is taking too long. The NodePool's status reason
+              a rotation is taking too long. The reason that noderotation reports
               is{{ range query (printf "max by (reason) (noderotation_reason{nodepool=%q})" $labels.nodepool) }}
               {{ .Labels.reason }}{{ end }}. To see what noderotation is waiting for, run `noderotation status
               {{ $labels.nodepool }}`.
@@ -216,8 +216,8 @@ spec:
           annotations:
             summary: The drain of a node in NodePool {{ $labels.nodepool }} is stuck.
             description: >-
-              Karpenter has been draining a node of NodePool {{ $labels.nodepool }} for more than 2 minutes beyond the
-              node's terminationGracePeriod, or for more than 62 minutes if the node has none. With the default
+              Karpenter has been draining a node of NodePool {{ $labels.nodepool }} for longer than the node's
+              terminationGracePeriod (or 1 hour if that is not set). With the default
               surge.parallelism of 1, no other node of this NodePool is rotated until the drain ends. To see what blocks
               the drain, run `kubectl get events -n default --field-selector reason=DrainStuck`.
             runbook_url: docs/runbook.md#noderotationdrainstuck
@@ -230,9 +230,9 @@ spec:
           annotations:
             summary: Nodes of NodePool {{ $labels.nodepool }} may expire before they can be rotated.
             description: >-
-              {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} have such a short expireAfter that
-              too few maintenance windows
-              (fewer than the RotationPolicy's minRotationChances) may open in their lifetime. These nodes
+              {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} have an expireAfter that is
+              too short. They may
+              get fewer maintenance windows than minRotationChances in the RotationPolicy requires. These nodes
               may expire before noderotation can rotate them. To see which nodes will not be rotated in time, run
               `noderotation plan`.
             runbook_url: docs/runbook.md#noderotationshortlead
@@ -281,7 +281,7 @@ spec:
           labels:
             severity: info
           annotations:
-            summary: A node of NodePool {{ $labels.nodepool }} was deleted without waiting for a replacement.
+            summary: noderotation deleted a node of NodePool {{ $labels.nodepool }} without waiting for a replacement.
             description: >-
               In the last hour, noderotation deleted {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }}
               without provisioning a replacement first, because they were about to expire. The RotationPolicy allows this
