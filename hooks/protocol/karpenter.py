@@ -400,7 +400,7 @@ def _registration_problem(status: PoolStatus, registered_since: ParsedTime) -> s
     if registered_since and registered_since == transition_time(failures, _REGISTRATION_HEALTHY):
         return None
     message = (
-        "the NodePool's newest nodes failed to join the cluster (its NodeRegistrationHealthy"
+        "The NodePool's newest nodes failed to join the cluster (its NodeRegistrationHealthy"
         " condition is False). Check the node class that the NodePool's nodeClassRef names"
     )
     return message if failures else None

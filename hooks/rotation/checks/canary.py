@@ -88,6 +88,6 @@ def _is_taken(reader: Reader, name: str) -> bool:
 def canary_message(claim: str) -> str:
     """Return the explanation for a rotation that waits for the canary whose old NodeClaim is ``claim``."""
     return (
-        f"This rotation waits until the rotation of NodeClaim {claim} has shown that "
+        f"This rotation waits until noderotation has rotated NodeClaim {claim} and checked that "
         "workloads run on the NodePool's new nodes"
     )

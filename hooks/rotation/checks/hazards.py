@@ -86,7 +86,9 @@ def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) ->
 
 def health_unknown(subject: str, error: ReadError) -> Hazard:
     """Return the hazard that reports a failed attempt to read the health of ``subject``."""
-    return Hazard(Reason.HEALTH_UNKNOWN, f"The health of {subject} cannot be determined: {error}")
+    return Hazard(
+        Reason.HEALTH_UNKNOWN, f"noderotation cannot check the health of {subject} (error: {error})"
+    )
 
 
 def blocking_hazard(
@@ -188,7 +190,7 @@ def _degradation_hazards(
         title = (
             workloads[0].title
             if len(workloads) == 1
-            else f"one application made of {len(workloads)} workloads"
+            else f"a group of {len(workloads)} related workloads"
         )
         why = f"{title}, which has only {ready} of {wanted} Pods Ready"
         yield Hazard(Reason.WORKLOAD_DEGRADED, f"Pod {pod.key} belongs to {why}")

@@ -147,7 +147,10 @@ def no_fatal_finding(situation: Situation) -> StartBlocker | None:
     fatal = fatal_findings(situation.policy, situation.pool, situation.schedule)
     if not fatal:
         return None
-    detail = "; ".join(f"{finding.code}: {finding.message}" for finding in fatal)
+    detail = " ".join(
+        f"{finding.message} This finding ({finding.code}) blocks all rotations."
+        for finding in fatal
+    )
     return StartBlocker(Reason.FATAL_FINDING, detail=detail)
 
 
@@ -423,8 +426,8 @@ def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
     if not suspect or not situation.policy.safety.enforce:
         return None
     detail = (
-        f"This rotation waits until the rotation of NodeClaim {probe.claim} has shown whether "
-        "Karpenter also marks new nodes as Drifted"
+        f"This rotation waits until noderotation has rotated NodeClaim {probe.claim} and checked "
+        "that Karpenter does not mark the replacement as Drifted too"
     )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, situation.now + POLL_DELAY, detail)
 
@@ -503,8 +506,8 @@ def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
     if expiry and near and chances_between(policy, obs.now, expiry - longest, longest) <= 1:
         return None
     detail = (
-        f"This rotation waits until NodeClaim {rivals[0].name} has its replacement node. The two "
-        "rotations need nodes of different sizes, and could otherwise take each other's new node"
+        f"This rotation waits until NodeClaim {rivals[0].name} has its replacement node. "
+        "The two nodes differ in size, so noderotation requests one replacement at a time"
     )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, obs.now + POLL_DELAY, detail)
 
@@ -550,8 +553,8 @@ def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
         return None
     return StartBlocker(
         Reason.OTHER_SURGES_FIRST,
-        detail="The next rotation waits until noderotation has rolled back another rotation in "
-        "this NodePool, which has exceeded surge.readyTimeout",
+        detail="The next rotation waits, because another rotation in this NodePool has exceeded "
+        "surge.readyTimeout. noderotation rolls that rotation back first",
     )
 
 
@@ -575,8 +578,8 @@ def annotations_have_room(candidate: Candidate) -> StartBlocker | None:
     if pool.annotation_bytes + needed <= MAX_ANNOTATION_BYTES:
         return None
     detail = (
-        "The next rotation waits until a running rotation ends, because noderotation records "
-        "each rotation in the NodePool's annotations, which are near their size limit"
+        "The next rotation waits until a running rotation ends. The NodePool's annotations are "
+        "near their size limit, so noderotation has no room to record another rotation"
     )
     return StartBlocker(Reason.OTHER_SURGES_FIRST, detail=detail)
 

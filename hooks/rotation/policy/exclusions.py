@@ -130,7 +130,7 @@ def _message(policy: Policy, affected: list[tuple[int, _Lifespan]]) -> str:
     return (
         f"The policy's exclusions leave {subject} with fewer usable maintenance windows than "
         f"minRotationChances ({policy.chances}) requires. At worst, a node that lives "
-        f"from {format_timestamp(worst.begin)} to {format_timestamp(worst.end)} gets {fewest} of "
-        f"the required {policy.chances}. Shorten the exclusions, open a window between "
+        f"from {format_timestamp(worst.begin)} to {format_timestamp(worst.end)} has {fewest} "
+        "usable window(s). Shorten the exclusions, open a window between "
         f"them, or raise expireAfter (now {format_human_duration(worst.end - worst.begin)})."
     )

@@ -166,8 +166,8 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
         f"Two maintenance windows are only {format_human_duration(schedule.gap)} apart, but a "
         "rotation and the pause after it (cooldownAfter) take about "
         f"{format_human_duration(schedule.start_interval)}. A rotation that starts late in the "
-        "first window runs into the second, which then may not have time for its usual "
-        f"number of rotations ({schedule.capacity}). Leave more time between the windows, or merge them.",
+        "first window runs into the second, which may then fit fewer than its usual "
+        f"{schedule.capacity} rotation(s). Leave more time between the windows, or merge them.",
     )
 
 

@@ -192,10 +192,10 @@ _CLAMP_REASONS: Final = {
 }
 _CLAMP_MESSAGES: Final = {
     ClampOutcome.CLAMPED: (
-        "The old node's Pods request more than Karpenter estimates for a new node of the same "
-        "instance type ({cuts}). noderotation asks Karpenter only for the estimated amount, to "
-        "avoid a larger instance type. The Pods should still fit, because real nodes have more "
-        "capacity than the estimate. No action is needed."
+        "The old node's Pods request more than Karpenter expects a new node of the same "
+        "instance type to offer ({cuts}). noderotation requests only the available amount, to "
+        "avoid a larger instance type. The Pods should still fit, because Karpenter underestimates "
+        "the capacity of nodes. No action is needed."
     ),
     ClampOutcome.REFUSED: (
         "The old node's Pods do not fit on a new node of the same instance type ({cuts}). "

@@ -50,7 +50,10 @@ def _event_name_for(pool: Pool, uid: str, key: str, text: str) -> str:
 
 def _reason_and_note(key: str, text: str) -> tuple[str, str]:
     quoted = repr(text[:MAX_QUOTE_LENGTH])
-    note = f"The annotation {key} has the invalid value {quoted}. Correct or remove the annotation."
+    note = (
+        f"The annotation {key} has the invalid value {quoted}, which can hold up rotations. "
+        "Correct or remove the annotation."
+    )
     return Reason.MALFORMED_STATE, note
 
 

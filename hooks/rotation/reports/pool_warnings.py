@@ -68,7 +68,7 @@ def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[Emi
         notes.setdefault(Code.NO_HEADROOM, with_period(decision.detail or _NO_HEADROOM))
     if decision.reason is Reason.NODE_POOL_NOT_READY:
         notes[Reason.NODE_POOL_NOT_READY] = (
-            "No node is rotated, because Karpenter cannot add a node to this NodePool:"
+            "No node is rotated, because Karpenter cannot add a node to this NodePool."
             f" {with_period(decision.detail)} Run `kubectl describe nodepool {view.pool.name}`"
             " to see the NodePool's conditions."
         )

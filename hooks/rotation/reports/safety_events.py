@@ -101,8 +101,8 @@ def drift_loop_event(pool: Pool, probe: DriftProbe, now: datetime, *, enforced: 
         else "Rotations for drift continue, because safety.workloadChecks is Warn."
     )
     note = (
-        f"NodeClaim {probe.claim} drifted right after its creation, and so did NodeClaim"
-        f" {probe.looping}, which was created to replace it. {effect} To find the cause,"
+        f"Karpenter marked both NodeClaim {probe.claim} and its replacement, NodeClaim"
+        f" {probe.looping}, as Drifted right after creating them. {effect} To find the cause,"
         " look at the reason of the new NodeClaim's Drifted condition."
     )
     return _repeated_event(pool, Reason.DRIFT_LOOP, probe.started, note, now)

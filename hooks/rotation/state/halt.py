@@ -55,12 +55,11 @@ def describe_halt(pool: str, failures: Failures) -> str:
     deadline = (
         ""
         if failures.deadline is None
-        else " Unless rotations resume, a node will expire at "
-        f"{format_timestamp(failures.deadline)}."
+        else f" The next node expires at {format_timestamp(failures.deadline)}."
     )
     return (
         f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces "
-        "expired nodes and scales up with the new image. Pin the last good image or fix the "
+        "expired nodes and adds nodes with the new image. Pin the last good image or fix the "
         "NodePool's spec.template, and then delete the NodeClaims of broken nodes. If the new "
         f"nodes were not the cause, run `noderotation resume {pool}`."
     )

@@ -281,7 +281,7 @@ def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
     name = event_name(pool.uid, blocker.reason, str(pool.last_rotation_at), day)
     note = (
         f"{blocker.detail}. The wait has lasted longer than surge.readyTimeout. Until the missing "
-        "capacity is back, noderotation deletes no other node that lacks a replacement. Check "
+        "capacity is back, noderotation drains a node only if its replacement is ready. Check "
         "the NodePool's Events and Karpenter's log to see why capacity is missing."
     )
     return pool_event(pool, name, blocker.reason, note, view.now)

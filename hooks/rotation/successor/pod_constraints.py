@@ -76,7 +76,7 @@ class NodeConstraint:
 
     @property
     def description(self) -> str:
-        """The text to follow the Pod's name, as in "needs a node with disk In ssd (from nodeSelector)"."""
+        """The text to follow the Pod's name, as in "needs a node with disk=ssd (from nodeSelector)"."""
         others = ", or one that matches another of its terms" if len(self.terms) > 1 else ""
         term = _format_term(self.terms[0]) or "an empty selector term, which matches no node"
         return f"needs a node with {term}{others} (from {self.source})"
@@ -126,8 +126,8 @@ def combine_pod_constraints(
     for pod in pods:
         if pod.unreadable:
             return (
-                f"Pod {pod.key} cannot be parsed: {pod.unreadable}. Correct that field, or move"
-                " the Pod off the node yourself"
+                f"noderotation does not rotate the node, because it cannot parse a field of Pod {pod.key}"
+                f" ({pod.unreadable}). Correct that field, or move the Pod off the node yourself"
             )
         taint = first_untolerated_taint(pod, pool.taints)
         if taint is not None:
@@ -297,9 +297,20 @@ def _matches_term(node: Node, term: Term) -> bool:
     return bool(term) and all(labels_satisfy(requirement, labels) for requirement in term)
 
 
+_OPERATOR_TEXT: Final = {
+    "In": "=",
+    "NotIn": " other than ",
+    "Exists": " set",
+    "DoesNotExist": " unset",
+    "Gt": " above ",
+    "Lt": " below ",
+}
+
+
 def _format_term(term: Term) -> str:
     parts = (
-        f"{rule.key} {rule.operator} {','.join(rule.values[:_MAX_ITEMS_IN_MESSAGE])}".rstrip()
+        f"{rule.key}{_OPERATOR_TEXT.get(rule.operator, f' {rule.operator} ')}"
+        + ",".join(rule.values[:_MAX_ITEMS_IN_MESSAGE])
         + (",..." if len(rule.values) > _MAX_ITEMS_IN_MESSAGE else "")
         for rule in term[:_MAX_ITEMS_IN_MESSAGE]
     )

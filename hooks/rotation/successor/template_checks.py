@@ -194,8 +194,8 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
             else ()
         ):
             return (
-                f"Pod {pod.key} requests the resource {name}, which Karpenter does not know (the "
-                "NodeClaim's status.allocatable lacks it). Karpenter would provision no node for "
+                f"Pod {pod.key} requests the resource {name}, which is missing from the "
+                "NodeClaim's status.allocatable. Karpenter would therefore provision no node for "
                 "the evicted Pod. Rotate this node with the Surge strategy, which provisions the "
                 "replacement node first"
             )

@@ -107,8 +107,8 @@ def test_a_protection_blocks_if_it_outlasts_the_wait_of_the_drain(
 def test_a_missing_permission_is_quoted() -> None:
     reader = reader_of(pod("db-0"), error=Refused(403, "statefulsets.apps is forbidden"))
     detail = (
-        "The health of the workload of Pod shop/db-0 cannot be determined:"
-        " the API server refused the request (403): statefulsets.apps is forbidden"
+        "noderotation cannot check the health of the workload of Pod shop/db-0 (error:"
+        " the API server refused the request (403): statefulsets.apps is forbidden)"
     )
     assert find_hazards(reader, Safety(), OLD, NOW) == [Hazard(Reason.HEALTH_UNKNOWN, detail)]
 

@@ -413,7 +413,7 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             "RotationSpansNextWindow",
             "Two maintenance windows are only 20m apart, but a rotation and the pause after it "
             "(cooldownAfter) take about 25m. A rotation that starts late in the first window "
-            "runs into the second, which then may not have time for its usual number of rotations (8). "
+            "runs into the second, which may then fit fewer than its usual 8 rotation(s). "
             "Leave more time between the windows, or merge them.",
             id="windows 20 minutes apart",
         ),
@@ -697,8 +697,8 @@ def test_exclusions_that_leave_too_few_chances() -> None:
             "ExclusionShortensLead",
             "The policy's exclusions leave NodeClaims c-00, c-01 with fewer usable maintenance "
             "windows than minRotationChances (2) requires. At worst, a node that lives "
-            "from 2026-12-17T00:00:00Z to 2026-12-31T00:00:00Z gets 0 of the required "
-            "2. Shorten the exclusions, open a window between them, or raise "
+            "from 2026-12-17T00:00:00Z to 2026-12-31T00:00:00Z has 0 usable "
+            "window(s). Shorten the exclusions, open a window between them, or raise "
             "expireAfter (now 14d).",
         ),
     )
@@ -712,8 +712,8 @@ def test_an_exclusion_to_come_is_told_long_before() -> None:
             "ExclusionShortensLead",
             "The policy's exclusions leave new nodes with fewer usable maintenance windows than "
             "minRotationChances (2) requires. At worst, a node that lives from "
-            "2026-12-18T00:00:00Z to 2027-01-01T00:00:00Z gets 0 of the required "
-            "2. Shorten the exclusions, open a window between them, or raise expireAfter "
+            "2026-12-18T00:00:00Z to 2027-01-01T00:00:00Z has 0 usable "
+            "window(s). Shorten the exclusions, open a window between them, or raise expireAfter "
             "(now 14d).",
         ),
     )
