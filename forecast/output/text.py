@@ -35,9 +35,9 @@ _REASON_EXPLANATIONS: Final = {
 }
 """The explanations that ``status`` prints for reason codes whose names are unclear or misleading alone."""
 _STATUS_LEGEND: Final = (
-    "NEXT: When rotations can start again, for example because a window opens.",
-    "LEFT: How many nodes are waiting for rotation or are being rotated.",
-    "DONE: An estimate of when all nodes counted in LEFT will have been rotated.",
+    "NEXT is the time until the NodePool's wait ends, such as for the next window.",
+    "LEFT is the number of nodes that wait for rotation or are being rotated.",
+    "DONE is the estimated time by which all nodes in LEFT will be rotated.",
 )
 _MAX_SIMILAR_ROWS: Final = 8
 _MAX_LISTED: Final = 10

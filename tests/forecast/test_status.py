@@ -64,9 +64,9 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
         "  The drain of NodeClaim a is blocked by Pod shop/web-a (PodDisruptionBudget web",
         "    allows no disruption).",
         "",
-        "NEXT: When rotations can start again, for example because a window opens.",
-        "LEFT: How many nodes are waiting for rotation or are being rotated.",
-        "DONE: An estimate of when all nodes counted in LEFT will have been rotated.",
+        "NEXT is the time until the NodePool's wait ends, such as for the next window.",
+        "LEFT is the number of nodes that wait for rotation or are being rotated.",
+        "DONE is the estimated time by which all nodes in LEFT will be rotated.",
     ]
     told = status(*world)
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))

@@ -54,7 +54,8 @@ DRIFT_LOOP = Fired(
 )
 LAST_CHANCE = Fired(
     "NodeRotationLastChance",
-    "A node of NodePool api was drained although a workload safety check failed.",
+    "noderotation drained a node of NodePool api despite a risk to its Pods,"
+    " to prevent a node from expiring.",
     "In the last hour, noderotation drained 1 node(s) of NodePool api although a"
     " safety check had found a risk,"
     " such as a running Job or a PodDisruptionBudget that allows no eviction."

@@ -167,7 +167,8 @@ def _check_pods_fit(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Obj
         return None
     detail = (
         f"Node {host.name} cannot be the replacement node, because Pod {failure.pod.key} "
-        f"{failure.why}. If the rotation keeps waiting, compare the Pod's requirements with that "
+        f"{failure.why}. If the rotation keeps waiting, compare the requirements of "
+        f"{failure.pod.key} with that "
         "Node and with the NodePool's template"
     )
     return Objection(Reason.POD_DOES_NOT_FIT, detail, failure.cause)

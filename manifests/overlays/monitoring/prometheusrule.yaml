@@ -115,7 +115,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: A node of NodePool {{ $labels.nodepool }} was drained although a workload safety check failed.
+            summary: noderotation drained a node of NodePool {{ $labels.nodepool }} despite a risk to its Pods, to prevent a node from expiring.
             description: >-
               In the last hour, noderotation drained {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }}
               although a safety check had found a risk,
