@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import hmac
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -59,27 +60,30 @@ def check_token(token: HookToken) -> None:
 
     Raise ServiceUnavailable if the server cannot load its own token.
     """
+    presented = presented_token(
+        lambda name: request.headers.get(name, "").encode("latin-1", "replace")
+    )
     try:
-        admitted = token.admits(_presented_token())
+        admitted = token.admits(presented or b"")
     except (OSError, ValueError) as error:
         raise ServiceUnavailable(f"The server cannot load its own bearer token: {error}") from error
     if not admitted:
         raise Unauthorized("The bearer token is missing or wrong.")
 
 
-def _presented_token() -> bytes:
-    """Return the token that the current request carries, or nothing if it carries none."""
-    scheme, _, bearer = request.headers.get("Authorization", "").partition(" ")
-    if scheme.lower() == "bearer":
-        return bearer.strip().encode("latin-1", "replace")
+def presented_token(header: Callable[[str], bytes]) -> bytes | None:
+    """Return the token that a request carries, or None. ``header`` returns a header's value by its name."""
+    scheme, _, bearer = header("authorization").partition(b" ")
+    if scheme.lower() == b"bearer":
+        return bearer.strip()
     # A Metacontroller without access to Secrets can send the token only as the password of its HTTP
     # proxy (docs/security.md).
-    scheme, _, encoded = request.headers.get("Proxy-Authorization", "").partition(" ")
+    scheme, _, encoded = header("proxy-authorization").partition(b" ")
     try:
         credentials = base64.b64decode(encoded.strip(), validate=True)
     except ValueError:
-        return b""
-    return credentials.partition(b":")[2] if scheme.lower() == "basic" else b""
+        return None
+    return credentials.partition(b":")[2] if scheme.lower() == b"basic" else None
 
 
 def check_content_type() -> None:

@@ -10,7 +10,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from enum import Enum, auto
+from functools import partial
 from typing import Final
+
+from hooks.app.checks import presented_token
 
 MAX_HEADER_BYTES: Final = 64 * 1024
 """The maximum size in bytes of a request's request line and headers together, or of its trailers."""
@@ -21,9 +24,6 @@ _END_OF_LINE: Final = b"\r\n"
 _END_OF_HEAD: Final = b"\r\n\r\n"
 _CONTENT_LENGTH: Final = re.compile(rb"\ncontent-length:[ \t]*([0-9]{1,15})[ \t]*(?:\r|$)")
 _CHUNKED: Final = re.compile(rb"\ntransfer-encoding:[^\r]*chunked")
-_BEARER: Final = re.compile(
-    rb"\nauthorization:[ \t]*bearer[ \t]+([^\r]*?)[ \t]*(?:\r|$)", re.IGNORECASE
-)
 _EXPECT_CONTINUE: Final = re.compile(rb"\nexpect:[ \t]*100-continue")
 _CHUNK_SIZE: Final = re.compile(rb"([0-9a-f]{1,15})[ \t]*(?:;.*)?")
 
@@ -93,10 +93,9 @@ class IncomingRequest:
         self._in_head = False
         self._position = end + len(_END_OF_HEAD)
         head = bytes(self.data[:end])
-        token = _BEARER.search(head)
         # If the token is rejected or the body is too large, the server neither waits for the body nor
         # buffers it. The client gets an error response without having to send the body.
-        if self._admits(token and token[1]):
+        if self._admits(presented_token(partial(_header_value, head))):
             self._read_body_headers(head.lower())
         return True
 
@@ -133,6 +132,12 @@ class IncomingRequest:
         if self.data.find(_END_OF_HEAD, last_size_line_end) >= 0:
             return Progress.READY
         return _partial_or_overlong(len(self.data) - last_size_line_end, MAX_HEADER_BYTES)
+
+
+def _header_value(head: bytes, name: str) -> bytes:
+    """Return the value of the first header called ``name``, or nothing if there is no such header."""
+    found = re.search(rb"\n%b:([^\r]*)" % name.encode(), head, re.IGNORECASE)
+    return found[1].strip() if found else b""
 
 
 def _partial_or_overlong(length: int, limit: int) -> Progress:
