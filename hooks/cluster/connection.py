@@ -28,6 +28,7 @@ from hooks.cluster.credentials import Authorization, ClusterAccess
 from hooks.cluster.errors import Conflict, OutOfTime, Refused, Unavailable
 from hooks.cluster.patches import failed_test
 from hooks.cluster.responses import Json, error_of, json_object
+from hooks.cluster.tls import verify_like_kubectl
 from hooks.cluster.transport import Request, Response, TooSlowError, is_safe_to_retry, send_request
 
 CALL_TIMEOUT: Final = 10.0
@@ -184,6 +185,7 @@ def connect(access: ClusterAccess, *, clock: Callable[[], float] = time.monotoni
     configuration.connection_pool_maxsize = MAX_IDLE_CONNECTIONS
     make_client: Callable[..., RESTClientObject] = RESTClientObject
     pool = make_client(configuration).pool_manager
+    verify_like_kubectl(pool)
     return Connection(configuration.host.rstrip("/"), pool, access.authorization, clock)
 
 

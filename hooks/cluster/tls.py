@@ -1,0 +1,63 @@
+"""Verifies the API server's certificate by the same rules on every version of Python.
+
+On Python 3.13 and later, urllib3 turns on OpenSSL's strict mode, which rejects a CA without a key
+identifier. Clusters that were first created on Kubernetes 1.16 or earlier can have such a CA, and
+kubectl accepts it. This module leaves strict mode off. The certificate chain, the validity period and
+the host name are still verified.
+"""
+
+from __future__ import annotations
+
+import ssl
+from pathlib import Path
+from typing import Final
+
+from urllib3 import PoolManager
+from urllib3.connection import HTTPSConnection
+from urllib3.util import create_urllib3_context, resolve_cert_reqs
+
+_SUBJECT_KEY_IDENTIFIER: Final = bytes.fromhex("0603551d0e")
+"""The DER encoding of the object identifier 2.5.29.14, with which that extension begins."""
+
+
+class _KubectlRules(HTTPSConnection):
+    """An HTTPS connection that accepts the same CAs as kubectl."""
+
+    def connect(self) -> None:
+        """Open the connection with a new TLS context.
+
+        urllib3 loads the CA file and the client certificate into the context for every connection. A
+        shared context would be changed while other threads use it, and would keep trusting a CA that
+        has been removed from the file.
+        """
+        self.ssl_context = create_urllib3_context(
+            cert_reqs=resolve_cert_reqs(self.cert_reqs), verify_flags=ssl.VERIFY_X509_PARTIAL_CHAIN
+        )
+        if not (self.ca_certs or self.ca_cert_data):
+            self.ssl_context.load_default_certs()
+        super().connect()
+
+
+def verify_like_kubectl(manager: PoolManager) -> None:
+    """Make all HTTPS connections of ``manager`` accept a CA that has no key identifier."""
+    # The new classes extend the manager's own classes, which differ for a SOCKS proxy. They keep the
+    # names of those classes, because urllib3 puts the names in its error messages.
+    pool = manager.pool_classes_by_scheme["https"]
+    connection = type(pool.ConnectionCls.__name__, (_KubectlRules, pool.ConnectionCls), {})
+    manager.pool_classes_by_scheme = {
+        **manager.pool_classes_by_scheme,
+        "https": type(pool.__name__, (pool,), {"ConnectionCls": connection}),
+    }
+
+
+def ca_lacks_key_identifier(ca_file: str | Path | None) -> bool:
+    """Return whether a CA in the PEM file ``ca_file`` has no subject key identifier.
+
+    Pass ``ClusterAccess.configuration.ssl_ca_cert``, which is None if the cluster has no CA of its own.
+    Raise OSError if the file cannot be read or contains no certificate.
+    """
+    if not ca_file:
+        return False
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(ca_file)
+    return any(_SUBJECT_KEY_IDENTIFIER not in ca for ca in context.get_ca_certs(binary_form=True))
