@@ -55,7 +55,7 @@ def open_cluster(kubeconfig: str | None, context: str | None) -> Iterator[AdminC
     # that reads only files.
     operator = importlib.import_module("hooks.cluster.admin")
     try:
-        client: AdminClient = operator.AdminClient(kubeconfig, context)
+        client: AdminClient = operator.AdminClient(kubeconfig, context, _print_note)
     except NotConfigured as error:
         explicit = kubeconfig is not None or context is not None
         raise (InputError if explicit else click.ClickException)(str(error)) from error
@@ -64,6 +64,10 @@ def open_cluster(kubeconfig: str | None, context: str | None) -> Iterator[AdminC
             yield cluster
     except ClusterError as error:
         raise click.ClickException(str(error)) from error
+
+
+def _print_note(text: str) -> None:
+    click.echo(f"note: {text}", err=True)
 
 
 def print_result(output: str, result: Mapping[str, object], text: str) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Final, Self, TypeAlias
 
 from hooks import names
@@ -18,6 +19,7 @@ from hooks.cluster.patches import build_patch
 from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, ROTATIONPOLICIES, Resource
 from hooks.cluster.responses import Json
 from hooks.cluster.sweep import SweepResult, sweep_all
+from hooks.cluster.throttling import Retries
 
 MAX_PATCH_ATTEMPTS: Final = 4
 """How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
@@ -32,10 +34,19 @@ class AdminClient:
     Use it as a context manager, so that its connections are closed. Every method raises a
     :class:`hooks.cluster.errors.ClusterError` with a one-line message if it fails. The constructor
     raises one if there is no usable kubeconfig.
+
+    If the API server is busy, the client waits and repeats the request, and calls ``notify`` with a
+    sentence for the user.
     """
 
-    def __init__(self, kubeconfig: str | None = None, context: str | None = None) -> None:
-        self.connection: Connection = connect(find_access(kubeconfig, context))
+    def __init__(
+        self,
+        kubeconfig: str | None = None,
+        context: str | None = None,
+        notify: Callable[[str], None] = lambda _: None,
+    ) -> None:
+        connection = connect(find_access(kubeconfig, context))
+        self.connection: Connection = replace(connection, retries=Retries(notify))
 
     def __enter__(self) -> Self:
         return self

@@ -25,9 +25,10 @@ from kubernetes.client.rest import RESTClientObject
 from urllib3.exceptions import HTTPError, ReadTimeoutError
 
 from hooks.cluster.credentials import Authorization, ClusterAccess
-from hooks.cluster.errors import Conflict, OutOfTime, Refused, Unavailable
+from hooks.cluster.errors import Conflict, ListExpired, OutOfTime, Refused, Unavailable
 from hooks.cluster.patches import failed_test
 from hooks.cluster.responses import Json, error_of, json_object
+from hooks.cluster.throttling import MAX_RETRIES, Retries
 from hooks.cluster.tls import verify_like_kubectl
 from hooks.cluster.transport import Request, Response, TooSlowError, is_safe_to_retry, send_request
 
@@ -57,6 +58,8 @@ class Connection:
     authorization: Authorization
     clock: Callable[[], float] = time.monotonic
     deadline: float = math.inf
+    retries: Retries | None = None
+    """How to wait for a busy API server. The servers leave this unset, and never wait."""
 
     def within(self, deadline: float) -> Connection:
         """Return a copy of this Connection that sends no request once the time ``deadline`` is reached.
@@ -79,20 +82,35 @@ class Connection:
     def items(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Iterator[Json]:
         """Yield every object of the collection at an API path, fetching one page at a time.
 
-        If a page cannot be fetched, the iteration raises a ClusterError.
+        If a page cannot be fetched, the iteration raises a ClusterError. A connection with ``retries``
+        continues a list whose continue token has expired, and still yields each object only once.
         """
-        continue_token = ""
+        query = {"limit": str(PAGE_SIZE), **query}
+        token, expiries, seen = "", 0, set[tuple[object, object]]()
         while True:
-            page_query = {
-                **query,
-                "limit": query.get("limit", str(PAGE_SIZE)),
-                **({"continue": continue_token} if continue_token else {}),
-            }
-            page = self.get(path, page_query)
-            yield from page.get("items") or ()
-            continue_token = (page.get("metadata") or {}).get("continue") or ""
-            if not continue_token:
+            try:
+                page = self.page(path, {**query, "continue": token} if token else query)
+            except ListExpired as expired:
+                expiries += 1
+                if self.retries is None or not token or expiries > MAX_RETRIES:
+                    raise
+                self.retries.notify(
+                    f"The list of {path.rpartition('/')[2]} expired while it was being read."
+                    " Continuing with the current objects."
+                )
+                token = expired.continue_token
+                continue
+            items = page.get("items") or ()
+            yield from (item for item in items if not expiries or _key_of(item) not in seen)
+            token = (page.get("metadata") or {}).get("continue") or ""
+            if not token:
                 return
+            if self.retries is not None:
+                seen.update(map(_key_of, items))
+
+    def page(self, path: str, query: Mapping[str, str]) -> Json:
+        """Read and return one page of the collection at an API path. The API server may compress it."""
+        return self._call("GET", path, query=query, compressed=True)
 
     def create(self, path: str, body: Json) -> Json:
         """Create an object and return it. Raise AlreadyExists if its name is taken."""
@@ -141,14 +159,22 @@ class Connection:
         query: Mapping[str, str] = NO_QUERY,
         body: object = None,
         content_type: str = JSON,
+        compressed: bool = False,
     ) -> Json:
         url = f"{self.host}{path}" + (f"?{urlencode(query)}" if query else "")
         headers = {"Accept": JSON, "User-Agent": "noderotation"}
+        if compressed:
+            headers["Accept-Encoding"] = "gzip"
         payload = None
         if body is not None:
             headers["Content-Type"] = content_type
             payload = json.dumps(body).encode()
-        response = self._send(Request(method, url, headers, payload))
+        request, retry = Request(method, url, headers, payload), 1
+        response = self._send(request)
+        while self.retries and self.retries.wait(
+            method, response, retry, self.deadline - self.clock()
+        ):
+            response, retry = self._send(request), retry + 1
         if response.status not in OK:
             raise error_of(path, response.status, response.headers, response.body)
         return json_object(response.body)
@@ -187,6 +213,11 @@ def connect(access: ClusterAccess, *, clock: Callable[[], float] = time.monotoni
     pool = make_client(configuration).pool_manager
     verify_like_kubectl(pool)
     return Connection(configuration.host.rstrip("/"), pool, access.authorization, clock)
+
+
+def _key_of(item: Json) -> tuple[object, object]:
+    meta = item.get("metadata") or {}
+    return meta.get("namespace"), meta.get("name")
 
 
 def _describe_error(error: Exception) -> str:

@@ -76,5 +76,17 @@ class Unavailable(ClusterError):
         self.retry_after = retry_after
 
 
+class ListExpired(Unavailable):
+    """The next page of a list cannot be read, because the continue token is too old (HTTP 410)."""
+
+    # A token that continues the list with the current objects, or "" if the API server offered none.
+    continue_token: str
+
+    def __init__(self, message: str, continue_token: str) -> None:
+        """Store the error message and the token that the API server offered instead."""
+        super().__init__(message)
+        self.continue_token = continue_token
+
+
 class OutOfTime(ClusterError, ReadTimeoutError):
     """The API call was not sent, because the deadline of the sync or webhook request had passed."""

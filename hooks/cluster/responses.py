@@ -14,6 +14,7 @@ from hooks.cluster.errors import (
     AlreadyExists,
     ClusterError,
     Conflict,
+    ListExpired,
     NotFound,
     NotServed,
     Refused,
@@ -60,6 +61,11 @@ def error_of(path: str, status: int, headers: Mapping[str, str], body: bytes) ->
         or status < BAD_REQUEST
     ):
         text = f"the API server is not available ({status}): {message}"
+        if status == GONE:
+            meta = parsed.get("metadata")
+            return ListExpired(
+                text, str(meta.get("continue") or "") if isinstance(meta, dict) else ""
+            )
         return Unavailable(text, _retry_after_seconds(headers.get("Retry-After")))
     return Refused(status, message, _invalid_fields(details))
 

@@ -7,17 +7,27 @@ This module handles sockets and timeouts, and decides which failed requests are 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
+import zlib
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
 import urllib3
-from urllib3.exceptions import ConnectTimeoutError, HTTPError, NewConnectionError, ProtocolError
+from urllib3.exceptions import (
+    ConnectTimeoutError,
+    DecodeError,
+    HTTPError,
+    NewConnectionError,
+    ProtocolError,
+)
 from urllib3.response import BaseHTTPResponse
 
 CONNECT_TIMEOUT: Final = 3.0
 """The timeout for opening a connection, in seconds. It is short enough to leave time for one retry."""
 CHUNK_SIZE: Final = 65536
+MAX_DECOMPRESSED_SIZE: Final = 128 * 2**20
+"""The most bytes to which a compressed response may expand. A page of 500 ordinary Pods has about 5 MB."""
+_GZIP_FORMAT: Final = zlib.MAX_WBITS | 16
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,12 +87,33 @@ def send_request(
 def _read_body(response: BaseHTTPResponse, deadline: float, clock: Callable[[], float]) -> bytes:
     # The socket timeout applies to each read separately, so a response that arrives slowly could
     # take forever. Check the overall deadline after every chunk.
+    received: Iterator[bytes] = iter(lambda: response.read1(CHUNK_SIZE, decode_content=False), b"")
+    if response.headers.get("Content-Encoding", "").lower() == "gzip":
+        received = _decompress(received)
     chunks = []
-    while chunk := response.read1(CHUNK_SIZE):
+    for chunk in received:
         chunks.append(chunk)
         if clock() > deadline:
             raise TooSlowError("the API server's response arrived too slowly")
     return b"".join(chunks)
+
+
+def _decompress(chunks: Iterator[bytes]) -> Iterator[bytes]:
+    """Yield the decompressed data of each chunk. Raise DecodeError if the data is invalid or too large."""
+    decompressor, allowed = zlib.decompressobj(_GZIP_FORMAT), MAX_DECOMPRESSED_SIZE
+    for chunk in chunks:
+        try:
+            data = decompressor.decompress(chunk, allowed + 1)
+        except zlib.error as error:
+            raise DecodeError(f"the response is not valid gzip data ({error})") from error
+        allowed -= len(data)
+        if allowed < 0:
+            raise DecodeError(
+                f"the response is larger than {MAX_DECOMPRESSED_SIZE // 2**20} MiB when decompressed"
+            )
+        yield data
+    if not decompressor.eof:
+        raise DecodeError("the compressed response is incomplete")
 
 
 def is_safe_to_retry(method: str, error: Exception) -> bool:
