@@ -252,7 +252,8 @@ OPTIONS: Final = (
     Option(
         "bind",
         ":8080",
-        "The address and port to listen on. With --only eviction, give two addresses as "
+        "The address and port to listen on. Without an address, the server listens on all IPv4 and "
+        "IPv6 addresses. With --only eviction, give two addresses as "
         "WEBHOOK_ADDRESS,METRICS_ADDRESS. Health checks use the metrics address.",
         _parse_bind,
     ),

@@ -137,6 +137,7 @@ def test_probes_ask_the_routes_on_the_port_that_is_bound(name: str) -> None:
     [(HOOKS, {"http": 8080}), (EVICTION, {"webhook": 8443, "http": 8080})],
 )
 def test_what_is_bound_can_be_reached(name: str, ports: dict[str, int]) -> None:
+    assert all(address.startswith(":") for address in settings(name).bind), "IPv4 and IPv6"
     bound = [int(address.rpartition(":")[2]) for address in settings(name).bind]
     assert bound == list(ports.values())
     assert {one["name"]: one["containerPort"] for one in container(name)["ports"]} == ports

@@ -22,6 +22,7 @@ from hooks.cluster.credentials import find_access
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.preflight import connection_error_of
 from hooks.server.certificates import CertificateError, Certificates, certificate_files
+from hooks.server.listening import ListenError
 from hooks.server.process import run
 from hooks.settings import (
     Only,
@@ -97,7 +98,10 @@ def command(only: str | None, **flag_values: str | None) -> None:
             return build_hook_app(settings, connection)
         return build_eviction_app(settings, connection, not_after=certificates.not_after)
 
-    run(settings, load, certificates)
+    try:
+        run(settings, load, certificates)
+    except ListenError as error:
+        raise click.ClickException(str(error)) from error
 
 
 def _load_settings(flag_values: dict[str, str | None], only: Only | None) -> Settings:

@@ -4,6 +4,7 @@ The worker reads each request completely before a thread handles it, so a slow c
 thread. A connection passes through the modules in this order:
 
 - :mod:`hooks.server.process` configures and starts gunicorn. :mod:`hooks.server.logs` formats its log.
+- :mod:`hooks.server.listening` opens the listening sockets.
 - :mod:`hooks.server.handshakes` performs TLS handshakes, using :mod:`hooks.server.certificates`.
 - :mod:`hooks.server.worker` reads requests in the event loop.
 - :mod:`hooks.server.incoming` detects when a request is complete.

@@ -18,6 +18,7 @@ from hooks.app.routes import WsgiApp
 from hooks.server.certificates import Certificates, certificate_files
 from hooks.server.handshakes import MAX_HANDSHAKES
 from hooks.server.limits import MAX_WAITING_ON_MAIN_ADDRESS, MAX_WAITING_ON_OTHER_ADDRESSES
+from hooks.server.listening import listen
 from hooks.server.logs import ServerLogger, configure_libraries
 from hooks.server.worker import WholeRequestWorker
 from hooks.settings import Settings
@@ -62,7 +63,6 @@ def gunicorn_options(
         certificates = serving_certificates
 
     return {
-        "bind": list(settings.bind),
         "workers": 1,
         "threads": settings.threads,
         "worker_class": Worker,
@@ -89,10 +89,12 @@ class _Server(BaseApplication):
         self._settings = settings
         self._load = load
         self._certificates = certificates
+        self._bind = [f"fd://{listen(address).detach()}" for address in settings.bind]
         super().__init__()
 
     @override
     def load_config(self) -> None:
+        self.cfg.set("bind", self._bind)
         for name, value in gunicorn_options(self._settings, self._certificates).items():
             self.cfg.set(name, value)
 
@@ -109,7 +111,7 @@ def run(
     ``load`` builds the WSGI application. It is called in the worker after the fork, so that the worker
     shares no API server connection with the master process. If ``certificates`` is None, any TLS files
     named in ``settings`` are loaded here. On SIGTERM, the server first responds to the requests that
-    have already arrived.
+    have already arrived. Raise ListenError if an address cannot be used.
     """
     configure_libraries()
     _Server(settings, load, certificates).run()

@@ -78,9 +78,9 @@ spec:
             - --only
             - eviction
           env:
-            # The address on which the webhook serves TLS. In an IPv6-only cluster, use "[::]:8443".
+            # The port on which the webhook serves TLS, on both IPv4 and IPv6.
             - name: NODEROTATION_BIND
-              value: 0.0.0.0:8443
+              value: ":8443"
             - name: NODEROTATION_ENABLED_ANNOTATION
               valueFrom:
                 configMapKeyRef:

@@ -73,9 +73,9 @@ spec:
             - noderotation
             - serve
           env:
-            # In an IPv6-only cluster, use "[::]:8080".
+            # Without an address, the server listens on both IPv4 and IPv6.
             - name: NODEROTATION_BIND
-              value: 0.0.0.0:8080
+              value: ":8080"
             # This value must equal the webhook timeouts in ../metacontroller. The hook server sends no write
             # to the API server during the last 2 seconds of this timeout.
             - name: NODEROTATION_HOOK_TIMEOUT

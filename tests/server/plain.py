@@ -62,7 +62,7 @@ class Server:
 
 
 @contextmanager
-def serving(folder: Path, *stretch: str) -> Iterator[Server]:
+def serving(folder: Path, *stretch: str, host: str = "127.0.0.1") -> Iterator[Server]:
     (folder / "token").write_text("s3cret")
     (port,) = free_ports(1)
     log = folder / "log"
@@ -74,7 +74,7 @@ def serving(folder: Path, *stretch: str) -> Iterator[Server]:
                 **stretched(*stretch),
                 "PYTHONPATH": os.pathsep.join(map(str, PLACES)),
                 "NODEROTATION_TOKEN_FILE": str(folder / "token"),
-                "NODEROTATION_BIND": f"127.0.0.1:{port}",
+                "NODEROTATION_BIND": f"{host}:{port}",
                 "NODEROTATION_THREADS": str(THREADS),
                 "NODEROTATION_BODY_LIMIT": str(LIMIT),
             },

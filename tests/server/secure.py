@@ -85,7 +85,7 @@ def request(target: str = "/", body: bytes = b"", extra: bytes = b"") -> bytes:
 
 @contextmanager
 def serving(
-    folder: Path, *stretch: str, client_ca: bytes | None = None, pair: Pair = OLD
+    folder: Path, *stretch: str, client_ca: bytes | None = None, pair: Pair = OLD, host: str = HOST
 ) -> Iterator[Server]:
     volume = Volume(folder / "tls")
     put(volume, pair, client_ca or b"")
@@ -97,7 +97,7 @@ def serving(
         "NODEROTATION_TLS_CERT_FILE": str(volume.path("tls.crt")),
         "NODEROTATION_TLS_KEY_FILE": str(volume.path("tls.key")),
         "NODEROTATION_CLIENT_CA_FILE": str(volume.path("ca.crt")) if client_ca else "",
-        "NODEROTATION_BIND": f"{HOST}:{secure},{HOST}:{plain}",
+        "NODEROTATION_BIND": f"{host}:{secure},{host}:{plain}",
         "NODEROTATION_THREADS": str(THREADS),
         "NODEROTATION_BODY_LIMIT": str(LIMIT),
         # And so at its end it would wait for as long as anything is stretched.
