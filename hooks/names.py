@@ -272,6 +272,16 @@ MIRROR_ANNOTATION: Final = "kubernetes.io/config.mirror"
 NAMESPACE: Final = "node-rotation-system"
 PRIORITY_CLASS: Final = "noderotation-placeholder"
 PLACEHOLDER_PREFIX: Final = "noderotation-surge-"
+PLACEHOLDER_LABELS: Final[Mapping[str, str]] = MappingProxyType(
+    {
+        APP_NAME_LABEL: "noderotation-placeholder",
+        APP_INSTANCE_LABEL: "noderotation",
+        "app.kubernetes.io/component": "placeholder",
+        "app.kubernetes.io/part-of": "noderotation",
+        "app.kubernetes.io/managed-by": "noderotation",
+    }
+)
+"""The standard labels of a placeholder Pod. The name is not the servers', so their selectors skip the Pod."""
 DECORATOR_CONTROLLER: Final = "node-rotation"
 COMPOSITE_CONTROLLER: Final = "rotation-policy"
 DRAIN_CONTROLLER: Final = "graceful-drain"

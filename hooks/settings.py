@@ -7,6 +7,7 @@ caller in :mod:`hooks.cli` supplies the environment.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
@@ -37,6 +38,11 @@ _IMAGE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/@-]*")
 _ANNOTATION_KEY: Final = re.compile(
     r"([a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?"
 )
+_LABEL_VALUE: Final = re.compile(r"([A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)?")
+_RESERVED_DOMAINS: Final = ("noderotation.io", "karpenter.sh", "metacontroller.k8s.io")
+"""The domains of the labels and annotations that control how a placeholder Pod is treated."""
+_MAX_ANNOTATION_BYTES: Final = 64 * 1024
+"""A Pod may have 256 KiB of annotations, and Metacontroller copies the whole manifest into one of them."""
 _HOST_AND_PORT: Final = re.compile(
     r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9.-]*):(?P<port>[0-9]{1,5})"
 )
@@ -73,6 +79,8 @@ class Settings:
     """The maximum size of a request body, in bytes."""
     log_level: str
     placeholder_image: str
+    placeholder_labels: Mapping[str, str]
+    placeholder_annotations: Mapping[str, str]
     hook_timeout: timedelta
     suspend: bool
     rollout_timeout: timedelta
@@ -201,6 +209,62 @@ def _parse_placeholder_image(text: str) -> str:
     return text
 
 
+def _parse_placeholder_labels(text: str) -> Mapping[str, str]:
+    labels = _parse_metadata(text)
+    for key, value in labels.items():
+        if key in names.PLACEHOLDER_LABELS:
+            raise ValueError(f"must leave out the label {key!r}, which noderotation sets itself")
+        if not _LABEL_VALUE.fullmatch(value):
+            raise ValueError(
+                f"must give the label {key!r} a value of at most 63 letters, digits, '-', '_' and '.' "
+                "that begins and ends with a letter or digit"
+            )
+    return labels
+
+
+def _parse_placeholder_annotations(text: str) -> Mapping[str, str]:
+    annotations = _parse_metadata(text)
+    if len(json.dumps(dict(annotations))) > _MAX_ANNOTATION_BYTES:
+        raise ValueError(f"must be at most {_MAX_ANNOTATION_BYTES} bytes long")
+    return annotations
+
+
+def _parse_metadata(text: str) -> Mapping[str, str]:
+    """Parse labels or annotations, and raise ValueError if a key is invalid, reserved or repeated."""
+    found: dict[str, str] = {}
+    for key, value in _split_pairs(text.strip()):
+        domain = key.rpartition("/")[0]
+        valid_domain = not domain or all(map(_DNS_LABEL.fullmatch, domain.split(".")))
+        if not _ANNOTATION_KEY.fullmatch(key) or not valid_domain:
+            raise ValueError(
+                f"must have a key like team or example.com/team in place of {key[:80]!r}"
+            )
+        if any(f".{domain}".endswith(f".{reserved}") for reserved in _RESERVED_DOMAINS):
+            raise ValueError(f"must leave out the key {key!r}, because {domain}/ is reserved")
+        if key in found:
+            raise ValueError(f"must have the key {key!r} only once")
+        if not isinstance(value, str):
+            raise ValueError(f"must have a string in double quotes as the value of {key!r}")  # noqa: TRY004
+        found[key] = value
+    return MappingProxyType(found)
+
+
+def _split_pairs(text: str) -> list[tuple[str, object]]:
+    """Return the keys and values in a JSON object, or in text such as ``team=platform,tier=system``."""
+    problem = (
+        'must be pairs like team=platform,tier=system or a JSON object like {"team": "platform"}'
+    )
+    if text.startswith("{"):
+        try:
+            return list(json.loads(text, object_pairs_hook=list))
+        except (ValueError, RecursionError):
+            raise ValueError(problem) from None
+    parts = [part.partition("=") for part in text.split(",")] if text else []
+    if not all(equals for _, equals, _ in parts):
+        raise ValueError(problem)
+    return [(key.strip(), value.strip()) for key, _, value in parts]
+
+
 def _parse_hook_timeout(text: str) -> timedelta:
     try:
         timeout = parse_flag_duration(text)
@@ -281,6 +345,20 @@ OPTIONS: Final = (
         "The container image of the placeholder Pods, the idle Pods that make Karpenter "
         "provision replacement nodes. The container only needs to stay running.",
         _parse_placeholder_image,
+    ),
+    Option(
+        "placeholder_labels",
+        "",
+        "Additional labels for the placeholder Pods, for example those that an admission policy "
+        "requires. Write team=platform,tier=system or a JSON object.",
+        _parse_placeholder_labels,
+    ),
+    Option(
+        "placeholder_annotations",
+        "",
+        "Additional annotations for the placeholder Pods, in the same form as the labels. Use a JSON "
+        "object if a value contains a comma.",
+        _parse_placeholder_annotations,
     ),
     Option(
         "hook_timeout",

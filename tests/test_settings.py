@@ -29,6 +29,8 @@ DEFAULTS = Settings(
     body_limit=64 * 1024 * 1024,
     log_level="info",
     placeholder_image="registry.k8s.io/pause:3.10",
+    placeholder_labels={},
+    placeholder_annotations={},
     hook_timeout=timedelta(seconds=10),
     suspend=False,
     rollout_timeout=timedelta(minutes=10),
@@ -236,3 +238,35 @@ def shown(option: Option) -> str:
     if option.default is None:
         return "required"
     return f"`{option.default}`" if option.default else "none"
+
+
+@pytest.mark.parametrize(
+    "text", ["team=platform, example.com/tier=", '{"team": "platform", "example.com/tier": ""}']
+)
+def test_placeholder_labels_and_annotations_are_pairs_or_json(text: str) -> None:
+    given = {"NODEROTATION_PLACEHOLDER_LABELS": text, "NODEROTATION_PLACEHOLDER_ANNOTATIONS": text}
+    settings = read_settings(TOKEN | given)
+    expected = {"team": "platform", "example.com/tier": ""}
+    assert settings.placeholder_labels == settings.placeholder_annotations == expected
+
+
+@pytest.mark.parametrize(
+    ("variable", "text", "problem"),
+    [
+        ("LABELS", "team", "must be pairs like team=platform"),
+        ("LABELS", "{team: platform}", "must be pairs like team=platform"),
+        ("LABELS", "my team=a", "in place of 'my team'"),
+        ("LABELS", "a..b/team=a", "in place of 'a..b/team'"),
+        ("LABELS", "team=a b", "must give the label 'team' a value of at most 63"),
+        ("LABELS", "team=a,team=b", "must have the key 'team' only once"),
+        ("LABELS", '{"team": 1}', "a string in double quotes as the value of 'team'"),
+        ("LABELS", "app.kubernetes.io/name=noderotation", "which noderotation sets itself"),
+        ("LABELS", "noderotation.io/surge-for=a", "noderotation.io/ is reserved"),
+        ("ANNOTATIONS", "karpenter.sh/do-not-disrupt=false", "karpenter.sh/ is reserved"),
+        ("ANNOTATIONS", "a.metacontroller.k8s.io/b=c", "a.metacontroller.k8s.io/ is reserved"),
+        pytest.param("ANNOTATIONS", "a=" + "b" * 70_000, "at most 65536 bytes", id="too long"),
+    ],
+)
+def test_invalid_placeholder_metadata_is_refused(variable: str, text: str, problem: str) -> None:
+    with pytest.raises(SettingsError, match=problem):
+        read_settings(TOKEN | {f"NODEROTATION_PLACEHOLDER_{variable}": text})

@@ -11,6 +11,10 @@ imagePullSecrets: []
 # The image of the placeholder Pod, which reserves capacity on the new node during a rotation. Any image that
 # only sleeps will work, provided that every rotated node can pull it.
 placeholderImage: registry.k8s.io/pause:3.10
+# Additional labels and annotations for the placeholder Pods, for example {team: platform} if an admission policy
+# requires that label. The keys that noderotation, Karpenter and Metacontroller use are refused.
+placeholderLabels: {}
+placeholderAnnotations: {}
 
 # If true, no new rotation starts in the cluster. Rotations in progress continue.
 suspend: false

@@ -103,6 +103,8 @@ class NodePoolSync:
             suspended=self.settings.suspend,
             namespace=self.settings.namespace,
             image=self.settings.placeholder_image,
+            labels=self.settings.placeholder_labels,
+            annotations=self.settings.placeholder_annotations,
             examined=self.examined.known(now),
         )
         api, decisions, all_lanes_synced = self.within(deadline), list[Decision](), True

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import datetime
 from operator import attrgetter
+from types import MappingProxyType
 
 from hooks.protocol.nodepool_request import SyncRequest
 from hooks.rotation.model.objects import NodeCheckResult, Observation
@@ -22,10 +23,12 @@ def observe(
     namespace: str,
     image: str,
     examined: Mapping[str, NodeCheckResult],
+    labels: Mapping[str, str] = MappingProxyType({}),
+    annotations: Mapping[str, str] = MappingProxyType({}),
 ) -> Observation:
     """Collect the objects of a NodePool sync request, the time and the settings into one ``Observation``.
 
-    ``namespace`` and ``image`` configure the placeholder Pods, which make Karpenter provision new nodes.
+    ``namespace``, ``image``, ``labels`` and ``annotations`` configure the placeholder Pods.
     ``examined`` maps the UID of each NodeClaim that was recently skipped for rotation to the reason.
     """
     by_name = attrgetter("name")
@@ -43,5 +46,7 @@ def observe(
         suspended=suspended,
         namespace=namespace,
         image=image,
+        placeholder_labels=labels,
+        placeholder_annotations=annotations,
         examined=examined,
     )

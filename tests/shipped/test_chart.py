@@ -123,6 +123,11 @@ def test_values_reach_both_servers(shell: Shell) -> None:
     [
         ("suspend=true", f"Deployment/{HOOKS}", "'NODEROTATION_SUSPEND', 'value': 'true'"),
         ("placeholderImage=idle:1", f"Deployment/{HOOKS}", "_IMAGE', 'value': 'idle:1'"),
+        (
+            "placeholderLabels.team=a",
+            f"Deployment/{HOOKS}",
+            """_LABELS', 'value': '{"team":"a"}'""",
+        ),
         (f"image.digest=sha256:{'0' * 64}", f"Deployment/{HOOKS}", f"'{HOOKS}@sha256:000"),
         ("metacontroller.namespace=x", f"NetworkPolicy/{HOOKS}", "metadata.name': 'x'"),
         ("drain.rolloutTimeout=20m", "ConfigMap/noderotation-drain", "'rolloutTimeout': '20m'"),

@@ -6,6 +6,21 @@
 {{- if hasKey (.Values.env | default dict) "NODEROTATION_PLACEHOLDER_IMAGE" }}
   {{- fail "Do not set env.NODEROTATION_PLACEHOLDER_IMAGE. Set the value placeholderImage instead." }}
 {{- end }}
+{{- range $value, $variable := dict "placeholderLabels" "NODEROTATION_PLACEHOLDER_LABELS" "placeholderAnnotations" "NODEROTATION_PLACEHOLDER_ANNOTATIONS" }}
+  {{- if hasKey ($.Values.env | default dict) $variable }}
+    {{- fail (printf "Do not set env.%s. Set the value %s instead." $variable $value) }}
+  {{- end }}
+  {{- $labels := eq $value "placeholderLabels" }}
+  {{- range $key, $text := get $.Values $value | default dict }}
+    {{- if not (regexMatch "^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$" $key) }}
+      {{- fail (printf "%s has the invalid key %q. Write a key like team or example.com/team." $value $key) }}
+    {{- else if or (regexMatch "(^|[.])(noderotation[.]io|karpenter[.]sh|metacontroller[.]k8s[.]io)/" $key) (and $labels (regexMatch "^app[.]kubernetes[.]io/(name|instance|component|part-of|managed-by)$" $key)) }}
+      {{- fail (printf "%s has the reserved key %q. Remove that key." $value $key) }}
+    {{- else if and $labels (not (regexMatch "^([A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)?$" $text)) }}
+      {{- fail (printf "%s gives %s the invalid value %q. Write at most 63 letters, digits, '-', '_' and '.', and begin and end with a letter or digit." $value $key $text) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 
 {{- /* The remaining checks run only if Helm is connected to a cluster. */}}
 {{- if lookup "v1" "Namespace" "" "default" }}

@@ -30,6 +30,12 @@
 
   {{- else if eq $it "Deployment/noderotation-hooks" }}
     {{- $env := merge (dict "NODEROTATION_PLACEHOLDER_IMAGE" $values.placeholderImage) ($values.env | default dict) }}
+    {{- with $values.placeholderLabels }}
+      {{- $_ := set $env "NODEROTATION_PLACEHOLDER_LABELS" (toJson .) }}
+    {{- end }}
+    {{- with $values.placeholderAnnotations }}
+      {{- $_ := set $env "NODEROTATION_PLACEHOLDER_ANNOTATIONS" (toJson .) }}
+    {{- end }}
     {{- if $values.suspend }}
       {{- $_ := set $env "NODEROTATION_SUSPEND" "true" }}
     {{- end }}

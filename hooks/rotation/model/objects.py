@@ -646,6 +646,8 @@ class Observation:
     """Whether the ``NODEROTATION_SUSPEND`` setting prevents new rotations from starting."""
     namespace: str = "node-rotation-system"
     image: str = "registry.k8s.io/pause:3.10"
+    placeholder_labels: Mapping[str, str] = field(default_factory=dict)
+    placeholder_annotations: Mapping[str, str] = field(default_factory=dict)
     examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
     """The cached check results of NodeClaims that were skipped within the last minute, by UID.
 

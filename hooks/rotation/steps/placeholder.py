@@ -144,6 +144,8 @@ def _new_placeholder(
         PlaceholderContext((old_hostname, *expiring_hosts), rotation.reader.daemon_sets(), avoided),
         namespace=obs.namespace,
         image=obs.image,
+        labels=obs.placeholder_labels,
+        annotations=obs.placeholder_annotations,
     )
     if isinstance(built, str):
         return DesiredPlaceholder(None, Reason.NO_SUCCESSOR_POSSIBLE, detail=built)

@@ -8,11 +8,12 @@ This module produces the name and the manifest of the placeholder Pod.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from hashlib import sha256
 from math import floor
+from types import MappingProxyType
 from typing import Final
 
 from hooks import names
@@ -48,7 +49,6 @@ from hooks.rotation.successor.placeholder_size import (
 from hooks.rotation.successor.pod_constraints import combine_pod_constraints
 from hooks.rotation.successor.pod_requests import (
     PodCounts,
-    is_extended,
     max_resources,
     reschedulable_pods,
 )
@@ -66,6 +66,13 @@ _OTHER_PLACEHOLDERS: Final = PodTerm(
 )
 _PAUSE_USER_ID: Final = 65535
 """The user ID that the pause image is built to run as."""
+_LOWEST_LIMITS: Final = {
+    "cpu": Fraction(1, 10),
+    "memory": Fraction(64 * 2**20),
+    "ephemeral-storage": Fraction(64 * 2**20),
+}
+"""Limits that leave the container runtime enough to start the container, however little it requests."""
+_NONE: Final[Mapping[str, str]] = MappingProxyType({})
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,10 +143,13 @@ def build_placeholder(
     *,
     namespace: str,
     image: str,
+    labels: Mapping[str, str] = _NONE,
+    annotations: Mapping[str, str] = _NONE,
 ) -> Placeholder | str:
     """Build the placeholder Pod that reserves capacity for the Pods of the node being rotated.
 
-    If no new node of the NodePool could run those Pods, return a message that says why.
+    ``labels`` and ``annotations`` are the user's additions to the Pod. If no new node of the NodePool could
+    run the old node's Pods, return a message that says why.
     """
     # `claim` and `node` must have been read from the API server, and `pods` are all Pods on that Node.
     moving_pods = reschedulable_pods(pods)
@@ -193,8 +203,13 @@ def build_placeholder(
         "metadata": {
             "name": placeholder_name_for(claim.name),
             "namespace": namespace,
-            "labels": {names.SURGE_FOR: label_value(claim.name)},
+            "labels": {
+                **labels,
+                **names.PLACEHOLDER_LABELS,
+                names.SURGE_FOR: label_value(claim.name),
+            },
             "annotations": {
+                **annotations,
                 names.DO_NOT_DISRUPT: names.TRUE,
                 names.SURGE_FOR: claim.name,
             },
@@ -320,6 +335,9 @@ def _container(image: str, requests: Resources) -> Manifest:
         "name": "pause",
         "image": image,
         "resources": _resources(requests),
+        # Common admission policies require a probe. `/pause -v` prints a version and exits. In another
+        # image the probe fails, which is harmless: a rotation needs the Pod to be Running, not Ready.
+        "readinessProbe": {"exec": {"command": ["/pause", "-v"]}, "periodSeconds": 60},
         "securityContext": {
             "allowPrivilegeEscalation": False,
             "capabilities": {"drop": ["ALL"]},
@@ -330,18 +348,22 @@ def _container(image: str, requests: Resources) -> Manifest:
 
 
 def _resources(requests: Resources) -> Manifest:
-    amounts = {name: format_quantity(requests[name]) for name in sorted(requests)}
-    # For resources that cannot be overcommitted, the API server requires a limit equal to the request.
-    limits = {name: amount for name, amount in amounts.items() if is_extended(name)}
-    if any(name.startswith("hugepages-") for name in amounts) and not {"cpu", "memory"} & {
-        *amounts
-    }:
-        # The API server rejects huge pages without a CPU or memory request. A request for zero CPU
-        # satisfies it and reserves nothing.
-        amounts = {"cpu": format_quantity(Fraction(0)), **amounts}
+    """Return the container's requests and limits, which leave nothing for a LimitRange to fill in.
+
+    Karpenter and the scheduler use a limit only in place of a missing request. Every limit here has a
+    request, so the limits do not affect which node the Pod gets.
+    """
+    # A request for zero reserves nothing. The API server also rejects huge pages without CPU or memory.
+    amounts = {"cpu": Fraction(0), "memory": Fraction(0), **requests}
+    # If all limits equalled the requests, the Pod's QoS class would be Guaranteed. A kubelet with a static
+    # CPU or memory manager would then pin resources for the Pod, or reject the Pod.
+    limits = {**amounts, "cpu": amounts["cpu"] + Fraction(1, 1000)}
     return {
-        **({"requests": amounts} if amounts else {}),
-        **({"limits": limits} if limits else {}),
+        "requests": {name: format_quantity(amounts[name]) for name in sorted(amounts)},
+        "limits": {
+            name: format_quantity(max(limits[name], _LOWEST_LIMITS.get(name, Fraction(0))))
+            for name in sorted(limits)
+        },
     }
 
 

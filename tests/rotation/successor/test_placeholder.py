@@ -125,7 +125,14 @@ WHOLE = {
     "metadata": {
         "name": "noderotation-surge-api-7xk2p",
         "namespace": "node-rotation-system",
-        "labels": {"noderotation.io/surge-for": "api-7xk2p"},
+        "labels": {
+            "app.kubernetes.io/name": "noderotation-placeholder",
+            "app.kubernetes.io/instance": "noderotation",
+            "app.kubernetes.io/component": "placeholder",
+            "app.kubernetes.io/part-of": "noderotation",
+            "app.kubernetes.io/managed-by": "noderotation",
+            "noderotation.io/surge-for": "api-7xk2p",
+        },
         "annotations": {
             "karpenter.sh/do-not-disrupt": "true",
             "noderotation.io/surge-for": "api-7xk2p",
@@ -202,7 +209,11 @@ WHOLE = {
             {
                 "name": "pause",
                 "image": "registry.example/pause:3.10",
-                "resources": {"requests": {"cpu": "1750m", "memory": "3221225472"}},
+                "resources": {
+                    "requests": {"cpu": "1750m", "memory": "3221225472"},
+                    "limits": {"cpu": "1751m", "memory": "3221225472"},
+                },
+                "readinessProbe": {"exec": {"command": ["/pause", "-v"]}, "periodSeconds": 60},
                 "securityContext": {
                     "allowPrivilegeEscalation": False,
                     "capabilities": {"drop": ["ALL"]},
@@ -248,7 +259,8 @@ def test_the_size_is_clamped_to_what_karpenter_plans_less_the_daemons() -> None:
     assert placeholder.requests == amounts({"cpu": "3700m", "memory": "1Gi"})
     assert placeholder.clamped == ClampResult(ClampOutcome.CLAMPED, (short,))
     assert container_of(placeholder)["resources"] == {
-        "requests": {"cpu": "3700m", "memory": "1073741824"}
+        "requests": {"cpu": "3700m", "memory": "1073741824"},
+        "limits": {"cpu": "3701m", "memory": "1073741824"},
     }
 
 
@@ -257,37 +269,49 @@ def test_a_refused_clamp_keeps_the_full_sum() -> None:
         workload("web", {"cpu": "1"}), workload("agent", {"cpu": "4"}, controller="DaemonSet")
     )
     assert placeholder.clamped.outcome is ClampOutcome.REFUSED
-    assert container_of(placeholder)["resources"] == {"requests": {"cpu": "1"}}
+    assert container_of(placeholder)["resources"] == {
+        "requests": {"cpu": "1", "memory": "0"},
+        "limits": {"cpu": "1001m", "memory": "67108864"},
+    }
 
 
+NOTHING = {"cpu": "0", "memory": "0"}
+LOWEST = {"cpu": "100m", "memory": "67108864"}
 RESOURCES: list[tuple[str, dict[str, str], dict[str, dict[str, str]]]] = [
-    ("nothing", {}, {}),
-    ("zero is left out", {"cpu": "0", "memory": "1"}, {"requests": {"memory": "1"}}),
+    ("nothing is left for a LimitRange to fill in", {}, {"requests": NOTHING, "limits": LOWEST}),
+    (
+        "a tiny request gets a limit under which a container can start",
+        {"cpu": "0", "memory": "1"},
+        {"requests": {"cpu": "0", "memory": "1"}, "limits": LOWEST},
+    ),
     (
         "an extended resource alone",
         {"nvidia.com/gpu": "2"},
-        {"requests": {"nvidia.com/gpu": "2"}, "limits": {"nvidia.com/gpu": "2"}},
+        {"requests": NOTHING | {"nvidia.com/gpu": "2"}, "limits": LOWEST | {"nvidia.com/gpu": "2"}},
     ),
     (
-        "huge pages",
+        "whole CPUs do not make the Pod Guaranteed",
         {"hugepages-2Mi": "4Mi", "cpu": "1", "memory": "1Gi"},
         {
             "requests": {"cpu": "1", "hugepages-2Mi": "4194304", "memory": "1073741824"},
-            "limits": {"hugepages-2Mi": "4194304"},
+            "limits": {"cpu": "1001m", "hugepages-2Mi": "4194304", "memory": "1073741824"},
         },
     ),
     (
         "huge pages alone need a word about cpu or memory",
         {"hugepages-1Gi": "1Gi", "cpu": "0"},
         {
-            "requests": {"cpu": "0", "hugepages-1Gi": "1073741824"},
-            "limits": {"hugepages-1Gi": "1073741824"},
+            "requests": NOTHING | {"hugepages-1Gi": "1073741824"},
+            "limits": LOWEST | {"hugepages-1Gi": "1073741824"},
         },
     ),
     (
-        "ephemeral storage may be overcommitted",
+        "ephemeral storage",
         {"ephemeral-storage": "1Gi"},
-        {"requests": {"ephemeral-storage": "1073741824"}},
+        {
+            "requests": NOTHING | {"ephemeral-storage": "1073741824"},
+            "limits": LOWEST | {"ephemeral-storage": "1073741824"},
+        },
     ),
 ]
 
