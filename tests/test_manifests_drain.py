@@ -264,6 +264,11 @@ def test_each_certificate_is_signed_by_an_issuer_of_the_overlay() -> None:
     }
 
 
+def test_aks_is_told_not_to_change_the_namespace_selector() -> None:
+    (webhooks,) = (thing for thing in DRAIN if thing["kind"] == "ValidatingWebhookConfiguration")
+    assert webhooks["metadata"]["annotations"] == {"admissions.enforcer/disabled": "true"}
+
+
 def test_cert_manager_is_told_whose_authority_the_webhook_trusts() -> None:
     (patch,) = kustomization(CERT_MANAGER)["patches"]
     assert patch["target"] == {
@@ -273,8 +278,8 @@ def test_cert_manager_is_told_whose_authority_the_webhook_trusts() -> None:
     assert yaml.safe_load(patch["patch"]) == [
         {
             "op": "add",
-            "path": "/metadata/annotations",
-            "value": {"cert-manager.io/inject-ca-from": f"{SYSTEM}/{EVICTION}"},
+            "path": "/metadata/annotations/cert-manager.io~1inject-ca-from",
+            "value": f"{SYSTEM}/{EVICTION}",
         }
     ]
 

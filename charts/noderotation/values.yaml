@@ -79,6 +79,15 @@ drain:
   # If true, the webhook's API calls get their own API Priority and Fairness level, so that they do not queue
   # behind other requests on a busy API server.
   flowSchema: false
+  # Additional annotations for the ValidatingWebhookConfiguration. They override the chart's own annotations.
+  webhookAnnotations: {}
+  # If true, the webhook's Pods use the network of their nodes. Use this if the API server cannot reach Pod
+  # addresses, as on EKS with an overlay network. The namespace must then allow privileged Pods (docs/helm.md).
+  hostNetwork: false
+  # The ports that the webhook uses on its nodes if hostNetwork is true. The ports must be free on those nodes.
+  hostPorts:
+    webhook: 8443
+    metrics: 8480
   replicas: 2
   resources:
     requests: {cpu: 100m, memory: 128Mi}

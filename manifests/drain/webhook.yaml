@@ -9,6 +9,10 @@ metadata:
     app.kubernetes.io/name: noderotation
     app.kubernetes.io/component: eviction
     app.kubernetes.io/part-of: noderotation
+  annotations:
+    # Without this annotation, AKS adds its own rules to the namespaceSelector, and the next server-side apply
+    # fails with a field conflict.
+    admissions.enforcer/disabled: "true"
 webhooks:
   - name: eviction.graceful-drain.stonal.com
     clientConfig:

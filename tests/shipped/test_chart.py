@@ -15,6 +15,7 @@ from tests.shipped.shell import VERSION, Failed, Shell
 CHART = "charts/noderotation"
 PEM = "-----BEGIN CERTIFICATE-----\n"
 ON = {"enabled": True}
+ON_HOST = {**ON, "hostNetwork": True}
 CRD = "CustomResourceDefinition/rotationpolicies.noderotation.io"
 
 
@@ -141,6 +142,48 @@ def test_a_value_reaches_its_object(shell: Shell, setting: str, thing: str, show
     )
 
 
+@pytest.mark.parametrize("certificate", ["cert-manager", "own"])
+def test_webhook_annotations_are_added_to_the_charts_own(shell: Shell, certificate: str) -> None:
+    drain = {**ON, "certificate": certificate, "caBundle": PEM}
+
+    def annotations(added: dict[str, str]) -> Any:
+        found = render(shell, {"drain": {**drain, "webhookAnnotations": added}})
+        return found["ValidatingWebhookConfiguration/graceful-drain"]["metadata"]["annotations"]
+
+    shipped = annotations({})
+    assert shipped["admissions.enforcer/disabled"] == "true"
+    for added in ({"example.com/team": "platform"}, {"admissions.enforcer/disabled": "false"}):
+        assert annotations(added) == shipped | added
+
+
+def test_host_network_moves_only_the_webhook_to_the_host_ports(shell: Shell) -> None:
+    drain: dict[str, Any] = {**ON, "hostPorts": {"webhook": 9443, "metrics": 9480}}
+    before = render(shell, {"drain": drain, "monitoring": ON, "token": {"create": False}})
+    drain["hostNetwork"] = True
+    found = render(shell, {"drain": drain, "monitoring": ON, "token": {"create": False}})
+    changed = [found[name] for name in sorted(found) if found[name] != before[name]]
+    deployment, namespace, webhook_policy, metrics_policy = changed
+    assert deployment["metadata"]["name"] == EVICTION
+    assert deployment["spec"]["strategy"]["rollingUpdate"] == {"maxSurge": 0, "maxUnavailable": 1}
+    pod = deployment["spec"]["template"]["spec"]
+    assert (pod["hostNetwork"], pod["dnsPolicy"]) == (True, "ClusterFirstWithHostNet")
+    (container,) = pod["containers"]
+    assert {"name": "NODEROTATION_BIND", "value": ":9443,:9480"} in container["env"]
+    ports = {one["name"]: (one["containerPort"], one["hostPort"]) for one in container["ports"]}
+    assert ports == {"webhook": (9443, 9443), "http": (9480, 9480)}
+    assert {one["targetPort"] for one in found[f"Service/{EVICTION}"]["spec"]["ports"]} == {*ports}
+    labels = namespace["metadata"]["labels"]
+    assert labels["pod-security.kubernetes.io/enforce"] == "privileged"
+    assert labels["pod-security.kubernetes.io/audit"] == "restricted"
+    for policy, allowed in ((webhook_policy, [9443]), (metrics_policy, [8080, 9480])):
+        assert [one["port"] for one in policy["spec"]["ingress"][0]["ports"]] == allowed
+
+
+def test_host_network_changes_nothing_without_the_graceful_drain(shell: Shell) -> None:
+    values = {"monitoring": ON, "token": {"create": False}}
+    assert render(shell, {**values, "drain": {"hostNetwork": True}}) == render(shell, values)
+
+
 def test_what_others_bring_is_left_out(shell: Shell) -> None:
     without = "--set crd.install=false,token.create=false,networkPolicy.enabled=false"
     gone = render(shell, {}).keys() - render(shell, {}, f"{CHART} -n {SYSTEM} {without}").keys()
@@ -155,6 +198,9 @@ def test_what_others_bring_is_left_out(shell: Shell) -> None:
         ({"image": {"repository": "example.com/ours:1"}}, "repository"),
         ({"drain": {"rolloutTimeout": "10"}}, "rolloutTimeout"),
         ({"drain": {**ON, "certificate": "own"}}, "--set-file drain.caBundle"),
+        ({"drain": {**ON_HOST, "hostPorts": {"metrics": 8443}}}, "are both 8443"),
+        ({"drain": {**ON_HOST, "hostPorts": {"webhook": 443}}}, "webhook"),
+        ({"drain": {**ON_HOST, "env": {"NODEROTATION_BIND": ":1"}}}, "set drain.hostPorts"),
         ({"policies": {"api": {"spec": {}}}}, "nodePoolSelector"),
     ],
 )

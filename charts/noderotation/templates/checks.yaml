@@ -21,6 +21,22 @@
     {{- end }}
   {{- end }}
 {{- end }}
+{{- if and $drain.enabled $drain.hostNetwork }}
+  {{- $ports := required "drain.hostNetwork needs drain.hostPorts. Upgrade with --reset-then-reuse-values instead of --reuse-values." $drain.hostPorts }}
+  {{- if eq (int $ports.webhook) (int $ports.metrics) }}
+    {{- fail (printf "drain.hostPorts.webhook and drain.hostPorts.metrics are both %d. Choose two different ports." (int $ports.webhook)) }}
+  {{- end }}
+  {{- with get ($drain.env | default dict) "NODEROTATION_BIND" }}
+    {{- fail (printf "drain.env.NODEROTATION_BIND is '%v', but drain.hostNetwork is true. Remove that variable, and set drain.hostPorts instead." .) }}
+  {{- end }}
+  {{- /* The chart changes the level itself only in a namespace that belongs to this release. */}}
+  {{- $namespace := lookup "v1" "Namespace" "" "node-rotation-system" }}
+  {{- $level := dig "metadata" "labels" "pod-security.kubernetes.io/enforce" "privileged" $namespace }}
+  {{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $namespace }}
+  {{- if and (ne $level "privileged") (or (ne $owner .Release.Name) (eq .Release.Namespace "node-rotation-system")) }}
+    {{- fail (printf "drain.hostNetwork is true, but the namespace node-rotation-system enforces the Pod Security level '%s', which forbids hostNetwork. Read docs/helm.md, then run: kubectl label namespace node-rotation-system pod-security.kubernetes.io/enforce=privileged --overwrite" $level) }}
+  {{- end }}
+{{- end }}
 
 {{- /* The remaining checks run only if Helm is connected to a cluster. */}}
 {{- if lookup "v1" "Namespace" "" "default" }}

@@ -1,4 +1,5 @@
 {{- $values := .Values }}
+{{- $hostPorts := and $values.drain.enabled $values.drain.hostNetwork $values.drain.hostPorts }}
 {{- $paths := list "manifests" }}
 {{- if $values.drain.enabled }}
   {{- $paths = append $paths (eq $values.drain.certificate "own" | ternary "manifests/overlays/drain-own-certificates" "manifests/overlays/drain-cert-manager") }}
@@ -23,6 +24,10 @@
     {{- $live := lookup "v1" "Namespace" "" .metadata.name }}
     {{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $live }}
     {{- $wanted = and (ne $.Release.Namespace .metadata.name) (or (empty $live) (eq $owner $.Release.Name)) }}
+    {{- if $hostPorts }}
+      {{- /* No other Pod Security level allows hostNetwork. */}}
+      {{- $_ := set .metadata.labels "pod-security.kubernetes.io/enforce" "privileged" }}
+    {{- end }}
 
   {{- else if eq .kind "CustomResourceDefinition" }}
     {{- $wanted = $values.crd.install }}
@@ -42,7 +47,12 @@
     {{- include "noderotation.server" (dict "root" $ "object" . "own" $values "env" $env) }}
 
   {{- else if eq $it "Deployment/noderotation-eviction" }}
-    {{- include "noderotation.server" (dict "root" $ "object" . "own" $values.drain "env" ($values.drain.env | default dict)) }}
+    {{- $env := deepCopy ($values.drain.env | default dict) }}
+    {{- if $hostPorts }}
+      {{- $_ := set $env "NODEROTATION_BIND" (printf ":%d,:%d" (int $hostPorts.webhook) (int $hostPorts.metrics)) }}
+      {{- include "noderotation.hostNetwork" (dict "object" . "ports" $hostPorts) }}
+    {{- end }}
+    {{- include "noderotation.server" (dict "root" $ "object" . "own" $values.drain "env" $env) }}
 
   {{- else if eq $it "ConfigMap/noderotation-drain" }}
     {{- $_ := mergeOverwrite .data (pick $values.drain "rolloutTimeout" "enabledAnnotation") }}
@@ -51,7 +61,14 @@
     {{- if eq $values.drain.certificate "own" }}
       {{- $_ := set (first .webhooks).clientConfig "caBundle" (b64enc $values.drain.caBundle) }}
     {{- else }}
-      {{- $_ := set .metadata "annotations" (dict "cert-manager.io/inject-ca-from" "node-rotation-system/noderotation-eviction") }}
+      {{- $_ := set .metadata.annotations "cert-manager.io/inject-ca-from" "node-rotation-system/noderotation-eviction" }}
+    {{- end }}
+    {{- $_ := mergeOverwrite .metadata.annotations ($values.drain.webhookAnnotations | default dict) }}
+
+  {{- else if eq $it "NetworkPolicy/noderotation-eviction" }}
+    {{- /* Most network plugins ignore NetworkPolicies for Pods on the host network, but some apply them. */}}
+    {{- if $hostPorts }}
+      {{- $_ := set (first (first .spec.ingress).ports) "port" $hostPorts.webhook }}
     {{- end }}
 
   {{- else if eq $it "NetworkPolicy/noderotation-hooks" }}
@@ -62,6 +79,10 @@
     {{- $peer := first (first .spec.ingress).from }}
     {{- $_ := set $peer.namespaceSelector.matchLabels "kubernetes.io/metadata.name" $values.monitoring.prometheus.namespace }}
     {{- $_ = set $peer.podSelector.matchLabels "app.kubernetes.io/name" $values.monitoring.prometheus.name }}
+    {{- if $hostPorts }}
+      {{- $rule := first .spec.ingress }}
+      {{- $_ = set $rule "ports" (append $rule.ports (dict "port" $hostPorts.metrics "protocol" "TCP")) }}
+    {{- end }}
 
   {{- else if has .kind (list "DecoratorController" "CompositeController") }}
     {{- if not (dig "readsSecrets" true $values.metacontroller) }}

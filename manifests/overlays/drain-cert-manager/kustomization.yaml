@@ -12,6 +12,5 @@ patches:
       name: graceful-drain
     patch: |-
       - op: add
-        path: /metadata/annotations
-        value:
-          cert-manager.io/inject-ca-from: node-rotation-system/noderotation-eviction
+        path: /metadata/annotations/cert-manager.io~1inject-ca-from
+        value: node-rotation-system/noderotation-eviction
