@@ -88,9 +88,12 @@ bench-webhook: $(VENV)/.wheel ## measure how long an eviction waits for the webh
 bench-share: $(VENV)/.wheel ## measure how much of a rotation's duration is due to noderotation (part of bench-plane)
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
-.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-fleet soak-lanes soak-safety
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-metacontroller bench-fleet soak-lanes soak-safety
 bench-lanes: $(VENV)/.wheel ## compare six parallel rotations with one rotation at a time, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
+
+bench-metacontroller: $(VENV)/.wheel ## measure the memory of the real Metacontroller with 2,000 and 20,000 Pods (set METACONTROLLER)
+	$(RUN) pytest benchmarks/test_metacontroller.py -s $(ARGS)
 
 bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes (takes an hour, or 20 minutes with ARGS=--runs=1)
 	$(RUN) pytest benchmarks/fleet/test_observer.py -q

@@ -57,6 +57,11 @@ class BarePlane(ControlPlane):
         self.children: dict[str, Child] = {}
         self.webhook = ""
 
+    @property
+    def etcd_url(self) -> str:
+        """The address at which etcd serves its clients."""
+        return f"http://127.0.0.1:{self._etcd}"
+
     @override
     def _start(self) -> None:
         self._start_etcd()

@@ -10,8 +10,9 @@ from __future__ import annotations
 
 import ssl
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
+from typing_extensions import override
 from urllib3 import PoolManager
 from urllib3.connection import HTTPSConnection
 from urllib3.util import create_urllib3_context, resolve_cert_reqs
@@ -23,6 +24,7 @@ _SUBJECT_KEY_IDENTIFIER: Final = bytes.fromhex("0603551d0e")
 class _KubectlRules(HTTPSConnection):
     """An HTTPS connection that accepts the same CAs as kubectl."""
 
+    @override
     def connect(self) -> None:
         """Open the connection with a new TLS context.
 
@@ -42,7 +44,7 @@ def verify_like_kubectl(manager: PoolManager) -> None:
     """Make all HTTPS connections of ``manager`` accept a CA that has no key identifier."""
     # The new classes extend the manager's own classes, which differ for a SOCKS proxy. They keep the
     # names of those classes, because urllib3 puts the names in its error messages.
-    pool = manager.pool_classes_by_scheme["https"]
+    pool: Any = manager.pool_classes_by_scheme["https"]
     connection = type(pool.ConnectionCls.__name__, (_KubectlRules, pool.ConnectionCls), {})
     manager.pool_classes_by_scheme = {
         **manager.pool_classes_by_scheme,

@@ -134,7 +134,7 @@ class Handshakes:
         description = str(error).partition(" (_ssl")[0]
         host = conn.client[0] if isinstance(conn.client, tuple) else conn.client
         # A socket that accepts both address families reports an IPv4 client as ::ffff:192.0.2.1.
-        host = host.removeprefix("::ffff:")
+        host = str(host).removeprefix("::ffff:")
         self.log.info("Refused a TLS connection from %s: %s", host, description)
         if error.reason == _PLAIN_HTTP_REASON:
             try:

@@ -6,6 +6,7 @@ kind: Kustomization
 resources:
   - https://github.com/metacontroller/metacontroller//manifests/production?ref=v4.17.2
   - ../../manifests/overlays/metacontroller-rights
+  - priorityclass.yaml
 patches:
   - patch: |-
       $patch: delete
@@ -31,3 +32,21 @@ patches:
       - op: add
         path: /spec/template/spec/containers/0/args/-
         value: --client-go-burst=200
+  # Without requests and a priority, the kubelet evicts Metacontroller first, and all rotations wait. The memory
+  # grows with the number of Pods in the cluster, so there is no limit. docs/install.md has the figures.
+  - patch: |-
+      apiVersion: apps/v1
+      kind: StatefulSet
+      metadata:
+        name: metacontroller
+        namespace: metacontroller
+      spec:
+        template:
+          spec:
+            priorityClassName: noderotation-metacontroller
+            containers:
+              - name: metacontroller
+                resources:
+                  requests:
+                    cpu: 100m
+                    memory: 512Mi

@@ -8,7 +8,7 @@ import socket
 import ssl
 import subprocess
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, closing
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
@@ -94,9 +94,7 @@ def by_kubeconfig(ca_file: Path, port: int) -> ClusterAccess:
     return with_settings(ca_file.parent, port, cluster)
 
 
-def with_settings(
-    folder: Path, port: int, cluster: dict[str, object] | dict[str, str]
-) -> ClusterAccess:
+def with_settings(folder: Path, port: int, cluster: Mapping[str, object]) -> ClusterAccess:
     url = f"https://{HOST}:{port}"
     return find_access(kubeconfig(folder, url, {"token": "token"}, cluster=cluster))
 
