@@ -87,40 +87,77 @@ def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
 
     Raise :class:`hooks.cli.documents.InputError` if an object cannot be parsed.
     """
-    by_kind: defaultdict[str, dict[tuple[str, str], Any]] = defaultdict(dict)
-    policies: dict[str, Document] = {}
-    others, notes, timestamps = [], [], set[str]()
+    builder = SnapshotBuilder()
     for document in objects:
+        builder.add(document)
+    return builder.build()
+
+
+class SnapshotBuilder:
+    """Parses Kubernetes objects one at a time, and builds a :class:`Snapshot` of those added so far.
+
+    The methods raise :class:`hooks.cli.documents.InputError` if an object cannot be parsed.
+    """
+
+    def __init__(self) -> None:
+        self._by_kind: defaultdict[str, dict[tuple[str, str], Any]] = defaultdict(dict)
+        self._policies: dict[str, Document] = {}
+        self._others: list[Document] = []
+        self._notes: list[str] = []
+        self._timestamps: set[str] = set()
+
+    @property
+    def graceful_drain(self) -> bool:
+        """Whether the objects show that the graceful drain is installed."""
+        return _has_graceful_drain(self._by_kind)
+
+    def volume_name(self, namespace: str, claim: str) -> str:
+        """Return the name of the PersistentVolume of a PersistentVolumeClaim, or "" if it is unknown."""
+        return self._by_kind["PersistentVolumeClaim"].get((namespace, claim)) or ""
+
+    def add(self, document: Document) -> None:
+        """Parse one object and keep the result."""
         value = document.value
         meta, kind = _mapping_at(value, "metadata"), str(value.get("kind"))
         name, type_key = str(meta.get("name")), (str(value.get("apiVersion")), kind)
-        timestamps.update(_past_timestamps(value))
+        self._timestamps.update(_past_timestamps(value))
         key = str(meta.get("namespace") or ""), name
         if type_key in _CONTROLLER_TYPES and (controller := _controller_of(kind, document)):
-            by_kind[kind][key] = controller
+            self._by_kind[kind][key] = controller
         elif type_key in _PARSERS:
             parse = _PARSERS[type_key]
-            by_kind[kind][key] = document if parse is None else parse_document(parse, document)
+            self._by_kind[kind][key] = (
+                document if parse is None else parse_document(parse, document)
+            )
         elif kind == names.POLICY_KIND and type_key[0].startswith(names.POLICY_GROUP):
             # If two RotationPolicies have the same name, the later one wins. The user can therefore try out
             # a change by passing an edited policy after a dump of the cluster.
-            if name in policies:
-                notes.append(
+            if name in self._policies:
+                self._notes.append(
                     f"RotationPolicy {name} appears more than once. The forecast uses the last definition,"
                     f" from {document.source}."
                 )
-            policies[name] = document
+            self._policies[name] = document
         else:
-            others.append(document)
-    inputs = inputs_of((*policies.values(), *others))
-    pools = tuple(_with_registration(pool, inputs.claims) for pool in inputs.pools)
-    inputs = replace(inputs, pools=pools)
-    notes += _missing_input_notes(inputs, by_kind)
-    newest = max(
-        (at for at in map(parse_timestamp, timestamps) if isinstance(at, datetime)), default=None
-    )
-    return Snapshot(
-        _build_fleet(inputs, by_kind), replace(inputs, notes=(*notes, *inputs.notes)), newest
+            self._others.append(document)
+
+    def build(self) -> Snapshot:
+        """Return a snapshot of the objects. The order in which they were added does not matter."""
+        by_kind = defaultdict(dict, {k: dict(sorted(v.items())) for k, v in self._by_kind.items()})
+        inputs = inputs_of((*self._policies.values(), *self._others))
+        pools = tuple(_with_registration(pool, inputs.claims) for pool in inputs.pools)
+        inputs = replace(inputs, pools=pools)
+        notes = (*self._notes, *_missing_input_notes(inputs, by_kind), *inputs.notes)
+        times = (at for at in map(parse_timestamp, self._timestamps) if isinstance(at, datetime))
+        return Snapshot(
+            _build_fleet(inputs, by_kind), replace(inputs, notes=notes), max(times, default=None)
+        )
+
+
+def _has_graceful_drain(by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> bool:
+    return ("", names.DRAIN_CONTROLLER) in by_kind["DecoratorController"] or any(
+        pod.controller_name.startswith(f"{names.EVICTION_SERVER}-")
+        for pod in by_kind["Pod"].values()
     )
 
 
@@ -145,7 +182,7 @@ def _with_registration(pool: Pool, claims: Iterable[Claim]) -> Pool:
 
 
 def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> Fleet:
-    pods: list[Pod] = [by_kind["Pod"][key] for key in sorted(by_kind["Pod"])]
+    pods: list[Pod] = list(by_kind["Pod"].values())
     pods_by_node = defaultdict(list)
     for pod in pods:
         pods_by_node[pod.node_name].append(pod)
@@ -160,21 +197,17 @@ def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any
             Node(c.node_name, ready=True, do_not_disrupt=do_not_disrupt_by_pool.get(c.pool))
             for c in claims
         ]
-    has_eviction_server = any(
-        pod.controller_name.startswith(f"{names.EVICTION_SERVER}-") for pod in pods
-    )
     return Fleet(
         policies=inputs.policies,
         node_pools={pool.name: pool for pool in inputs.pools},
         claims={claim.name: claim for claim in claims},
         nodes={node.name: node for node in nodes},
-        pods={node: tuple(node_pods) for node, node_pods in pods_by_node.items()},
+        pods={node: tuple(pods_by_node[node]) for node in sorted(pods_by_node)},
         placeholders={pod.name: pod for pod in pods if pod.surge_for is not None},
         disruption_budgets=tuple(by_kind["PodDisruptionBudget"].values()),
         daemons=tuple(by_kind["DaemonSet"].values()),
         volumes=dict(_resolve_volumes(pods, by_kind)),
-        graceful_drain=has_eviction_server
-        or ("", names.DRAIN_CONTROLLER) in by_kind["DecoratorController"],
+        graceful_drain=_has_graceful_drain(by_kind),
         suspended=inputs.suspended,
         controllers={
             (namespace, kind, name): controller

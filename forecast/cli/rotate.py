@@ -12,7 +12,9 @@ from datetime import UTC, datetime, timedelta
 
 import click
 
-from forecast.cli.source import read_cluster
+from forecast.cli.cluster_reading import OnDemandReader
+from forecast.cli.listing import REQUIRED_KINDS, Listing
+from forecast.model.linked_pools import linked_pools
 from forecast.model.request_estimate import RequestEstimate, estimate_request
 from hooks import names
 from hooks.cli.access import cluster_flags, open_cluster, print_result
@@ -148,9 +150,16 @@ def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> 
 
     If the cluster cannot be read, the result describes the error and no exception is raised.
     """
-    notes: list[str] = []
+    notes, now = list[str](), datetime.now(UTC)
     try:
-        fleet = read_cluster(cluster, notes, need_nodes=True).fleet
+        reader = OnDemandReader(Listing(cluster.connection, notes, {*REQUIRED_KINDS, "Node"}))
+        if pool not in reader.snapshot.fleet.node_pools:
+            return RequestEstimate((f"NodePool {pool} does not exist.",))
+        # Finding the linked NodePools reads most objects, and is much faster to repeat than the estimate.
+        reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[pool], now))
+        estimate = reader.answer(
+            lambda fleet: estimate_request(fleet, fleet.node_pools[pool], frozenset(requested), now)
+        )
     except (ClusterError, InputError) as error:
         # The annotation that requests the rotations is already written, so the command must not fail.
         why = (
@@ -158,10 +167,6 @@ def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> 
             f"rotation: {error}"
         )
         return RequestEstimate((why,))
-    node_pool = fleet.pool(pool)
-    if node_pool is None:
-        return RequestEstimate((f"NodePool {pool} does not exist.",))
-    estimate = estimate_request(fleet, node_pool, frozenset(requested), datetime.now(UTC))
     return replace(estimate, notes=tuple(notes))
 
 

@@ -2,30 +2,25 @@
 
 from __future__ import annotations
 
-import gc
 import time
-from collections.abc import Container, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from http import HTTPStatus
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
+from forecast.cli.cluster_reading import gc_disabled, read_all_pools
+from forecast.cli.listing import REQUIRED_KINDS, Listing
 from forecast.output.words import roughly
 from forecast.snapshot import Snapshot, parse_snapshot
 from hooks import names
 from hooks.cli.access import open_cluster
-from hooks.cli.documents import STDIN, Document, InputError, files_of, read_documents, subfolders
+from hooks.cli.documents import STDIN, InputError, files_of, read_documents, subfolders
 from hooks.cli.inputs import parse_at_flag
-from hooks.cluster import resources
-from hooks.cluster.errors import NotServed, Refused
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import Policy
-
-if TYPE_CHECKING:
-    from hooks.cluster.admin import AdminClient
 
 DUMP_COMMAND: Final = (
     "kubectl get nodepools,nodeclaims,nodes,pods,pdb,deploy,sts,jobs,rotationpolicies -A -o json"
@@ -38,25 +33,6 @@ _POLL_PAUSE_FACTOR: Final = 4
 
 A large cluster is therefore read less often.
 """
-_REQUIRED_KINDS: Final = {
-    names.POLICY_KIND: resources.ROTATIONPOLICIES,
-    "NodePool": resources.NODEPOOLS,
-    "NodeClaim": resources.NODECLAIMS,
-}
-_OPTIONAL_KINDS: Final = {
-    "Node": resources.NODES,
-    "Pod": resources.PODS,
-    "PodDisruptionBudget": resources.PODDISRUPTIONBUDGETS,
-    "DaemonSet": resources.DAEMONSETS,
-    # ReplicaSets are not listed, because most are old revisions of Deployments. The few that a Pod needs
-    # are inferred from the Pods.
-    "Deployment": resources.DEPLOYMENTS,
-    "StatefulSet": resources.STATEFULSETS,
-    "Job": resources.JOBS,
-    "PersistentVolumeClaim": resources.PERSISTENTVOLUMECLAIMS,
-    "PersistentVolume": resources.PERSISTENTVOLUMES,
-    "DecoratorController": resources.DECORATORCONTROLLERS,
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,13 +46,16 @@ class Source:
     context: str | None
     as_if_active: bool = False
 
+    def start(self) -> datetime:
+        """Return the time given with ``--at``, or else the current time, in whole seconds."""
+        return parse_at_flag(self.at).replace(microsecond=0)
+
     def read(self) -> tuple[Snapshot, datetime]:
         """Read the files or the cluster, and return the snapshot and the time at which the forecast starts.
 
         Raise ClickException if reading fails.
         """
-        # The forecast starts at --at, or else at the current time.
-        now, notes = parse_at_flag(self.at).replace(microsecond=0), list[str]()
+        now, notes = self.start(), list[str]()
         # A failure has exit status 2 for files and 1 for a cluster.
         loaded = self._from_files(notes) if self.files else self._from_cluster(notes)
         # Without --at, the newest timestamp in the files is the start time if that timestamp is more than
@@ -121,7 +100,7 @@ class Source:
             iteration += 1
 
     def _from_files(self, notes: list[str]) -> Snapshot:
-        with _gc_disabled():
+        with gc_disabled():
             loaded = parse_snapshot(
                 document
                 for path, listed in files_of(self.files, recursive=self.recursive)
@@ -145,47 +124,19 @@ class Source:
         return loaded
 
     def _from_cluster(self, notes: list[str]) -> Snapshot:
+        with self.listing(notes) as listing:
+            return read_all_pools(listing)
+
+    @contextmanager
+    def listing(self, notes: list[str]) -> Iterator[Listing]:
+        """Connect to the cluster for the ``with`` block. Raise ClickException if reading fails."""
         if self.recursive:
             raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
         with open_cluster(self.kubeconfig, self.context) as cluster:
             try:
-                return read_cluster(cluster, notes)
+                yield Listing(cluster.connection, notes, REQUIRED_KINDS)
             except InputError as error:
                 raise click.ClickException(error.message) from error
-
-
-def read_cluster(cluster: AdminClient, notes: list[str], *, need_nodes: bool = False) -> Snapshot:
-    """List the NodePools, Pods and other inputs of a forecast from the API server, and parse them.
-
-    Optional resources, such as Pods, are skipped if the user is not allowed to list them. A message about
-    each skipped resource is appended to ``notes``.
-    """
-    with _gc_disabled():
-        # RotationPolicies, NodePools and NodeClaims are always required. Nodes are required on request.
-        required = {*_REQUIRED_KINDS, "Node"} if need_nodes else _REQUIRED_KINDS
-        return parse_snapshot(_list_objects(cluster, notes, required))
-
-
-def _list_objects(
-    cluster: AdminClient, notes: list[str], required: Container[str]
-) -> Iterator[Document]:
-    for kind, resource in (_REQUIRED_KINDS | _OPTIONAL_KINDS).items():
-        version = resource.group_path.split("/", 2)[2]
-        try:
-            for item in cluster.connection.items(resource.collection_path()):
-                yield Document("the cluster", {**item, "kind": kind, "apiVersion": version})
-        except NotServed as error:
-            if kind in required:
-                raise NotServed(
-                    f"The cluster does not serve {resource.plural} in {version}. Check that the"
-                    " CustomResourceDefinition is installed."
-                ) from error
-        except Refused as error:
-            if kind in required or error.status != HTTPStatus.FORBIDDEN:
-                raise
-            notes.append(
-                f"You do not have permission to list {resource.plural}, so the forecast ignores them."
-            )
 
 
 def _as_if_active(loaded: Snapshot) -> Snapshot:
@@ -198,17 +149,3 @@ def _as_if_active(loaded: Snapshot) -> Snapshot:
         fleet=replace(loaded.fleet, policies=policies, suspended=False),
         inputs=replace(loaded.inputs, policies=policies, suspended=False),
     )
-
-
-@contextmanager
-def _gc_disabled() -> Iterator[None]:
-    """Disable Python's cyclic garbage collector during the ``with`` block.
-
-    Parsing a large cluster dump creates millions of objects without reference cycles, and the collector
-    would waste time scanning them.
-    """
-    gc.disable()
-    try:
-        yield
-    finally:
-        gc.enable()

@@ -8,14 +8,19 @@ from __future__ import annotations
 
 import json
 import sys
+from collections.abc import Container, Sequence
 from contextlib import suppress
+from datetime import datetime
 
 import click
 
+from forecast.cli.cluster_reading import OnDemandReader
 from forecast.cli.flags import forecast_flags
 from forecast.cli.source import Source
+from forecast.model.fleet import Fleet
+from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
-from forecast.model.pool_status import pool_status_of
+from forecast.model.pool_status import PoolStatusReport, pool_status_of
 from forecast.model.simulated_node import Assumptions
 from forecast.model.simulation import simulate_until
 from forecast.output.json_output import status_json
@@ -23,6 +28,7 @@ from forecast.output.text import status_text
 from forecast.output.words import printable
 from hooks.rotation.checks.drain_blockers import join_first_ten
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.objects import Pool
 
 
 @click.command(name="status")
@@ -77,25 +83,64 @@ def command(
 def _render_status(
     source: Source, assumed: Assumptions, pool_name: str | None, output: str, *, watching: bool
 ) -> str:
-    loaded, now = source.read()
-    fleet, notes = loaded.fleet, loaded.inputs.notes
-    if pool_name is not None and pool_name not in fleet.node_pools:
-        known_pools = printable(join_first_ten(list(fleet.node_pools))) or "none"
-        raise click.ClickException(
-            f"NodePool {pool_name!r} was not found. The available NodePools are: {known_pools}."
-        )
-    simulated = simulate_until(
-        initial_states_of(fleet, now),
-        now,
-        assumed,
-        lambda life: life.due is not None and life.due <= now,
-    )
-    pools = [
-        pool_status_of(fleet, pool, now, simulated.get(pool.name, ()))
-        for pool in fleet.pools()
-        if pool_name in {None, pool.name}
-    ]
+    if pool_name is None or source.files:
+        loaded, now = source.read()
+        fleet, notes = loaded.fleet, loaded.inputs.notes
+        shown = fleet.pools() if pool_name is None else (_find_pool(fleet, pool_name),)
+        pools = _statuses(fleet, shown, now, assumed)
+    else:
+        now = source.start()
+        pools, notes = _read_one_status(source, pool_name, now, assumed)
     if output == "json":
         return json.dumps(status_json(pools, now, notes), indent=None if watching else 2)
     text = status_text(pools, now, notes)
     return f"{format_timestamp(now)}\n{text}\n" if watching else text
+
+
+def _read_one_status(
+    source: Source, name: str, now: datetime, assumed: Assumptions
+) -> tuple[list[PoolStatusReport], tuple[str, ...]]:
+    """Return the status of one NodePool and the notes, and read only what that status depends on."""
+    notes: list[str] = []
+    with source.listing(notes) as listing:
+        reader = OnDemandReader(listing)
+        _find_pool(reader.snapshot.fleet, name)
+
+        def status_among(simulated: Container[str]) -> list[PoolStatusReport]:
+            return reader.answer(
+                lambda fleet: _statuses(fleet, (fleet.node_pools[name],), now, assumed, simulated)
+            )
+
+        pools = status_among({name})
+        # Other NodePools affect only the time at which the due nodes are rotated.
+        if pools[0].left:
+            linked = reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[name], now))
+            pools = status_among(linked) if linked != {name} else pools
+    return pools, (*notes, *reader.snapshot.inputs.notes)
+
+
+def _find_pool(fleet: Fleet, name: str) -> Pool:
+    if name not in fleet.node_pools:
+        known_pools = printable(join_first_ten(list(fleet.node_pools))) or "none"
+        raise click.ClickException(
+            f"NodePool {name!r} was not found. The available NodePools are: {known_pools}."
+        )
+    return fleet.node_pools[name]
+
+
+def _statuses(
+    fleet: Fleet,
+    shown: Sequence[Pool],
+    now: datetime,
+    assumed: Assumptions,
+    simulated: Container[str] | None = None,
+) -> list[PoolStatusReport]:
+    """Return the status of each NodePool in ``shown``. By default, all NodePools are simulated."""
+    names = {pool.name for pool in shown}
+    nodes = simulate_until(
+        initial_states_of(fleet, now, simulated),
+        now,
+        assumed,
+        lambda life: life.claim.pool in names and life.due is not None and life.due <= now,
+    )
+    return [pool_status_of(fleet, pool, now, nodes.get(pool.name, ())) for pool in shown]

@@ -58,9 +58,13 @@ class Fleet:
     def _budget_index(self) -> BudgetIndex:
         return BudgetIndex(self.disruption_budgets)
 
+    def claims_of(self, pool: str) -> tuple[Claim, ...]:
+        """Return the NodeClaims of the named NodePool."""
+        return tuple(claim for claim in self.claims.values() if claim.pool == pool)
+
     def observation(self, pool: Pool, now: datetime) -> Observation:
         """Return the objects that Metacontroller would send to the sync hook for this NodePool."""
-        claims = {name: claim for name, claim in self.claims.items() if claim.pool == pool.name}
+        claims = {claim.name: claim for claim in self.claims_of(pool.name)}
         nodes = (self.nodes.get(claim.node_name) for claim in claims.values())
         return Observation(
             now=now,

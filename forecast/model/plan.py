@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -56,13 +56,16 @@ class Plan:
     """The nodes of all NodePools, ordered by the time at which they are rotated or expire."""
 
 
-def initial_states_of(fleet: Fleet, now: datetime) -> list[InitialPoolState]:
+def initial_states_of(
+    fleet: Fleet, now: datetime, only: Container[str] | None = None
+) -> list[InitialPoolState]:
     """Return the initial simulation state of each NodePool that a RotationPolicy selects.
 
-    NodePools that are being deleted are left out.
+    NodePools that are being deleted are left out. If ``only`` is given, so are the NodePools that it does
+    not name.
     """
     states = []
-    for pool in fleet.pools():
+    for pool in (pool for pool in fleet.pools() if only is None or pool.name in only):
         governance = resolve_governance(fleet.policies, pool.labels)
         if governance.kind is not GovernanceKind.NONE and not pool.deleting:
             obs = without_surge_usage(fleet.observation(pool, now))

@@ -13,6 +13,7 @@ from datetime import datetime
 
 from forecast.model import causes
 from forecast.model.fleet import Fleet
+from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate_until
@@ -62,7 +63,7 @@ def estimate_request(
         *policy_held_by(policy, now, suspended=fleet.suspended),
         *pool_held_by(pool, policy, now),
     )
-    initial_states = initial_states_of(fleet, now)
+    initial_states = initial_states_of(fleet, now, linked_pools(fleet, pool, now))
     nodes = [node for state in initial_states for node in state.lives if is_requested(node)]
     lasting_obstacles = (*_blocking_findings(pool, policy, now), *_never_rotated(nodes))
     # The full description of a halt also names the workloads and the images.

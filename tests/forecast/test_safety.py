@@ -383,7 +383,7 @@ def test_a_drift_loop_stops_only_the_rotations_for_drift() -> None:
     assert starts(plan) == "a 2 02:00"
     assert "noderotation resume api" in finding(plan, "DriftLoop")["message"]
     assert status(*world)["driftLoop"]["nodeClaim"] == "d"
-    assert "Drift loop: NodeClaim z drifted" in run("status", *world).stdout
+    assert "Drift loop: Karpenter marked both NodeClaim z" in run("status", *world).stdout
 
 
 @pytest.mark.parametrize(("left", "second"), [("44h", "02:05"), ("20h", "02:00")])

@@ -81,7 +81,7 @@ def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[st
     """
     workloads: set[str] = set()
     for pod in pods:
-        if _is_disrupted(pod):
+        if is_disrupted(pod):
             workloads |= {
                 f"{pod.namespace}/budget/{b.name}" for b in budgets if pdb_selects_pod(b, pod)
             }
@@ -90,7 +90,8 @@ def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[st
     return frozenset(sha256(name.encode()).hexdigest()[:_HASH_LENGTH] for name in workloads)
 
 
-def _is_disrupted(pod: Pod) -> bool:
+def is_disrupted(pod: Pod) -> bool:
+    """Return whether a drain disrupts the Pod, which is not true of DaemonSet Pods and finished Pods."""
     return pod_skip_reason(pod) in {None, PodSkipReason.NODE_PINNED}
 
 
@@ -107,7 +108,7 @@ def workloads_on(reader: Reader, node: str) -> frozenset[str]:
 
     The Pods and the PodDisruptionBudgets are read from the API server.
     """
-    pods = [pod for pod in reader.pods_on(node) if _is_disrupted(pod)]
+    pods = [pod for pod in reader.pods_on(node) if is_disrupted(pod)]
     # No label is common to Pods that repel each other, so the node also reserves the others' controllers.
     repelled = (other for pod in pods for other in repelled_pods(reader, pod))
     return workloads_of(pods, budgets_of(reader, pods)) | workloads_of(repelled, ())

@@ -6,6 +6,7 @@ peer waits for an acknowledgement, and all connections can be cut at once.
 
 from __future__ import annotations
 
+import gzip
 import socket
 import sys
 import threading
@@ -23,6 +24,8 @@ JSON: Final = "application/json"
 _HOST: Final = "127.0.0.1"
 _POLL_SECONDS: Final = 0.02
 _NEWEST_LAST: Final = 128
+_COMPRESSED_FROM: Final = 128 * 1024
+"""Like kube-apiserver, the server compresses only responses above this size, at the fastest level."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +74,11 @@ class HttpServer:
     def url(self) -> str:
         """Where it listens."""
         return f"http://{_HOST}:{self._server.server_port}"
+
+    @property
+    def bytes_sent(self) -> int:
+        """The size of all complete responses so far, with their headers. Streams are not counted."""
+        return self._server.sent
 
     def start(self) -> None:
         """Begin to serve."""
@@ -134,12 +142,12 @@ class _Handler(BaseHTTPRequestHandler):
         )
 
     def _send(self, answer: Answer) -> None:
-        headers = {
-            "Content-Type": answer.content_type,
-            "Content-Length": str(len(answer.body)),
-            **answer.headers,
-        }
-        self.wfile.write(_head(answer.status, headers) + answer.body)
+        body, headers = answer.body, {"Content-Type": answer.content_type, **answer.headers}
+        if len(body) > _COMPRESSED_FROM and "gzip" in self.headers.get("Accept-Encoding", ""):
+            body, headers["Content-Encoding"] = gzip.compress(body, compresslevel=1), "gzip"
+        message = _head(answer.status, {"Content-Length": str(len(body)), **headers}) + body
+        self.server.count(len(message))
+        self.wfile.write(message)
 
     def _stream(self, answer: Stream) -> None:
         headers = {"Content-Type": JSON, "Transfer-Encoding": "chunked"}
@@ -160,6 +168,7 @@ class _Server(ThreadingHTTPServer):
     def __init__(self, respond: Respond) -> None:
         super().__init__((_HOST, 0), _Handler)
         self.respond = respond
+        self.sent = 0
         self._open: set[socket.socket] = set()
         self._lock = threading.Lock()
         self._closed = False
@@ -170,6 +179,11 @@ class _Server(ThreadingHTTPServer):
             self._open.add(connection)
             if self._closed:
                 _cut(connection)
+
+    def count(self, size: int) -> None:
+        """Add the size of a response to ``sent``."""
+        with self._lock:
+            self.sent += size
 
     def forget(self, connection: socket.socket) -> None:
         """Forget a connection that has ended."""

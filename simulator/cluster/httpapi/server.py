@@ -64,6 +64,11 @@ class ApiServer:
         """Where it listens: ``http://127.0.0.1:port``."""
         return self._http.url
 
+    @property
+    def bytes_sent(self) -> int:
+        """The size of all responses so far, after any compression. Watches are not counted."""
+        return self._http.bytes_sent
+
     def start(self) -> None:
         """Begin to serve."""
         self._http.start()

@@ -99,6 +99,11 @@ class ObjectStore:
                 return fresh
             return self._record("ADDED", resource, fresh)
 
+    def restore(self, resource: Resource, obj: Obj) -> None:
+        """Store an object as it is, with its timestamps and status, like a restore of etcd's backup."""
+        with self._storage.lock:
+            self._record("ADDED", resource, copied(obj))
+
     def update(
         self, resource: Resource, obj: Obj, subresource: str = "", *, dry_run: bool = False
     ) -> Obj:

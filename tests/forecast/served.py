@@ -1,0 +1,35 @@
+"""Serves the objects of a dump from the embedded API server, and runs commands against that server."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from click.testing import CliRunner
+
+from hooks.cli.main import group
+from simulator.cluster.httpapi.server import ApiServer
+from simulator.cluster.store.store import ObjectStore
+from tests.cluster.kubeconfigs import kubeconfig
+from tests.forecast.dumps import NOW, Object, at
+
+
+@contextmanager
+def serving(objects: Iterable[Object]) -> Iterator[ApiServer]:
+    store = ObjectStore(lambda: NOW)
+    resources = {resource.kind: resource for resource in store.served}
+    for each in objects:
+        for item in each.get("items", [each]):
+            metadata = {"uid": item["metadata"]["name"], **item["metadata"]}
+            store.restore(resources[item["kind"]], {**item, "metadata": metadata})
+    with ApiServer(store) as server:
+        yield server
+
+
+def run_on(server: ApiServer, folder: Path, words: str) -> str:
+    """Return the output of a command that reads the cluster at NOW."""
+    flags = ["--at", at("0s"), "--kubeconfig", kubeconfig(folder, server.url, {})]
+    done = CliRunner().invoke(group, [*words.split(), *flags], catch_exceptions=False)
+    assert done.stdout, done.stderr
+    return done.stdout
