@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from itertools import islice
 
 from forecast.model.fleet_index import BudgetIndex, ControllerKey, PodIndex
 from hooks.lazy import lazy
@@ -22,6 +23,7 @@ from hooks.rotation.model.objects import (
     Volume,
 )
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError
+from hooks.rotation.model.selectors import matches
 
 
 @dataclass(frozen=True)
@@ -107,17 +109,21 @@ class Fleet:
         """Return all Pods that are bound to the named Node."""
         return self.pods.get(node, ()) if node else ()
 
-    def all_nodes(self) -> tuple[Node, ...]:
-        """Return all Nodes."""
-        return tuple(self.nodes.values())
+    def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
+        """Return the first ``most`` Nodes that match ``selector``."""
+        return tuple(islice((n for n in self.nodes.values() if matches(selector, n.labels)), most))
 
-    def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """Return all Pods in the namespace."""
-        return self.pod_index.by_namespace.get(namespace, ())
+    def pods_in(self, namespace: str, selector: Selector) -> tuple[Pod, ...]:
+        """Return the Pods of a namespace that match ``selector``, including finished Pods."""
+        pods = self.pod_index.by_namespace.get(namespace, ())
+        return tuple(pod for pod in pods if matches(selector, pod.labels))
 
-    def pending_pods(self) -> tuple[Pod, ...]:
-        """Return all Pods in the Pending phase."""
-        return tuple(pod for pods in self.pods.values() for pod in pods if pod.phase == "Pending")
+    def unscheduled_pods(
+        self, namespace: str | None, selector: Selector, most: int
+    ) -> tuple[Pod, ...]:
+        """Return the first ``most`` Pods that have no node and match ``selector``."""
+        pods = self.pod_index.active(namespace, selector)
+        return tuple(islice((pod for pod in pods if not pod.node_name), most))
 
     def placeholder(self, name: str) -> Pod | None:
         """Return the placeholder Pod with this name, or None if there is none.

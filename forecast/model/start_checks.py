@@ -19,6 +19,7 @@ from forecast.model.lanes import SimulatedLanes
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks import start
 from hooks.rotation.checks.hazards import blocking_hazard
+from hooks.rotation.checks.long_queue import no_unscheduled_pods_in_long_queue
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Mode, Policy, Pool, StartBlocker
 from hooks.rotation.model.reasons import Reason
@@ -238,6 +239,7 @@ TREATMENTS: Final[Mapping[object, Unchanged | Modelled | Ignored]] = {
     start.no_earlier_deadline_waits: Modelled(_no_earlier_deadline_waits),
     start.no_unscheduled_pods: Ignored("the forecast assumes that every Pod finds a node"),
     start.no_other_size_awaits_a_node: Modelled(_no_other_size_awaits_a_node),
+    no_unscheduled_pods_in_long_queue: Ignored("the forecast assumes that every Pod finds a node"),
     start.drain_harms_no_pod: Modelled(_drain_harms_no_pod),
     start.pool_can_surge: Modelled(_pool_can_surge),
     start.no_rollback_in_progress: Ignored("a simulated rollback takes no time"),

@@ -8,11 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
+from typing import Final
 
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, NotServed
 from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
+
+_SMALL_PAGES: Final = {"limit": "100"}
+"""The page size of a sweep's lists. Nodes are large, and the API cannot select them by annotation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +82,7 @@ class BulkEditor:
         fails for another reason, record the failure and return None.
         """
         try:
-            items = self.connection.items(kind.resource.collection_path(namespace))
+            items = self.connection.items(kind.resource.collection_path(namespace), _SMALL_PAGES)
             return [item for item in items if has_any_key(item, keys)]
         except ClusterError as error:
             if kind.custom and isinstance(error, NotServed):

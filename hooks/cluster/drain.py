@@ -13,10 +13,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol
+from itertools import islice
+from typing import Final, Protocol
 
 from hooks import names
-from hooks.cluster.connection import Connection
+from hooks.cluster.connection import PAGE_SIZE, Connection
 from hooks.cluster.events import common_event_fields
 from hooks.cluster.patches import build_patch
 from hooks.cluster.resources import (
@@ -29,6 +30,9 @@ from hooks.cluster.resources import (
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import ApiClient, none_if_not_found
 from hooks.drain.writes import DeploymentEvent, PatchDeployment
+
+MAX_LISTED: Final = PAGE_SIZE
+"""The most objects that a list returns. The lists are about a Deployment with one replica, or one Node."""
 
 
 class DrainApi(Protocol):
@@ -62,7 +66,7 @@ class DrainApi(Protocol):
         """Return the named Node, or None if it does not exist."""
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
-        """Return the Pods of a namespace that have all of the given labels."""
+        """Return the first :data:`MAX_LISTED` Pods of a namespace that have all of the given labels."""
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
         """Return the Events about the Node called ``name`` whose ``reason`` field equals ``reason``.
@@ -122,9 +126,9 @@ class DrainApiClient:
         return ApiClient(self.connection).get_node(name)
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
-        """Return the Pods of a namespace that have all of the given labels."""
+        """Return the first :data:`MAX_LISTED` Pods of a namespace that have all of the given labels."""
         query = {"labelSelector": ",".join(f"{key}={value}" for key, value in labels.items())}
-        return list(self.connection.items(PODS.collection_path(namespace), query))
+        return self._first(PODS.collection_path(namespace), query)
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
         """Return the Events about the Node called ``name`` whose ``reason`` field equals ``reason``.
@@ -133,11 +137,7 @@ class DrainApiClient:
         """
         node_selector = f"involvedObject.kind=Node,involvedObject.name={escape_field_value(name)}"
         query = {"fieldSelector": f"{node_selector},reason={reason}"}
-        return list(
-            self.connection.items(
-                event_resource_of("v1").collection_path(names.EVENT_NAMESPACE), query
-            )
-        )
+        return self._first(event_resource_of("v1").collection_path(names.EVENT_NAMESPACE), query)
 
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
         """Apply a JSON Patch to a Deployment and return the patched Deployment.
@@ -151,6 +151,9 @@ class DrainApiClient:
     def create_event(self, namespace: str, body: Json) -> bool:
         """Create an Event, with a timeout of one second. Return False if the Event already exists."""
         return ApiClient(self.connection).create_event(namespace, body)
+
+    def _first(self, path: str, query: Mapping[str, str]) -> list[Json]:
+        return list(islice(self.connection.items(path, query), MAX_LISTED))
 
 
 def send_deployment_patch(api: DrainApi, write: PatchDeployment, observed: Json) -> None:

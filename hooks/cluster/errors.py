@@ -6,7 +6,7 @@ No exception from ``kubernetes`` or ``urllib3`` escapes :mod:`hooks.cluster`, so
 
 from __future__ import annotations
 
-from hooks.rotation.model.reader import ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import ListTooLongError, ReadError, ReadTimeoutError
 
 
 class ClusterError(ReadError):
@@ -61,6 +61,10 @@ class MalformedObject(ClusterError):
 
 
 # Also raised for HTTP 429, a failed connection and a response body that is not JSON.
+class TooManyObjects(ClusterError, ListTooLongError):
+    """A list has reached its limit, so the rest of its objects were not read."""
+
+
 class Unavailable(ClusterError):
     """The API server gave no usable response (such as HTTP 5xx or a timeout), so retry later.
 

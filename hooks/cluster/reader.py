@@ -1,8 +1,8 @@
 """Reads NodePools, Nodes, Pods and other objects from the API server into noderotation's own classes.
 
 This module combines the calls in :mod:`hooks.cluster.verbs` with the parsers in
-:mod:`hooks.protocol`. It does not prefetch, and it caches nothing that can change, because the
-checks before a write must see the current state of the cluster.
+:mod:`hooks.protocol`. It does not prefetch. Unless it is given the lists of a sync to share, it caches
+nothing that can change, because the checks before a write must see the current state of the cluster.
 """
 
 from __future__ import annotations
@@ -15,7 +15,8 @@ from typing import Final, TypeAlias, TypeVar
 
 from hooks import names
 from hooks.cluster import resources
-from hooks.cluster.errors import NotServed, Refused
+from hooks.cluster.errors import NotServed, Refused, TooManyObjects
+from hooks.cluster.lists import ListQuery, SharedLists
 from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
@@ -44,7 +45,7 @@ from hooks.rotation.model.objects import (
     Selector,
     Volume,
 )
-from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError
+from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import format_selector, matches
 
 Value = TypeVar("Value")
@@ -57,6 +58,9 @@ _CONTROLLERS: Final = {
     "Job": resources.JOBS,
 }
 _UNFINISHED: Final = "status.phase!=Succeeded,status.phase!=Failed"
+_UNSCHEDULED: Final = "spec.nodeName=,status.phase=Pending"
+WHOLE_LIST_LIMIT: Final = 5000
+"""The limit of the lists that no selector can narrow: NodePools, DaemonSets and the PDBs of a namespace."""
 OPTIONAL_READ_TIMEOUT: Final = 2.0
 """The total number of seconds allowed for optional reads, such as those that add detail to an Event.
 
@@ -77,6 +81,7 @@ class ApiReader:
     namespace: str
     volumes: VolumeCache = field(default_factory=lambda: LRUCache(0))
     enabled_annotation: str = ""
+    shared: SharedLists | None = None
 
     def briefly(self) -> ApiReader:
         """Return a copy of this reader whose API calls must all finish within two seconds from now.
@@ -115,8 +120,8 @@ class ApiReader:
 
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of a namespace."""
-        kind = resources.PODDISRUPTIONBUDGETS
-        return self._list(parse_pdb, "a PodDisruptionBudget", kind, namespace=namespace)
+        query = ListQuery(resources.PODDISRUPTIONBUDGETS, WHOLE_LIST_LIMIT, namespace)
+        return self._list(parse_pdb, "a PodDisruptionBudget", query)
 
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Read the named Deployment, ReplicaSet, StatefulSet or Job. Return None if it does not exist."""
@@ -131,15 +136,8 @@ class ApiReader:
 
         Raise ListTooLongError if there are ``most`` or more.
         """
-        pods = self._list(
-            parse_pod_leniently,
-            "a Pod",
-            resources.PODS,
-            _UNFINISHED,
-            most,
-            namespace=namespace,
-            labels=format_selector(selector),
-        )
+        query = ListQuery(resources.PODS, most, namespace, _UNFINISHED, format_selector(selector))
+        pods = self._list(parse_pod_leniently, "a Pod", query)
         return tuple(pod for pod in pods if matches(selector, pod.labels))
 
     def daemon_set(self, namespace: str, name: str) -> Pod | None:
@@ -149,28 +147,41 @@ class ApiReader:
 
     def pools(self) -> tuple[Pool, ...]:
         """Return all NodePools in the cluster."""
-        return self._list(parse_nodepool, "a NodePool", resources.NODEPOOLS)
+        return self._list(
+            parse_nodepool, "a NodePool", ListQuery(resources.NODEPOOLS, WHOLE_LIST_LIMIT)
+        )
 
-    def all_nodes(self) -> tuple[Node, ...]:
-        """Return all Nodes. Raise ListTooLongError if there are :data:`LIST_LIMIT` or more."""
-        return self._list(parse_node, "a Node", resources.NODES, most=LIST_LIMIT)
+    def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
+        """Return the first ``most`` Nodes that match ``selector``."""
+        query = ListQuery(resources.NODES, most, labels=format_selector(selector))
+        return self._first(parse_node, "a Node", query)
 
-    def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """Return all Pods of a namespace. Raise ListTooLongError if there are :data:`LIST_LIMIT` or more."""
-        kind = resources.PODS
-        return self._list(parse_pod_leniently, "a Pod", kind, most=LIST_LIMIT, namespace=namespace)
+    def pods_in(self, namespace: str, selector: Selector) -> tuple[Pod, ...]:
+        """Return the Pods of a namespace that match ``selector``, including finished Pods.
 
-    def pending_pods(self) -> tuple[Pod, ...]:
-        """Return the Pods of all namespaces that are in the Pending phase."""
-        return self._list(parse_pod_leniently, "a Pod", resources.PODS, "status.phase=Pending")
+        Raise ListTooLongError if there are :data:`LIST_LIMIT` or more.
+        """
+        query = ListQuery(resources.PODS, LIST_LIMIT, namespace, labels=format_selector(selector))
+        pods = self._list(parse_pod_leniently, "a Pod", query)
+        return tuple(pod for pod in pods if matches(selector, pod.labels))
+
+    def unscheduled_pods(
+        self, namespace: str | None, selector: Selector, most: int
+    ) -> tuple[Pod, ...]:
+        """Return the first ``most`` Pending Pods that have no node and match ``selector``.
+
+        The Pods are those of one namespace or (for None) of all.
+        """
+        query = ListQuery(resources.PODS, most, namespace, _UNSCHEDULED, format_selector(selector))
+        return self._first(parse_pod_leniently, "a Pod", query)
 
     def daemon_sets(self) -> tuple[Pod, ...]:
         """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node.
 
         Return an empty tuple if the hook server lacks the permission to list DaemonSets.
         """
-        kind = resources.DAEMONSETS
-        return _if_allowed(lambda: self._list(parse_daemon_set, "a DaemonSet", kind)) or ()
+        query = ListQuery(resources.DAEMONSETS, WHOLE_LIST_LIMIT)
+        return _if_allowed(lambda: self._list(parse_daemon_set, "a DaemonSet", query)) or ()
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
         """Return a copy of a Pod's volume with the CSI driver and node affinity of its PersistentVolume.
@@ -224,20 +235,29 @@ class ApiReader:
         )
 
     def _list(
-        self,
-        parse: Callable[[Json], Value],
-        what: str,
-        kind: Resource,
-        fields: str = "",
-        most: int | None = None,
-        *,
-        namespace: str | None = None,
-        labels: str = "",
+        self, parse: Callable[[Json], Value], what: str, query: ListQuery
     ) -> tuple[Value, ...]:
-        items = self.api.list_all(kind, fields, most, namespace=namespace, labels=labels)
-        if len(items) == most:
-            raise ListTooLongError(f"there are too many {kind.plural} to list ({most} or more)")
-        return tuple(parse_api_object(parse, what, obj) for obj in items)
+        """Return all objects that ``query`` selects, or raise ListTooLongError if they reach its limit."""
+        found = self._first(parse, what, query)
+        if len(found) == query.most:
+            where = f" in namespace {query.namespace}" if query.namespace else ""
+            raise TooManyObjects(
+                f"there are too many {query.kind.plural} to list ({query.most} or more){where}"
+            )
+        return found
+
+    def _first(
+        self, parse: Callable[[Json], Value], what: str, query: ListQuery
+    ) -> tuple[Value, ...]:
+        """Return the objects that ``query`` selects, up to its limit."""
+
+        def fetch() -> tuple[Value, ...]:
+            items = self.api.list_all(
+                query.kind, query.fields, query.most, namespace=query.namespace, labels=query.labels
+            )
+            return tuple(parse_api_object(parse, what, obj) for obj in items)
+
+        return fetch() if self.shared is None else self.shared.read(query, fetch)
 
     def _get_optional(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         return _if_allowed(lambda: self.api.get_one(kind, name, namespace))

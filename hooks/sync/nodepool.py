@@ -19,13 +19,14 @@ from threading import Lock
 from hooks.cluster.apply import Applier
 from hooks.cluster.errors import OutOfTime, Unavailable
 from hooks.cluster.events import EVENT_RETRY_SYNCS, EventCache, EventRecorder
+from hooks.cluster.lists import SharedLists
 from hooks.cluster.reader import ApiReader, VolumeCache
 from hooks.cluster.verbs import Api
 from hooks.lru import LRUCache
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.context import placeholder_of, stop
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import NodeCheckResult, Observation
+from hooks.rotation.model.objects import ClaimState, NodeCheckResult, Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.gauges import combine_lane_gauges
@@ -108,10 +109,10 @@ class NodePoolSync:
             examined=self.examined.known(now),
         )
         api, decisions, all_lanes_synced = self.within(deadline), list[Decision](), True
-        lanes = lanes_to_sync(obs)
+        lanes, shared = lanes_to_sync(obs), SharedLists()
         for lane in lanes:
             try:
-                decisions.append(self._sync_lane(lane, api, request_id))
+                decisions.append(self._sync_lane(lane, api, request_id, shared))
             except (OutOfTime, Unavailable):
                 # All lanes share one deadline. The decisions of earlier lanes must still reach
                 # Metacontroller, so only fail the sync if there are none.
@@ -128,14 +129,16 @@ class NodePoolSync:
             self.metrics.set_pool_gauges(obs.pool.name, *combine_lane_gauges(decisions))
         return render(*decisions)
 
-    def _sync_lane(self, lane_obs: Observation, api: Api, request_id: str) -> Decision:
+    def _sync_lane(
+        self, lane_obs: Observation, api: Api, request_id: str, shared: SharedLists
+    ) -> Decision:
         """Advance the rotation of one node, and cache what later syncs need, such as skipped NodeClaims.
 
         The result contains the NodePool annotations and the placeholder Pod to send to Metacontroller.
         """
         lane_key = (lane_obs.pool.uid, lane_obs.pool.lane)
         obs = replace(lane_obs, none_missing_at=self.placeholder_not_missing_at.get(lane_key))
-        decision = self.decide_and_apply(obs, api, request_id)
+        decision = self.decide_and_apply(obs, api, request_id, shared)
         # Remember for later syncs which NodeClaims were skipped, and whether the placeholder Pod is
         # missing.
         self.examined.remember(decision.examined, obs.now)
@@ -143,7 +146,9 @@ class NodePoolSync:
             self.placeholder_not_missing_at.put(lane_key, obs.now)
         return decision
 
-    def decide_and_apply(self, obs: Observation, api: Api, request_id: str) -> Decision:
+    def decide_and_apply(
+        self, obs: Observation, api: Api, request_id: str, shared: SharedLists
+    ) -> Decision:
         """Decide what the rotation of one node needs next, such as deleting the old NodeClaim, and do it.
 
         Also record Events, logs and metrics. The result contains the NodePool annotations and the placeholder
@@ -154,7 +159,12 @@ class NodePoolSync:
         reader = ApiReader(
             api, self.settings.namespace, self.volumes, self.settings.enabled_annotation
         )
-        decision = decide(obs, reader)
+        # Only the decision shares lists with other lanes. The guards of the writes use `reader`. A lane
+        # that is about to delete its node also runs the delete guard while it decides, so it shares nothing.
+        lists = SharedLists() if _is_about_to_delete(obs) else shared
+        decision = decide(obs, replace(reader, shared=lists))
+        decision = replace(decision, reports=decision.reports + lists.take_log_lines())
+        shared.forget_before(decision.writes)
         recorder = EventRecorder(api, self.events)
         applied = False
         try:
@@ -170,6 +180,17 @@ class NodePoolSync:
         return (
             decision if refusal is None else replace(stop(obs, refusal), figures=decision.figures)
         )
+
+
+def _is_about_to_delete(obs: Observation) -> bool:
+    """Return whether the lane has decided to delete its old NodeClaim, and has not deleted it yet."""
+    pool = obs.pool
+    return pool.anchor is not None and any(
+        claim.name == pool.anchor
+        and not claim.deleting
+        and (pool.delete_decided or claim.state is ClaimState.DRAINING)
+        for claim in obs.claims
+    )
 
 
 def to_seconds(span: timedelta) -> float | int:

@@ -13,7 +13,6 @@ from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import ApiClient
 from hooks.rotation.model.objects import Budget, ClaimState, Controller, Requirement, Selector
 from hooks.rotation.model.reader import (
-    LIST_LIMIT,
     ListTooLongError,
     Reader,
     ReadError,
@@ -143,13 +142,10 @@ def test_a_cluster_that_is_away_is_an_error(server: StandIn, reader: Reader) -> 
         reader.claim("x")
 
 
-def test_a_cluster_of_too_many_nodes_isnt_read_whole(server: StandIn, reader: Reader) -> None:
-    for number in range(1, LIST_LIMIT):
-        server.put(NODES, thing(f"n{number}"))
-    assert len(reader.all_nodes()) == LIST_LIMIT - 1
-    server.put(NODES, thing("last"))
-    with pytest.raises(ReadError, match=r"too many nodes to list \(500 or more\)"):
-        reader.all_nodes()
+def test_no_more_nodes_are_requested_than_the_limit(server: StandIn, reader: Reader) -> None:
+    server.put(NODES, *(thing(f"n{number}", labels={"app": "web"}) for number in range(10)))
+    assert len(reader.some_nodes(WEB, 3)) == 3
+    assert [seen.query for seen in server.seen] == [{"labelSelector": "app=web", "limit": "3"}]
 
 
 @pytest.mark.parametrize(
@@ -254,5 +250,5 @@ def test_no_more_active_pods_are_requested_than_the_limit(server: StandIn, reade
 
 def test_the_pods_of_a_namespace_are_listed_under_its_path(server: StandIn, reader: Reader) -> None:
     server.put(PODS, labelled_pod("x/here"), labelled_pod("y/elsewhere"))
-    assert [pod.name for pod in reader.pods_in("x")] == ["here"]
+    assert [pod.name for pod in reader.pods_in("x", Selector())] == ["here"]
     assert [seen.path for seen in server.seen] == ["/api/v1/namespaces/x/pods"]

@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 from typing_extensions import override
 
+from hooks.cluster.lists import SharedLists
 from hooks.cluster.verbs import Api
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.objects import Observation
@@ -78,8 +79,10 @@ def _finalizers(one: Obj | None) -> object:
 def test_a_write_in_each_pass_is_no_idling(monkeypatch: pytest.MonkeyPatch) -> None:
     decide_and_apply = NodePoolSync.decide_and_apply
 
-    def chatter(self: NodePoolSync, obs: Observation, api: Api, request_id: str) -> Decision:
-        done = decide_and_apply(self, obs, api, request_id)
+    def chatter(
+        self: NodePoolSync, obs: Observation, api: Api, request_id: str, shared: SharedLists
+    ) -> Decision:
+        done = decide_and_apply(self, obs, api, request_id, shared)
         api.create_event("default", _event(f"noderotation-{request_id}"))
         return done
 

@@ -154,7 +154,7 @@ class Hands:
         if labels:
             assert kind.plural == POD
             return [pod.obj for pod in self.whole("apps") if labels == f"{APP}={app_of(pod.obj)}"]
-        assert most is None
+        assert most is not None
         assert kind in {DAEMONSETS, PODS} or (kind is PODDISRUPTIONBUDGETS and namespace)
         assert not fields or kind.plural == POD
         return []

@@ -14,6 +14,7 @@ from typing_extensions import override
 
 from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import ClusterError
+from hooks.cluster.lists import SharedLists
 from hooks.cluster.verbs import Api
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.decision import Decision
@@ -52,8 +53,10 @@ class Watched(NodePoolSync):
     decided: tuple[Decision, ...] = ()
 
     @override
-    def decide_and_apply(self, obs: Observation, api: Api, request_id: str) -> Decision:
-        self.decided += (super().decide_and_apply(obs, api, request_id),)
+    def decide_and_apply(
+        self, obs: Observation, api: Api, request_id: str, shared: SharedLists
+    ) -> Decision:
+        self.decided += (super().decide_and_apply(obs, api, request_id, shared),)
         return self.decided[-1]
 
     def decision(self) -> Json:

@@ -11,7 +11,8 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from hooks.rotation.model.objects import Budget, Pod, Safety
+from hooks.rotation.health.controllers import identifying_labels
+from hooks.rotation.model.objects import Budget, Pod, Safety, Selector
 from hooks.rotation.model.reader import ListTooLongError, Reader, budgets_of
 from hooks.rotation.model.selectors import matches, pdb_selects_pod
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
@@ -42,15 +43,16 @@ def _without_finished_pods(reader: Reader, budget: Budget) -> Budget:
     except ListTooLongError:
         return budget
     # The status may also count a Pod that has only just been deleted, so look for a finished one.
-    if active >= budget.expected or not _may_select_finished_pod(reader, budget):
+    if active >= budget.expected or not _may_select_finished_pod(
+        reader, budget.namespace, budget.selector
+    ):
         return budget
     return replace(budget, expected=active, never_allows=active <= budget.min_pods)
 
 
-def _may_select_finished_pod(reader: Reader, budget: Budget) -> bool:
+def _may_select_finished_pod(reader: Reader, namespace: str, selector: Selector) -> bool:
     with suppress(ListTooLongError):
-        pods = reader.pods_in(budget.namespace)
-        return any(pod.phase in FINISHED_PHASES and pdb_selects_pod(budget, pod) for pod in pods)
+        return any(pod.phase in FINISHED_PHASES for pod in reader.pods_in(namespace, selector))
     return True
 
 
@@ -75,9 +77,9 @@ def is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
     if not alone or pod.controller_kind in {"", "ReplicaSet"}:
         return False
     try:
-        others = reader.pods_in(pod.namespace)
+        others = reader.pods_in(pod.namespace, Selector(identifying_labels(pod)))
     except ListTooLongError:
-        # The namespace has too many Pods to list, so assume that the Pod has no special role.
+        # Without a special role the PDB counts as blocking, so the node is skipped and reported.
         return False
     return any(
         (other.controller_kind, other.controller_name) == (pod.controller_kind, pod.controller_name)

@@ -13,7 +13,15 @@ from typing import Final
 
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Mode, Observation, Pod, Policy, Pool, StartBlocker
+from hooks.rotation.model.objects import (
+    Mode,
+    Observation,
+    Pod,
+    Policy,
+    Pool,
+    Selector,
+    StartBlocker,
+)
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import is_overdue, max_rotation_time
@@ -21,6 +29,8 @@ from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
+UNSCHEDULED_SAMPLE: Final = 20
+"""The number of unscheduled Pods that one list asks for. A batch queue can have thousands."""
 _REPLACEMENT_DELAY: Final = timedelta(minutes=2)
 """How long after a rotation ends a new node still counts as the replacement of the old node."""
 
@@ -52,13 +62,26 @@ def unscheduled_pod_blocker(
     """
     # Recreate deletes a node before a new node exists. A workload with an unscheduled Pod must not lose
     # another Pod, whatever made the first Pod unschedulable.
-    pods = _pending_pods(reader, workloads) if policy.recreate else ()
+    pods = unscheduled_sample(reader) if policy.recreate and workloads else ()
+    return blocker_for_unscheduled(pods, workloads, policy, now)
+
+
+def unscheduled_sample(reader: Reader) -> tuple[Pod, ...]:
+    """Return the cluster's first unscheduled Pods. :mod:`.long_queue` takes over if there are more."""
+    return reader.unscheduled_pods(None, Selector(), UNSCHEDULED_SAMPLE)
+
+
+def blocker_for_unscheduled(
+    pods: Iterable[Pod], workloads: frozenset[str], policy: Policy, now: datetime
+) -> StartBlocker | None:
+    """Return a blocker if one of the unscheduled ``pods`` belongs to one of ``workloads``, else None."""
+    # Pods that are tied to one node, such as DaemonSet Pods, do not count.
     missing = (
         PendingReplacement(
             f"The rotation waits, because Pod {p.key} is not scheduled yet", _created_at(p, now)
         )
-        for p in pods
-        if not p.node_name
+        for p in reschedulable_pods(sorted(pods, key=lambda pod: pod.key))
+        if workloads_of((p,), ()) & workloads
     )
     return _to_start_blocker(missing, policy, now)
 
@@ -102,13 +125,6 @@ def _missing_in_lane(obs: Observation, pool: Pool, policy: Policy) -> Iterator[P
             f"its {pool.replicas} nodes",
             ended,
         )
-
-
-def _pending_pods(reader: Reader, workloads: frozenset[str]) -> list[Pod]:
-    """Return the Pending Pods of ``workloads``, leaving out Pods tied to one node, such as DaemonSet Pods."""
-    pending = reader.pending_pods() if workloads else ()
-    movable_pods = reschedulable_pods(sorted(pending, key=lambda pod: pod.key))
-    return [pod for pod in movable_pods if workloads_of((pod,), ()) & workloads]
 
 
 def _created_at(pod: Pod, default: datetime) -> datetime:

@@ -22,6 +22,7 @@ from hooks.rotation.checks.candidate import Candidate, Situation
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
 from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.checks.hazards import blocking_hazard, find_hazards
+from hooks.rotation.checks.long_queue import no_unscheduled_pods_in_long_queue
 from hooks.rotation.checks.replacements import replacement_blocker, unscheduled_pod_blocker
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
 from hooks.rotation.model.durations import add_clamped
@@ -664,6 +665,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     WorkloadCheck(no_earlier_deadline_waits),
     WorkloadCheck(no_unscheduled_pods),
     WorkloadCheck(no_other_size_awaits_a_node),
+    HealthCheck(no_unscheduled_pods_in_long_queue),
     HealthCheck(drain_harms_no_pod),
     CapacityCheck(pool_can_surge),
     CapacityCheck(no_rollback_in_progress),

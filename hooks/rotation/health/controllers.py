@@ -43,7 +43,7 @@ def workload_of(pod: Pod) -> Workload | None:
     if not kind:
         return None
     if not pod.has_builtin_controller:
-        labels = _identifying_labels(pod)
+        labels = identifying_labels(pod)
         return Workload(pod.namespace, kind, name, labels=labels, finite=pod.runs_to_completion)
     suffix = f"-{pod.labels.get(names.POD_TEMPLATE_HASH_LABEL)}"
     if kind == "ReplicaSet" and name.endswith(suffix):
@@ -51,8 +51,8 @@ def workload_of(pod: Pod) -> Workload | None:
     return Workload(pod.namespace, kind, name, finite=kind == "Job")
 
 
-def _identifying_labels(pod: Pod) -> tuple[tuple[str, str], ...]:
-    """Return labels that all Pods of the Pod's custom controller can be expected to have."""
+def identifying_labels(pod: Pod) -> tuple[tuple[str, str], ...]:
+    """Return labels that all Pods of the Pod's controller can be expected to have."""
     # Most operators label their Pods with the name of the custom resource, as in `cnpg.io/cluster: db`.
     named = [key for key, value in pod.labels.items() if value == pod.controller_name]
     keys = sorted(named)[:1] or [key for key in (*APP_LABELS, "app") if key in pod.labels]
@@ -76,15 +76,18 @@ def ready_pods_to_move(pods: Iterable[Pod]) -> list[Pod]:
     return [pod for pod in reschedulable_pods(pods) if pod.ready]
 
 
+def selector_of(reader: Reader, workload: Workload) -> Selector | None:
+    """Return a selector that matches all Pods of the workload, or None if the workload has been deleted."""
+    if workload.labels is not None:
+        return Selector(workload.labels)
+    controller = reader.controller(*workload.identity)
+    return None if controller is None else controller.selector
+
+
 def read_pods(reader: Reader, workload: Workload) -> list[Pod]:
     """Return the workload's Pods that have neither finished nor begun to terminate."""
-    selector = Selector(workload.labels or ())
-    if workload.labels is None:
-        controller = reader.controller(*workload.identity)
-        if controller is None or controller.selector is None:
-            return []
-        selector = controller.selector
-    pods = reader.active_pods(workload.namespace, selector)
+    selector = selector_of(reader, workload)
+    pods = () if selector is None else reader.active_pods(workload.namespace, selector)
     return [pod for pod in pods if not pod.deleting and belongs_to(pod, workload)]
 
 

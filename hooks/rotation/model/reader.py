@@ -26,7 +26,7 @@ Answer = TypeVar("Answer")
 
 
 LIST_LIMIT: Final = 500
-"""The size at which a list of Nodes or Pods is abandoned, to limit memory use."""
+"""The size at which a list of Pods is abandoned, to limit memory use."""
 
 
 class ReadError(Exception):
@@ -89,14 +89,22 @@ class Reader(Protocol):
     def pools(self) -> tuple[Pool, ...]:
         """Return all NodePools in the cluster."""
 
-    def all_nodes(self) -> tuple[Node, ...]:
-        """Return all Nodes in the cluster. Raise :class:`ListTooLongError` if there are too many."""
+    def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
+        """Return the first ``most`` Nodes that match ``selector``."""
 
-    def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """Return all Pods in a namespace. Raise :class:`ListTooLongError` if the list is too long to read."""
+    def pods_in(self, namespace: str, selector: Selector) -> tuple[Pod, ...]:
+        """Return the Pods of a namespace that match ``selector``, including finished Pods.
 
-    def pending_pods(self) -> tuple[Pod, ...]:
-        """Return the Pods of all namespaces that are in the Pending phase."""
+        Raise :class:`ListTooLongError` if there are :data:`LIST_LIMIT` or more.
+        """
+
+    def unscheduled_pods(
+        self, namespace: str | None, selector: Selector, most: int
+    ) -> tuple[Pod, ...]:
+        """Return the first ``most`` Pending Pods that have no node and match ``selector``.
+
+        The Pods are those of one namespace or (for None) of all.
+        """
 
     def daemon_sets(self) -> tuple[Pod, ...]:
         """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node."""
@@ -137,9 +145,9 @@ class CachingReader:
         self.active_pods = _cached(reader.active_pods)
         self.daemon_set = _cached(reader.daemon_set)
         self.pools = _cached(reader.pools)
-        self.all_nodes = _cached(reader.all_nodes)
+        self.some_nodes = _cached(reader.some_nodes)
         self.pods_in = _cached(reader.pods_in)
-        self.pending_pods = _cached(reader.pending_pods)
+        self.unscheduled_pods = _cached(reader.unscheduled_pods)
         self.daemon_sets = _cached(reader.daemon_sets)
         self.volume_limits = _cached(reader.volume_limits)
         self.is_rolled = _cached(reader.is_rolled)
@@ -177,12 +185,18 @@ def budgets_of(reader: Reader, pods: Sequence[Pod]) -> list[Budget]:
     by_namespace: dict[str, list[Pod]] = {}
     for pod in pods:
         by_namespace.setdefault(pod.namespace, []).append(pod)
-    return [
-        budget
-        for namespace, members in sorted(by_namespace.items())
-        for budget in reader.budgets(namespace)
-        if any(pdb_selects_pod(budget, pod) for pod in members)
-    ]
+    found: list[Budget] = []
+    for namespace, members in sorted(by_namespace.items()):
+        # A namespace can have thousands of PDBs. One set operation rules out nearly all of them.
+        labels = {label for pod in members for label in pod.labels.items()}
+        found += (
+            budget
+            for budget in reader.budgets(namespace)
+            if budget.selector is not None
+            and labels.issuperset(budget.selector.match_labels)
+            and any(pdb_selects_pod(budget, pod) for pod in members)
+        )
+    return found
 
 
 def pods_with_volumes(reader: Reader, node: str) -> tuple[Pod, ...]:

@@ -11,33 +11,40 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Protocol, TypeAlias
+from typing import Final, Protocol, TypeAlias
 
 from hooks import names
-from hooks.rotation.model.objects import Node, Pod, PodTerm
-from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.objects import Node, Pod, PodTerm, Requirement, Selector
+from hooks.rotation.model.reader import ListTooLongError, ReadError
 from hooks.rotation.successor.node_fit import hostname_terms, term_matches_pod
 from hooks.rotation.successor.pod_constraints import node_constraints_of
 from hooks.rotation.successor.pod_requests import (
-    FINISHED_PHASES,
     PodSkipReason,
     pod_skip_reason,
     reschedulable_pods,
 )
 from hooks.rotation.successor.taints import first_untolerated_taint
 
+MAX_MATCHING_PODS: Final = 100
+"""The number of matching Pods at which a term is no longer checked, because each costs a read of its Node."""
+_NODE_SAMPLE: Final = 20
+"""How many Nodes are read to find a topology domain that has no matching Pod."""
+
 
 class TopologyReader(Protocol):
-    """An interface for listing Nodes and Pods, used to evaluate Pod affinity and topology spread.
+    """An interface for reading Nodes and Pods, used to evaluate Pod affinity and topology spread.
 
     It is a subset of :class:`hooks.rotation.model.reader.Reader`.
     """
 
-    def all_nodes(self) -> tuple[Node, ...]:
-        """Return all Nodes in the cluster."""
+    def node(self, name: str) -> Node | None:
+        """Return the named Node, or None if it does not exist."""
 
-    def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        """Return all Pods in the namespace."""
+    def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
+        """Return the first ``most`` Nodes that match ``selector``."""
+
+    def active_pods(self, namespace: str | None, selector: Selector, most: int) -> tuple[Pod, ...]:
+        """Return the unfinished Pods that match. Raise ListTooLongError if there are ``most`` or more."""
 
 
 Risk: TypeAlias = tuple[Sequence[Pod], str]
@@ -102,15 +109,13 @@ def _daemon_set_spread_risks(
         # The selector of a spread across hostnames can also match a DaemonSet. If that DaemonSet runs
         # on the new node but not on every node, the new node can exceed `maxSkew`.
         daemon_count = sum(term_matches_pod(term, other) for other in pods if other.is_daemon)
-        if daemon_count:
-            nodes = _nodes_in_spread(term, group[-1], old, cluster.all_nodes())
-            counts = _pods_per_domain(term, group[-1], nodes, cluster)
-            on_successor = daemon_count + sum(
-                term_matches_pod(term, other) for other in moving_pods
-            )
-            if on_successor - min(counts.values(), default=0) > term.max_skew:
-                detail = "the constraint also counts a DaemonSet that runs on only some nodes"
-                yield group, _skew_message(term, detail)
+        on_successor = daemon_count + sum(term_matches_pod(term, other) for other in moving_pods)
+        if daemon_count and on_successor > term.max_skew:
+            with suppress(ListTooLongError):
+                counts = _spread_counts(term, group[-1], old, cluster)
+                if on_successor - min(counts.values(), default=0) > term.max_skew:
+                    detail = "the constraint also counts a DaemonSet that runs on only some nodes"
+                    yield group, _skew_message(term, detail)
 
 
 def _topology_domain_risks(
@@ -125,20 +130,22 @@ def _topology_domain_risks(
     def by_domain(terms: Iterable[PodTerm]) -> Iterator[PodTerm]:
         return (term for term in terms if term.topology_key in keys)
 
+    # A term that matches too many Pods is left out, and the other terms are still checked.
     for term, group in _by_term(moving_pods, lambda pod: by_domain(pod.spread)):
-        nodes = _nodes_in_spread(term, group[-1], old, cluster.all_nodes())
-        counts = _pods_per_domain(term, group[-1], nodes, cluster)
-        domain = old.labels[term.topology_key]
-        skew = counts[domain] - (
-            min(counts.values(), default=0) if len(counts) >= term.min_domains else 0
-        )
-        if skew > term.max_skew:
-            detail = f"the skew in {domain} is already {skew}"
-            yield group, _skew_message(term, detail)
+        with suppress(ListTooLongError):
+            counts = _spread_counts(term, group[-1], old, cluster)
+            domain = old.labels[term.topology_key]
+            skew = counts[domain] - (
+                min(counts.values(), default=0) if len(counts) >= term.min_domains else 0
+            )
+            if skew > term.max_skew:
+                yield group, _skew_message(term, f"the skew in {domain} is already {skew}")
     for term, group in _by_term(moving_pods, lambda pod: by_domain(pod.affinity)):
-        others = (node for node in cluster.all_nodes() if node.name != old.name)
-        if not _pods_per_domain(term, group[-1], others, cluster)[old.labels[term.topology_key]]:
-            yield group, _affinity_message(term)
+        with suppress(ListTooLongError):
+            key = term.topology_key
+            hosts = _hosts_of_matching_pods(term, group[-1], cluster)
+            if not any(n.name != old.name and n.labels.get(key) == old.labels[key] for n in hosts):
+                yield group, _affinity_message(term)
 
 
 def _nodes_in_spread(term: PodTerm, pod: Pod, old: Node, nodes: Iterable[Node]) -> Iterator[Node]:
@@ -157,27 +164,33 @@ def _nodes_in_spread(term: PodTerm, pod: Pod, old: Node, nodes: Iterable[Node]) 
             yield node
 
 
-def _pods_per_domain(
-    term: PodTerm, pod: Pod, nodes: Iterable[Node], cluster: TopologyReader
-) -> Counter[str]:
-    """Return the number of active Pods that match ``term`` in each topology domain of ``nodes``.
+def _spread_counts(term: PodTerm, pod: Pod, old: Node, cluster: TopologyReader) -> Counter[str]:
+    """Return the number of Pods that match a topology spread constraint in each domain.
 
-    Domains without a matching Pod are included with a count of zero.
+    Only some of the domains without a matching Pod are included, because one is enough to know the skew.
     """
-    domains = {n.name: n.labels[term.topology_key] for n in nodes if term.topology_key in n.labels}
-    counts = Counter(dict.fromkeys(domains.values(), 0))
-    for namespace in term.namespaces or (pod.namespace,):
-        active = (
-            p
-            for p in cluster.pods_in(namespace)
-            if not p.deleting and p.phase not in FINISHED_PHASES
-        )
-        counts.update(
-            domains[p.node_name]
-            for p in active
-            if p.node_name in domains and term_matches_pod(term, p)
-        )
+    key = term.topology_key
+
+    def domains_of(nodes: Iterable[Node]) -> list[str]:
+        return [n.labels[key] for n in _nodes_in_spread(term, pod, old, nodes) if key in n.labels]
+
+    counts = Counter(domains_of(_hosts_of_matching_pods(term, pod, cluster)))
+    elsewhere = Requirement(key, "NotIn", tuple(sorted(counts)))
+    selector = Selector(
+        tuple(sorted(pod.node_selector.items())) if term.honors_node_affinity else (),
+        (Requirement(key, "Exists"), *([elsewhere] if counts else [])),
+    )
+    counts.update(dict.fromkeys(domains_of(cluster.some_nodes(selector, _NODE_SAMPLE)), 0))
     return counts
+
+
+def _hosts_of_matching_pods(term: PodTerm, pod: Pod, cluster: TopologyReader) -> Iterator[Node]:
+    """Yield the Node of each running Pod that matches ``term``, once for each such Pod."""
+    for namespace in term.namespaces or (pod.namespace,):
+        for other in cluster.active_pods(namespace, term.selector, MAX_MATCHING_PODS):
+            counts = other.node_name and not other.deleting and term_matches_pod(term, other)
+            if counts and (node := cluster.node(other.node_name)) is not None:
+                yield node
 
 
 def _skew_message(term: PodTerm, detail: str) -> str:

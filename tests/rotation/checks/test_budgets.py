@@ -13,8 +13,8 @@ def test_a_pdb_over_too_many_pods_is_taken_as_it_is() -> None:
     assert read_budgets(reader_of(*pods, pdbs=[pdb]), Safety(), pods[:1]) == [pdb]
 
 
-def test_a_surplus_in_a_large_namespace_is_assumed_to_be_a_finished_pod() -> None:
-    pods = [pod("db-0"), *(pod(f"web-{n}") for n in range(500))]
+def test_a_surplus_among_too_many_pods_is_assumed_to_be_a_finished_pod() -> None:
+    pods = [pod("db-0"), *(pod(f"db-{n}", phase="Failed") for n in range(1, 500))]
     pdb = Budget("db", "shop", app("db"), expected=2, min_pods=1)
     (found,) = read_budgets(reader_of(*pods, pdbs=[pdb]), Safety(), pods[:1])
     assert (found.expected, found.never_allows) == (1, True)

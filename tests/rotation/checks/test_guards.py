@@ -116,13 +116,15 @@ class Live:
     def pools(self) -> tuple[Pool, ...]:
         return (self.the_pool,) if self.the_pool else ()
 
-    def all_nodes(self) -> tuple[Node, ...]:
+    def some_nodes(self, _selector: Selector, _most: int) -> tuple[Node, ...]:
         return ()
 
-    def pods_in(self, _namespace: str) -> tuple[Pod, ...]:
+    def pods_in(self, _namespace: str, _selector: Selector) -> tuple[Pod, ...]:
         return ()
 
-    def pending_pods(self) -> tuple[Pod, ...]:
+    def unscheduled_pods(
+        self, _namespace: str | None, _selector: Selector, _most: int
+    ) -> tuple[Pod, ...]:
         return ()
 
     def daemon_sets(self) -> tuple[Pod, ...]:

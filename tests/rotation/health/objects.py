@@ -74,8 +74,9 @@ class _Reader:
     def is_rolled(self, _namespace: str, _deployment: str) -> bool:
         return False
 
-    def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        return _at_most(LIST_LIMIT, (each for each in self.pods if each.namespace == namespace))
+    def pods_in(self, namespace: str, selector: Selector) -> tuple[Pod, ...]:
+        pods = (each for each in self.pods if each.namespace == namespace)
+        return _at_most(LIST_LIMIT, (each for each in pods if matches(selector, each.labels)))
 
     def active_pods(
         self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT

@@ -11,7 +11,8 @@ from random import Random
 
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.storage import parse_volume, parse_volume_limits
-from hooks.rotation.model.objects import Node, Pod
+from hooks.rotation.model.objects import Node, Pod, Selector
+from hooks.rotation.model.selectors import matches
 from hooks.rotation.successor.node_fit import Host, first_fit_failure
 from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
 from simulator.cluster.scheduling.podaffinity import affinity_terms
@@ -119,11 +120,16 @@ class Move:
             old, movers, self
         )
 
-    def all_nodes(self) -> tuple[Node, ...]:
-        return parse_node(self.old), parse_node(self.host)
+    def node(self, name: str) -> Node | None:
+        return next((each for each in self.some_nodes(Selector(), 2) if each.name == name), None)
 
-    def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        return tuple(p for p in map(read, (*self.movers, *self.there)) if p.namespace == namespace)
+    def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
+        nodes = parse_node(self.old), parse_node(self.host)
+        return tuple(each for each in nodes if matches(selector, each.labels))[:most]
+
+    def active_pods(self, namespace: str | None, selector: Selector, most: int) -> tuple[Pod, ...]:
+        pods = (p for p in map(read, (*self.movers, *self.there)) if p.namespace == namespace)
+        return tuple(p for p in pods if matches(selector, p.labels))[:most]
 
     def is_thinkable(self) -> bool:
         """Pods that have shared a node don't shun each other."""

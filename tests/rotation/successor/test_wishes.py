@@ -12,8 +12,9 @@ import pytest
 from hooks import names
 from hooks.protocol.core import parse_pod_leniently
 from hooks.protocol.storage import parse_volume
-from hooks.rotation.model.objects import Node, Pod, Pool, Requirement, Taint, Volume
-from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.objects import Node, Pod, Pool, Requirement, Selector, Taint, Volume
+from hooks.rotation.model.reader import ListTooLongError, ReadError
+from hooks.rotation.model.selectors import matches
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.reports.events import pods_may_wait_events
 from hooks.rotation.successor.node_fit import AvoidReason, Host, first_fit_failure
@@ -122,13 +123,24 @@ def test_a_pod_on_the_host_keeps_others_out_of_each_domain_that_it_has(
 class Around:
     pods: tuple[Pod, ...] | None
 
-    def all_nodes(self) -> tuple[Node, ...]:
+    @property
+    def nodes(self) -> tuple[Node, ...]:
         return OLD, NEAR, replace(FAR, taints=(Taint(key="gpu", effect="NoSchedule"),))
 
-    def pods_in(self, namespace: str) -> tuple[Pod, ...]:
+    def node(self, name: str) -> Node | None:
+        return next((each for each in self.nodes if each.name == name), None)
+
+    def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
+        return tuple(each for each in self.nodes if matches(selector, each.labels))[:most]
+
+    def active_pods(self, namespace: str | None, selector: Selector, most: int) -> tuple[Pod, ...]:
         if self.pods is None:
             raise ReadError(namespace)
-        return self.pods
+        active = (each for each in self.pods if each.phase not in {"Succeeded", "Failed"})
+        found = tuple(each for each in active if matches(selector, each.labels))
+        if len(found) >= most:
+            raise ListTooLongError(namespace)
+        return found
 
 
 @pytest.mark.parametrize(
@@ -174,6 +186,13 @@ def test_a_daemon_set_skews_a_spread_only_where_a_node_lacks_it(nodes: tuple[str
         OLD, [pod(spread(WEB)), daemons[0]], Around((pod(spread(WEB)), *daemons))
     )
     assert told == [] if "far" in nodes else "DaemonSet that runs on only some nodes" in str(told)
+
+
+def test_a_term_that_matches_too_many_pods_does_not_hide_the_warnings_about_other_terms() -> None:
+    crowd = [pod(spread(WEB, ZONE), f"web-{number}") for number in range(100)]
+    attached = pod(beside(CACHE, ZONE), "reader-1")
+    pods = (*crowd, attached)
+    assert [named for named, _ in pending_pod_risks(OLD, pods, Around(pods))] == [[attached]]
 
 
 def test_the_warnings_name_every_pod_that_may_wait() -> None:

@@ -1,0 +1,65 @@
+"""Keeps the lists that one NodePool sync has read, so that its lanes need not read them again.
+
+Only decisions use these lists. The checks before a write always read from the API server.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple, TypeVar
+
+from hooks.cluster.resources import NODECLAIMS, NODES, Resource
+from hooks.rotation.model.decision import LogLine
+from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim, Write
+
+Value = TypeVar("Value")
+
+
+class ListQuery(NamedTuple):
+    """A request for at most ``most`` objects of one kind. Without ``namespace``, all namespaces count."""
+
+    kind: Resource
+    most: int
+    namespace: str | None = None
+    fields: str = ""
+    labels: str = ""
+
+
+class SharedLists:
+    """The results of the list calls of one sync. A list that could not be read is not kept."""
+
+    def __init__(self) -> None:
+        self._results: dict[ListQuery, tuple[Any, ...]] = {}
+        self._cut: list[ListQuery] = []
+
+    def read(self, query: ListQuery, fetch: Callable[[], tuple[Value, ...]]) -> tuple[Value, ...]:
+        """Return the result that this sync already has for ``query``, or else the result of ``fetch``."""
+        if query in self._results:
+            return self._results[query]
+        result = fetch()
+        if len(result) >= query.most:
+            self._cut.append(query)
+        # The lanes patch these two kinds, so a later lane must read them again.
+        if query.kind not in {NODES, NODECLAIMS}:
+            self._results[query] = result
+        return result
+
+    def forget_before(self, writes: Sequence[Write]) -> None:
+        """Drop all lists if one of ``writes`` deletes a NodeClaim, whose drain changes Pods and PDBs."""
+        if any(isinstance(write, DeleteRotatedClaim | DeleteUnusedClaim) for write in writes):
+            self._results.clear()
+
+    def take_log_lines(self) -> tuple[LogLine, ...]:
+        """Return a log line for each list that has reached its limit since the previous call."""
+        cut, self._cut = self._cut, []
+        return tuple(map(_limit_line, cut))
+
+
+def _limit_line(query: ListQuery) -> LogLine:
+    fields = (
+        ("resource", query.kind.plural),
+        ("namespace", query.namespace or ""),
+        ("selector", ",".join(filter(None, (query.labels, query.fields)))),
+        ("limit", query.most),
+    )
+    return LogLine("list limit reached", fields, on_change=True, about=repr(fields))

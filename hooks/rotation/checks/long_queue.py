@@ -1,0 +1,86 @@
+"""Finds the unscheduled Pods of a node's workloads in a cluster that has too many such Pods to list.
+
+The Recreate strategy does not delete a node while one of the node's workloads has an unscheduled Pod.
+:mod:`hooks.rotation.checks.replacements` looks at the first few unscheduled Pods of the cluster. If there
+are more, for example in a batch queue, this module asks for the Pods of each workload by selector.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
+
+from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.checks.hazards import blocking_hazard, health_unknown
+from hooks.rotation.checks.replacements import (
+    UNSCHEDULED_SAMPLE,
+    blocker_for_unscheduled,
+    unscheduled_sample,
+)
+from hooks.rotation.health.controllers import identifying_labels, selector_of, workload_of
+from hooks.rotation.health.groups import group_labels, repelled_pods
+from hooks.rotation.model.decision import POLL_DELAY
+from hooks.rotation.model.objects import Selector, StartBlocker
+from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, ReadError, ReadTimeoutError
+from hooks.rotation.model.reasons import SkipReason
+from hooks.rotation.successor.pod_requests import reschedulable_pods
+
+_ARGO_REVISION_LABEL: Final = "rollouts-pod-template-hash"
+
+
+def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if a workload on this Node has an unscheduled Pod among many others, else None."""
+    policy, now = candidate.situation.policy, candidate.situation.now
+    if not policy.recreate or len(unscheduled_sample(candidate.reader)) < UNSCHEDULED_SAMPLE:
+        return None
+    try:
+        blockers = (_blocker_among(candidate, *each) for each in _selectors(candidate))
+        return next(filter(None, blockers), None)
+    except ReadTimeoutError:
+        raise
+    except ReadError as error:
+        unknown = health_unknown(f"the workloads on Node {candidate.claim.node_name}", error)
+    # Recreate waits for unscheduled Pods whether or not the policy enforces the other safety checks.
+    safety = replace(policy.safety, enforce=True)
+    hazard = blocking_hazard((unknown,), safety, last_chance=candidate.last_chance)
+    return hazard and StartBlocker(hazard.reason, now + POLL_DELAY, hazard.detail)
+
+
+def _selectors(candidate: Candidate) -> Iterator[tuple[str, Selector]]:
+    """Yield a namespace and a selector for each workload of the Node and of the lane's last rotation."""
+    reader, last_move = candidate.reader, candidate.situation.pool.verifying
+    pods = reschedulable_pods(reader.pods_on(candidate.claim.node_name))
+    repelled = (other for pod in pods for other in repelled_pods(reader, pod))
+    moved = last_move.workloads if last_move is not None else ()
+    # If a Pod's controller does not exist, the Pod's own labels have to stand for the controller's selector.
+    yield from (
+        (pod.namespace, selector_of(reader, workload) or Selector(identifying_labels(pod)))
+        for pod in (*pods, *repelled)
+        if (workload := workload_of(pod)) is not None
+    )
+    yield from ((pod.namespace, Selector(group)) for pod in pods for group in group_labels(pod))
+    yield from ((each.namespace, found) for each in moved if (found := selector_of(reader, each)))
+
+
+def _blocker_among(candidate: Candidate, namespace: str, selector: Selector) -> StartBlocker | None:
+    """Return a blocker if one of the selected unscheduled Pods belongs to a workload that matters.
+
+    Raise ListTooLongError if the selector matches too many Pods of other workloads to tell.
+    """
+    situation = candidate.situation
+    workloads = candidate.workloads | situation.pool.last_workloads
+    # All ReplicaSets of an Argo Rollout are one workload.
+    labels = tuple(each for each in selector.match_labels if each[0] != _ARGO_REVISION_LABEL)
+    selector = replace(selector, match_labels=labels)
+    for most in (UNSCHEDULED_SAMPLE, LIST_LIMIT):
+        pods = candidate.reader.unscheduled_pods(namespace, selector, most)
+        blocker = blocker_for_unscheduled(pods, workloads, situation.policy, situation.now)
+        if blocker is not None:
+            return replace(blocker, skip=SkipReason.WORKLOAD_BUSY)
+        if len(pods) < most:
+            return None
+    raise ListTooLongError(
+        f"{LIST_LIMIT} or more unscheduled Pods in namespace {namespace} have the labels of one of"
+        " these workloads, but belong to other workloads"
+    )
