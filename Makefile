@@ -89,6 +89,11 @@ bench-share: $(VENV)/.wheel ## measure how much of a rotation's duration is due 
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
 .PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-metacontroller bench-fleet soak-lanes soak-safety
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-fleet soak-lanes soak-safety
+.PHONY: bench-scale
+bench-scale: $(VENV)/.wheel ## compare what a rotation costs the hook server in clusters of 100 and of 1,000 nodes
+	$(RUN) pytest benchmarks/scale/test_scale.py -s $(ARGS)
+
 bench-lanes: $(VENV)/.wheel ## compare six parallel rotations with one rotation at a time, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
 

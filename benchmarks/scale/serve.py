@@ -1,0 +1,21 @@
+"""Runs ``noderotation serve`` on the clock of the embedded cluster, which writes its time into a file."""
+
+from __future__ import annotations
+
+import os
+from datetime import datetime
+from functools import partial
+from pathlib import Path
+from unittest.mock import patch
+
+from hooks.cli.main import main
+from hooks.wiring import build_hook_app
+
+
+def _clock() -> datetime:
+    return datetime.fromisoformat(Path(os.environ["CLOCK_FILE"]).read_text(encoding="ascii"))
+
+
+if __name__ == "__main__":
+    with patch("hooks.cli.serve.build_hook_app", partial(build_hook_app, clock=_clock)):
+        main()

@@ -1,0 +1,142 @@
+"""The real hook server process on an embedded cluster that is filled up to a given size."""
+
+from __future__ import annotations
+
+import json
+import sys
+import tempfile
+import time
+from collections import Counter
+from pathlib import Path
+from typing import Final, NamedTuple, Self
+
+from typing_extensions import override
+
+from benchmarks.plane import PROC, TICKS
+from benchmarks.scale.crowd import Crowd, Size
+from hooks import names
+from simulator.cluster.controller import Pace
+from simulator.cluster.httpapi import ApiServer
+from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
+from simulator.cluster.metacontroller.webhook import HttpTransport, Reply
+from simulator.cluster.objects import name_of
+from simulator.cluster.store.store import ObjectStore
+from tests.e2e.installation import python_path
+from tests.e2e.processes import Child, answers
+from tests.scenarios.embedded_hooks import TOKEN
+from tests.scenarios.embedded_stage import EmbeddedStage, _kubeconfig
+
+_KINDS: Final = {
+    "nodes": "Node",
+    "nodeclaims": "NodeClaim",
+    "pods": "Pod",
+    "poddisruptionbudgets": "PodDisruptionBudget",
+}
+_CLAIMS: Final = b'"NodeClaim.karpenter.sh/v1":{'
+
+
+class Sync(NamedTuple):
+    """The seconds that one NodePool sync took, on the clock and of the hook server's CPU."""
+
+    wall: float
+    cpu: float
+
+
+class CountingApiServer(ApiServer):
+    """Serves the crowd too, and counts the uncompressed bytes of its responses by verb and resource."""
+
+    def __init__(self, store: ObjectStore) -> None:
+        super().__init__(store)
+        self._reader = self.crowd = Crowd(store)
+        self.sent: Counter[str] = Counter()
+
+    @override
+    def respond(self, request: Request) -> Answer | Stream:
+        response = super().respond(request)
+        assert isinstance(response, Answer)
+        self.sent[f"{self.calls[-1].verb} {self.calls[-1].resource}"] += len(response.body)
+        return response
+
+
+class LargeStage(EmbeddedStage):
+    """A stage whose hook server is gunicorn. All NodeClaims of the crowd belong to the rotated NodePool."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(name, pace=Pace(spread=0))
+        with self._api_server:
+            pass  # This closes the socket of the API server that is replaced.
+        self._api_server = self.api_server = CountingApiServer(self.cluster.store)
+        self.syncs: list[Sync] = []
+        self.more_claims = b""
+        self._folder = tempfile.TemporaryDirectory()
+        self.clock_file = Path(self._folder.name) / "clock"
+
+    @override
+    def __enter__(self) -> Self:
+        self.api_server.start()
+        self._install_before_hooks()
+        return self
+
+    def grow_and_install(self, size: Size) -> None:
+        """Fill the cluster up, and start the hook server, whose first sweep then sees the whole cluster."""
+        crowd, folder = self.api_server.crowd, Path(self._folder.name)
+        crowd.fill(size, {plural: self.api.find(kind) for plural, kind in _KINDS.items()})
+        claims = {name_of(claim): claim for claim in crowd.objects["nodeclaims"].values()}
+        self.more_claims = json.dumps(claims, separators=(",", ":")).encode()[1:-1] + b","
+        (folder / "token").write_text(TOKEN)
+        (folder / "kubeconfig").write_text(_kubeconfig(self.api_server.url))
+        environment = {
+            "CLOCK_FILE": str(self.clock_file),
+            "KUBECONFIG": str(folder / "kubeconfig"),
+            "NODEROTATION_BIND": f"127.0.0.1:{self.hooks.port}",
+            "NODEROTATION_TOKEN_FILE": str(folder / "token"),
+            "NODEROTATION_NAMESPACE": names.NAMESPACE,
+            **python_path(),
+        }
+        command = (sys.executable, "-P", str(Path(__file__).with_name("serve.py")), "serve")
+        self._server = Child("hooks", command, folder, environment)
+        self._server.await_healthy(answers(f"{self.hooks_url}/readyz"))
+        pid = self._server.pid
+        workers = (PROC / f"{pid}/task/{pid}/children").read_text().split()
+        self._processes = [PROC / each for each in (str(pid), *workers)]
+        self.cluster.metacontroller.dial = lambda url, timeout, token: _Timed(
+            self, url, timeout, token
+        )
+        self._install_controllers()
+
+    @override
+    def __exit__(self, *_: object) -> None:
+        if hasattr(self, "_server"):
+            self._server.stop()
+        super().__exit__()
+        self._folder.cleanup()
+
+    def cpu_seconds(self) -> float:
+        """Return the CPU time that gunicorn's processes have used so far."""
+        stats = ((each / "stat").read_text().rpartition(")")[2].split() for each in self._processes)
+        return sum(int(fields[11]) + int(fields[12]) for fields in stats) / TICKS
+
+    def peak_megabytes(self) -> float:
+        """Return the sum of the peak resident memory of gunicorn's processes."""
+        statuses = ((each / "status").read_text() for each in self._processes)
+        return sum(int(text.partition("VmHWM:")[2].split()[0]) for text in statuses) * 1024 / 1e6
+
+
+class _Timed(HttpTransport):
+    def __init__(self, stage: LargeStage, url: str, timeout: float, authorization: str) -> None:
+        super().__init__(url, timeout, authorization)
+        self._stage, self._is_sync = stage, url.endswith(names.SYNC_NODEPOOL)
+
+    @override
+    def post(self, body: bytes) -> Reply:
+        stage = self._stage
+        stage.clock_file.write_text(stage.now().isoformat())
+        if not self._is_sync:
+            return super().post(body)
+        assert body.count(_CLAIMS) == 1
+        body = body.replace(_CLAIMS, _CLAIMS + stage.more_claims)
+        begun, used = time.monotonic(), stage.cpu_seconds()
+        reply = super().post(body)
+        stage.syncs.append(Sync(time.monotonic() - begun, stage.cpu_seconds() - used))
+        assert reply.status == 200, reply.body
+        return reply
