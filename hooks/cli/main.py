@@ -27,6 +27,7 @@ COMMANDS: Final = MappingProxyType(
         "demo": "Show a rotation on a simulated cluster, in about a minute.",
         "windows": "Show when maintenance windows are open.",
         "check": "Check whether the windows are sufficient for each NodePool.",
+        "doctor": "Verify an installation, without changing anything.",
         "plan": "Forecast when each node is rotated, and what may prevent that.",
         "status": "Show the rotations in progress, or why none starts.",
         "page": "Serve the forecast as a live web page on 127.0.0.1.",

@@ -45,7 +45,9 @@ class AdminClient:
         context: str | None = None,
         notify: Callable[[str], None] = lambda _: None,
     ) -> None:
-        connection = connect(find_access(kubeconfig, context))
+        access = find_access(kubeconfig, context)
+        self.ca_file: str | None = access.configuration.ssl_ca_cert
+        connection = connect(access)
         self.connection: Connection = replace(connection, retries=Retries(notify))
 
     def __enter__(self) -> Self:

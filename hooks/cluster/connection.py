@@ -151,6 +151,15 @@ class Connection:
         options = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": preconditions}
         self._call("DELETE", path, body=options)
 
+    def send(self, request: Request) -> Response:
+        """Send a request with this connection's credentials, and return the response, whatever its status."""
+        response, retry = self._send(request), 1
+        while self.retries and self.retries.wait(
+            request.method, response, retry, self.deadline - self.clock()
+        ):
+            response, retry = self._send(request), retry + 1
+        return response
+
     def _call(
         self,
         method: str,
@@ -169,12 +178,7 @@ class Connection:
         if body is not None:
             headers["Content-Type"] = content_type
             payload = json.dumps(body).encode()
-        request, retry = Request(method, url, headers, payload), 1
-        response = self._send(request)
-        while self.retries and self.retries.wait(
-            method, response, retry, self.deadline - self.clock()
-        ):
-            response, retry = self._send(request), retry + 1
+        response = self.send(Request(method, url, headers, payload))
         if response.status not in OK:
             raise error_of(path, response.status, response.headers, response.body)
         return json_object(response.body)

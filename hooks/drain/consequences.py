@@ -23,6 +23,8 @@ MESSAGE_PREFIX: Final = "noderotation graceful-drain"
 """The prefix of every message and warning that is sent to the client that asked for the eviction."""
 NOT_PROTECTED: Final = "The eviction is allowed without waiting for a replacement Pod."
 """The last sentence of a warning about an eviction that the webhook allows instead of delaying it."""
+PROBE_ANSWER: Final = "The eviction webhook received the test request of noderotation doctor."
+"""The warning by which ``noderotation doctor`` recognizes that the API server has called the webhook."""
 ADVICE: Final = {
     Obstacle.PAUSED: "Resume the Deployment",
     Obstacle.TYPE: "Set the field to RollingUpdate",
@@ -103,6 +105,11 @@ def not_an_eviction(_: Facts) -> Consequences:
         "eviction. Check the rules of the"
         " ValidatingWebhookConfiguration graceful-drain."
     )
+
+
+def dry_run(facts: Facts) -> Consequences:
+    """Return Consequences with a warning if the dry run is the test request of ``noderotation doctor``."""
+    return _warn(PROBE_ANSWER) if facts.review.pod == names.PROBE_POD else Consequences()
 
 
 def pod_not_read(facts: Facts) -> Consequences:

@@ -45,7 +45,7 @@ TABLE: Final[tuple[Row, ...]] = (
         lambda f: not f.review.is_eviction,
         consequences.not_an_eviction,
     ),
-    Row(None, Reason.DRY_RUN, _ALLOW, lambda f: f.review.dry_run),
+    Row(None, Reason.DRY_RUN, _ALLOW, lambda f: f.review.dry_run, consequences.dry_run),
     Row(
         _POD,
         Reason.POD_NOT_READ,

@@ -282,6 +282,6 @@ def _handler(standin: StandIn) -> type[BaseHTTPRequestHandler]:
             except OSError:
                 self.close_connection = True
 
-    for verb in ("GET", "POST", "PATCH", "DELETE"):
+    for verb in ("GET", "POST", "PUT", "PATCH", "DELETE"):
         setattr(Handler, f"do_{verb}", Handler.serve)
     return Handler

@@ -89,6 +89,15 @@ def test_a_dry_run_writes_nothing(*, tracked: bool) -> None:
     assert (verdict.reason, verdict.patch, verdict.announcements) == (Reason.DRY_RUN, None, ())
 
 
+def test_only_the_dry_run_of_doctor_gets_a_warning() -> None:
+    def warnings(pod: str) -> tuple[str, ...]:
+        return decided(replace(CASE, review=Review("shop", pod, dry_run=True))).warnings
+
+    (warning,) = warnings("noderotation-doctor-probe")
+    assert "received the test request of noderotation doctor" in warning
+    assert warnings("web-1-a") == ()
+
+
 def test_a_completed_pod_and_a_terminating_one_are_allowed_and_not_tracked() -> None:
     for phase in ("Succeeded", "Failed"):
         assert decided(pod(phase=phase, ready=False)).reason is Reason.POD_FINISHED

@@ -1,0 +1,109 @@
+"""A client that can read a cluster and try out writes, but cannot change anything.
+
+Every request other than a GET is built by :meth:`DryRunClient._dry_run`, which always adds the dry-run
+option. The API server then runs authorization and admission as usual, and stores nothing.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from hooks.cluster.connection import JSON, JSON_PATCH, NO_QUERY, OK, Connection
+from hooks.cluster.errors import ClusterError
+from hooks.cluster.reader import ApiReader
+from hooks.cluster.responses import Json, error_of, json_object
+from hooks.cluster.transport import Request, Response
+from hooks.cluster.verbs import ApiClient
+from hooks.rotation.model.reader import Reader
+
+_DRY_RUN: Final = "All"
+
+
+@dataclass(frozen=True, slots=True)
+class DryRunResult:
+    """The API server's response to a dry run. ``error`` is None if the request was admitted."""
+
+    error: ClusterError | None
+    body: Json
+    warnings: str = ""
+    """The Warning headers, which admission webhooks can add even to a refusal."""
+
+
+class DryRunClient:
+    """Reads objects, and sends writes as server-side dry runs.
+
+    A write impersonates the user ``as_user``, or uses the caller's own identity if that is empty. All
+    methods raise a ClusterError if the API server does not respond.
+    """
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+
+    def get(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Json:
+        """Return the object at an API path."""
+        return self._connection.get(path, query)
+
+    def first(self, path: str, most: int, *, labels: str = "", fields: str = "") -> list[Json]:
+        """Return at most ``most`` objects of a collection that match the label and field selectors."""
+        selectors = {"labelSelector": labels, "fieldSelector": fields}
+        query = {key: value for key, value in selectors.items() if value} | {"limit": str(most)}
+        items = self._connection.items(path, query)
+        return [item for _, item in zip(range(most), items, strict=False)]
+
+    def text(self, path: str) -> str:
+        """Return the text at an API path, such as a Pod's metrics behind the API server's proxy."""
+        response = self._send("GET", path, {"Accept": "*/*"})
+        if response.status not in OK:
+            raise error_of(path, response.status, response.headers, response.body)
+        return response.body.decode(errors="replace")
+
+    def reader(self, namespace: str) -> Reader:
+        """Return the reader that the rotation logic uses. ``namespace`` has the placeholder Pods."""
+        return ApiReader(ApiClient(self._connection), namespace)
+
+    def create(self, path: str, body: Json, *, as_user: str = "") -> DryRunResult:
+        """Try to create an object in the collection at ``path``."""
+        return self._dry_run("POST", path, body, as_user)
+
+    def update(self, path: str, body: Json, *, as_user: str = "") -> DryRunResult:
+        """Try to replace the object at ``path``."""
+        return self._dry_run("PUT", path, body, as_user)
+
+    def patch(self, path: str, ops: Sequence[Json], *, as_user: str = "") -> DryRunResult:
+        """Try to apply a JSON Patch to the object at ``path``."""
+        return self._dry_run("PATCH", path, list(ops), as_user)
+
+    def delete(self, path: str, *, uid: str, as_user: str = "") -> DryRunResult:
+        """Try to delete the object at ``path``, provided that it has the given UID."""
+        options = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": uid}}
+        return self._dry_run("DELETE", path, options, as_user)
+
+    def _dry_run(
+        self, method: str, path: str, body: Json | list[Json], as_user: str
+    ) -> DryRunResult:
+        if "?" in path or "#" in path:
+            raise ValueError(f"the path {path!r} would hide the dry-run option")
+        if method == "DELETE" and isinstance(body, dict):
+            # If a DELETE has a body, the API server ignores the options in the query.
+            body = {**body, "dryRun": [_DRY_RUN]}
+        headers = {"Accept": JSON, "Content-Type": JSON_PATCH if method == "PATCH" else JSON}
+        if as_user:
+            headers["Impersonate-User"] = as_user
+        response = self._send(
+            method, f"{path}?dryRun={_DRY_RUN}", headers, json.dumps(body).encode()
+        )
+        warnings = response.headers.get("Warning", "")
+        if response.status in OK:
+            return DryRunResult(None, json_object(response.body), warnings)
+        error = error_of(path, response.status, response.headers, response.body)
+        return DryRunResult(error, {}, warnings)
+
+    def _send(
+        self, method: str, path: str, headers: Mapping[str, str], payload: bytes | None = None
+    ) -> Response:
+        url = f"{self._connection.host}{path}"
+        headers = {**headers, "User-Agent": "noderotation"}
+        return self._connection.send(Request(method, url, headers, payload))

@@ -1,0 +1,260 @@
+"""``noderotation doctor`` in situations that the real control plane of tests/e2e does not have."""
+
+from __future__ import annotations
+
+import copy
+import itertools
+import json
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.cli.conftest import Run
+from tests.cluster.standin import Reply, Seen, StandIn, status_of
+from tests.manifest_files import ALL, HOOKS, SYSTEM, the
+from tests.support.old_ca import OldCa
+
+DEPLOYMENT = f"/apis/apps/v1/namespaces/{SYSTEM}/deployments/{HOOKS}"
+PODS = f"/api/v1/namespaces/{SYSTEM}/pods"
+PROXY = f"{PODS}/hooks-1:8080/proxy/metrics"
+CONTROLLERS = "/apis/metacontroller.k8s.io/v1alpha1"
+DECORATOR = f"{CONTROLLERS}/decoratorcontrollers/node-rotation"
+COMPOSITE = f"{CONTROLLERS}/compositecontrollers/rotation-policy"
+CRD = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/rotationpolicies.noderotation.io"
+SERVICE = "/api/v1/namespaces/default/services/kubernetes"
+EVENTS = "/api/v1/namespaces/default/events"
+Cluster = dict[str, Any]
+"""The response for each API path: an object, a Reply, or a function that returns a Reply."""
+
+
+def pod(*, ready: bool = True) -> Any:
+    state = {} if ready else {"waiting": {"reason": "CrashLoopBackOff"}}
+    return {
+        "metadata": {"name": "hooks-1"},
+        "spec": {"containers": [{"image": HOOKS}]},
+        "status": {
+            "conditions": [{"type": "Ready", "status": str(ready)}],
+            "containerStatuses": [{"state": state}],
+        },
+    }
+
+
+def counter(line: str, step: int = 1) -> Callable[[Seen], Reply]:
+    values = itertools.count(7, step)
+    return lambda _: Reply(200, f"# TYPE\n{line} {next(values)}.0\n".encode())
+
+
+def calls(status: int, step: int = 1) -> Callable[[Seen], Reply]:
+    labels = f'hook="/sync/nodepool",status="{status}"'
+    return counter(f"noderotation_hook_duration_seconds_count{{{labels}}}", step)
+
+
+def metacontroller(cluster: Cluster, tag: str) -> None:
+    container = {"name": "metacontroller", "image": f"registry:5000/metacontroller{tag}"}
+    spec = {"selector": {}, "template": {"spec": {"containers": [container]}}}
+    metadata = {"name": "metacontroller", "namespace": "meta"}
+    cluster["/apis/apps/v1/statefulsets"] = {"items": [{"metadata": metadata, "spec": spec}]}
+    cluster["/api/v1/namespaces/meta/pods"] = {"items": [pod()]}
+
+
+@pytest.fixture
+def cluster(server: StandIn, monkeypatch: pytest.MonkeyPatch) -> Cluster:
+    monkeypatch.setattr("hooks.doctor.hook_calls.POLL_SECONDS", 0.01)
+    (crd,) = (one for one in ALL if one["kind"] == "CustomResourceDefinition")
+    responses: Cluster = copy.deepcopy(
+        {
+            "/version": {"gitVersion": "v1.33.1-eks-1"},
+            DEPLOYMENT: the("Deployment", SYSTEM, HOOKS),
+            DECORATOR: the("DecoratorController", None, "node-rotation"),
+            COMPOSITE: the("CompositeController", None, "rotation-policy"),
+            CRD: crd,
+            PODS: {"items": [pod(), pod()]},
+            SERVICE: {"spec": {"clusterIP": "10.0.0.1"}},
+            EVENTS: {"items": []},
+            "/apis/karpenter.sh/v1/nodepools": {"items": [{"metadata": {"name": "api"}}]},
+        }
+    )
+
+    def respond(seen: Seen) -> Reply:
+        found = responses.get(seen.path, status_of(404, "NotFound"))
+        if callable(found):
+            found = found(seen)
+        return found if isinstance(found, Reply) else Reply(200, found)
+
+    server.rules.append(respond)
+    return responses
+
+
+def result(run: Run, check: str, wait: int = 0) -> Any:
+    output = json.loads(run("doctor", "--output=json", f"--wait={wait}").stdout)
+    (found,) = (one for one in output["checks"] if one["check"] == check)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("version", "status"), [("v1.29.9", "failed"), ("v1.30.0-eks-1", "passed"), ("", "notChecked")]
+)
+def test_the_version_of_kubernetes(run: Run, cluster: Cluster, version: str, status: str) -> None:
+    cluster["/version"] = {"gitVersion": version}
+    assert result(run, "kubernetes")["status"] == status
+
+
+@pytest.mark.parametrize(
+    ("tag", "status"),
+    [(":v4.11.0", "failed"), (":v4.17.2@sha256:1", "passed"), ("@sha256:4.20", "notChecked")],
+)
+def test_the_image_of_metacontroller(run: Run, cluster: Cluster, tag: str, status: str) -> None:
+    metacontroller(cluster, tag)
+    assert result(run, "metacontroller-image")["status"] == status
+
+
+def test_an_older_crd_fails_with_the_missing_fields(run: Run, cluster: Cluster) -> None:
+    assert result(run, "policy-crd")["status"] == "passed"
+    schema = cluster[CRD]["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
+    spec = schema["properties"]["spec"]["properties"]
+    del spec["safety"], spec["surge"]["properties"]["cordon"]
+    assert result(run, "policy-crd")["message"].endswith(": spec.safety, spec.surge.cordon.")
+
+
+@pytest.mark.parametrize(
+    ("bind", "ready", "status", "text"),
+    [
+        ("0.0.0.0:8080", True, "failed", "NODEROTATION_BIND is '0.0.0.0:8080'"),
+        (":8080", False, "failed", "Older images"),
+        (":8080", True, "passed", "listen on IPv6"),
+        ("[::]:8080", True, "passed", "listen on IPv6"),
+    ],
+)
+def test_an_ipv6_cluster(
+    run: Run, cluster: Cluster, *, bind: str, ready: bool, status: str, text: str
+) -> None:
+    cluster[SERVICE] = {"spec": {"clusterIP": "fd00::1"}}
+    cluster[PODS] = {"items": [pod(ready=ready)]}
+    (container,) = cluster[DEPLOYMENT]["spec"]["template"]["spec"]["containers"]
+    reference = {"configMapKeyRef": {"name": "settings", "key": "bind"}}
+    container["env"].append({"name": "NODEROTATION_BIND", "valueFrom": reference})
+    cluster[f"/api/v1/namespaces/{SYSTEM}/configmaps/settings"] = {"data": {"bind": bind}}
+    found = result(run, "ip-family")
+    assert found["status"] == status
+    assert text in found["message"]
+
+
+@pytest.mark.parametrize(("ready", "status"), [(True, "warning"), (False, "failed")])
+def test_a_ca_without_key_identifiers_is_named(
+    run: Run, cluster: Cluster, tmp_path: Path, *, ready: bool, status: str
+) -> None:
+    cluster[PODS] = {"items": [pod(ready=ready)]}
+    data = {"ca.crt": OldCa(tmp_path).file.read_text()}
+    cluster[f"/api/v1/namespaces/{SYSTEM}/configmaps/kube-root-ca.crt"] = {"data": data}
+    found = result(run, "cluster-ca")
+    assert found["status"] == status
+    assert "Missing Authority Key Identifier" in found["message"]
+
+
+def test_pods_that_are_not_ready_fail_with_the_reason(run: Run, cluster: Cluster) -> None:
+    cluster[PODS] = {"items": [pod(ready=False)]}
+    done = run("doctor", "--wait=0")
+    assert done.exit_code == 1
+    assert "FAILED       hook-server: The Deployment noderotation-hooks has 0 of 2" in done.stdout
+    assert "Response: CrashLoopBackOff" in done.stdout
+    assert "Result: failed" in done.stdout
+
+
+@pytest.mark.parametrize(("code", "status"), [(200, "passed"), (401, "failed"), (503, "failed")])
+def test_calls_are_judged_by_their_status(
+    run: Run, cluster: Cluster, code: int, status: str
+) -> None:
+    cluster[PROXY] = calls(code)
+    assert result(run, "hook-calls", wait=1)["status"] == status
+
+
+def test_earlier_calls_are_no_evidence(
+    run: Run, cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    cluster[PROXY] = calls(200, step=0)
+    assert result(run, "hook-calls")["fix"] == "Pass --wait 70 or more."
+    monkeypatch.setattr("hooks.doctor.hook_calls.RESYNC_MARGIN", 0)
+    cluster[DECORATOR]["spec"]["resyncPeriodSeconds"] = 1
+    assert result(run, "hook-calls", wait=1)["status"] == "failed"
+
+
+def test_the_counters_of_metacontroller_are_used_if_the_hook_server_is_blocked(
+    run: Run, cluster: Cluster
+) -> None:
+    cluster[PROXY] = status_of(503, "ServiceUnavailable", message="i/o timeout")
+    assert "i/o timeout" in result(run, "hook-calls")["refusal"]
+    metacontroller(cluster, ":v4.17.2")
+    cluster["/api/v1/namespaces/meta/pods/hooks-1:9999/proxy/metrics"] = counter(
+        'metacontroller_sync_requests_total{code="200",controller_name="node-rotation",method="post"}'
+    )
+    assert result(run, "hook-calls", wait=60)["status"] == "passed"
+
+
+@pytest.mark.parametrize(
+    ("minutes", "kind", "status"),
+    [(1, "NodePool", "failed"), (30, "NodePool", "passed"), (1, "Other", "passed")],
+)
+def test_only_recent_errors_about_noderotation_count(
+    run: Run, cluster: Cluster, minutes: int, kind: str, status: str
+) -> None:
+    event = {
+        "involvedObject": {"kind": kind, "name": "api"},
+        "reason": "SyncError",
+        "message": "connection refused",
+        "lastTimestamp": (datetime.now(UTC) - timedelta(minutes=minutes)).isoformat(),
+    }
+    cluster[EVENTS] = {"items": [event]}
+    assert result(run, "sync-errors")["status"] == status
+
+
+def test_metacontroller_needs_secrets_only_if_a_controller_refers_to_one(
+    run: Run, cluster: Cluster
+) -> None:
+    def review(seen: Seen) -> Reply:
+        allowed = seen.body["spec"]["resourceAttributes"]["resource"] != "secrets"
+        return Reply(201, {"status": {"allowed": allowed}})
+
+    metacontroller(cluster, ":v4.17.2")
+    cluster["/apis/authorization.k8s.io/v1/subjectaccessreviews"] = review
+    assert "docs/security.md" in result(run, "metacontroller-permissions")["fix"]
+    for controller in (DECORATOR, COMPOSITE):
+        for hook in cluster[controller]["spec"]["hooks"].values():
+            del hook["webhook"]["authorization"]
+    assert result(run, "metacontroller-permissions")["status"] == "passed"
+
+
+def test_no_dry_run_is_sent_if_a_proxy_drops_the_impersonation(
+    run: Run, cluster: Cluster, server: StandIn
+) -> None:
+    cluster["/apis/noderotation.io/v1alpha1/rotationpolicies"] = {"items": []}
+    me = {"status": {"userInfo": {"username": "admin"}}}
+    cluster["/apis/authentication.k8s.io/v1/selfsubjectreviews"] = me
+    found = result(run, "nodeclaim-delete")
+    assert (found["status"], found["refusal"]) == (
+        "notChecked",
+        "The API server saw the user admin.",
+    )
+    assert all(path.endswith("reviews") for _, path in server.writes())
+
+
+@pytest.mark.parametrize("version", [True, False])
+def test_a_user_without_permissions_gets_an_incomplete_result(
+    run: Run, cluster: Cluster, server: StandIn, *, version: bool
+) -> None:
+    assert cluster
+    forbidden = status_of(403, "Forbidden")
+    server.rules.insert(0, lambda seen: None if version and seen.path == "/version" else forbidden)
+    done = run("doctor", "--output=json")
+    output = json.loads(done.stdout)
+    assert (done.exit_code, output["result"]) == (3, "incomplete")
+    assert output["summary"]["passed"] == int(version)
+
+
+@pytest.mark.parametrize("flag", ["--metacontroller-account=meta", "--namespace=a/b", "--wait=-1"])
+def test_an_invalid_flag_is_a_usage_error(run: Run, flag: str) -> None:
+    done = run("doctor", flag)
+    assert done.exit_code == 2
+    assert flag.partition("=")[2] in done.stderr

@@ -1,0 +1,290 @@
+"""``noderotation doctor`` on the real API server, with real admission policies.
+
+There is no kubelet, so a Pod object stands in for the hook server, which runs on this machine. The API
+server does not proxy to loopback addresses. One test therefore reads the real server's metrics directly.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+import requests
+from click.testing import CliRunner
+
+from hooks import names
+from hooks.cli.main import group
+from hooks.cluster.dry_run import DryRunClient
+from tests.e2e.api import Object
+from tests.e2e.audit import WRITES
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.drain.server import GracefulDrain
+from tests.e2e.installation import NAMESPACE, SERVICE_ACCOUNT, Installation
+from tests.e2e.stage import HookServer
+from tests.e2e.world import World
+from tests.manifest_files import deployment
+from tests.support.waiting import wait_until
+
+POOL = "doctor"
+DRY_RUNS = ("nodepool-update", "nodeclaim-patch", "node-patch", "placeholder", "nodeclaim-delete")
+RBAC = "rbac.authorization.k8s.io"
+ADMISSION = "admissionregistration.k8s.io/v1"
+READ = {"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list"]}
+TRY = [
+    {"apiGroups": [""], "resources": ["serviceaccounts"], "verbs": ["impersonate"]},
+    {"apiGroups": [""], "resources": ["pods/eviction"], "verbs": ["create"]},
+    {
+        "apiGroups": ["authorization.k8s.io"],
+        "resources": ["subjectaccessreviews"],
+        "verbs": ["create"],
+    },
+]
+
+
+def thing(version: str, kind: str, name: str, namespace: str = "", **rest: object) -> Object:
+    metadata = {"name": name, **({"namespace": namespace} if namespace else {})}
+    return {"apiVersion": version, "kind": kind, "metadata": metadata, **rest}
+
+
+def user(name: str, *rules: Object) -> list[Object]:
+    """A ServiceAccount with the given permissions, in the namespace that the audit log covers."""
+    return [
+        thing("v1", "ServiceAccount", name, NAMESPACE),
+        thing(f"{RBAC}/v1", "ClusterRole", name, rules=rules),
+        thing(
+            f"{RBAC}/v1",
+            "ClusterRoleBinding",
+            name,
+            roleRef={"apiGroup": RBAC, "kind": "ClusterRole", "name": name},
+            subjects=[{"kind": "ServiceAccount", "name": name, "namespace": NAMESPACE}],
+        ),
+    ]
+
+
+def denial(name: str, resource: str, operation: str, condition: str) -> list[Object]:
+    """A ValidatingAdmissionPolicy that denies requests for which ``condition`` is true."""
+    rule = {
+        "apiGroups": ["*"],
+        "apiVersions": ["*"],
+        "resources": [resource],
+        "operations": [operation],
+    }
+    spec = {
+        "matchConstraints": {"resourceRules": [rule]},
+        "validations": [{"expression": f"!({condition})", "message": f"{name} says no"}],
+    }
+    binding = {"policyName": name, "validationActions": ["Deny"]}
+    return [
+        thing(ADMISSION, "ValidatingAdmissionPolicy", name, spec=spec),
+        thing(ADMISSION, "ValidatingAdmissionPolicyBinding", name, spec=binding),
+    ]
+
+
+@contextmanager
+def present(plane: ControlPlane, *objects: Object) -> Iterator[None]:
+    given = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
+    plane.api.kubectl("apply", "--server-side", "--filename=-", given=given)
+    try:
+        yield
+    finally:
+        plane.api.kubectl("delete", "--wait=false", "--filename=-", given=given)
+
+
+@dataclass(frozen=True)
+class Doctor:
+    """The command, as one user."""
+
+    kubeconfig: Path
+
+    def run(self, wait: int = 0) -> tuple[int, dict[str, Object]]:
+        """Return the exit status, and the results by the name of the check."""
+        flags = [f"--kubeconfig={self.kubeconfig}", "--output=json", f"--wait={wait}"]
+        done = CliRunner().invoke(group, ["doctor", POOL, *flags], catch_exceptions=False)
+        return done.exit_code, {one["check"]: one for one in json.loads(done.stdout)["checks"]}
+
+    def until(self, status: str, *checks: str) -> dict[str, Object]:
+        """Run the command until the checks have a status. Admission policies take effect with a delay."""
+        found: dict[str, Object] = {}
+
+        def has_status() -> bool:
+            found.update(self.run()[1])
+            return all(found[check]["status"] == status for check in checks)
+
+        wait_until(f"{checks} to be {status}", has_status, 60, every=0.5)
+        return found
+
+
+def doctor_as(plane: ControlPlane, name: str) -> Doctor:
+    token = plane.api.kubectl("create", "token", name, f"--namespace={NAMESPACE}").strip()
+    return Doctor(plane.credentials.kubeconfig_of(name, token))
+
+
+@pytest.fixture(scope="module")
+def world(plane: ControlPlane, server: HookServer) -> Iterator[World]:
+    """One node, no RotationPolicy, and the objects that show the hook server and Metacontroller."""
+    assert server is not None
+    labels = {names.APP_NAME_LABEL: "metacontroller"}
+    image = "ghcr.io/metacontroller/metacontroller:v4.17.2"
+    template = {
+        "metadata": {"labels": labels},
+        "spec": {
+            "serviceAccountName": "metacontroller",
+            "containers": [{"name": "metacontroller", "image": image}],
+        },
+    }
+    spec = {"replicas": 0, "selector": {"matchLabels": labels}, "template": template}
+    metacontroller = thing("apps/v1", "StatefulSet", "metacontroller", "metacontroller", spec=spec)
+    metacontroller["metadata"]["labels"] = labels
+    installed = plane.api.get("Deployment", SERVICE_ACCOUNT, NAMESPACE)["spec"]["template"]["spec"]
+    pod = thing("v1", "Pod", "hooks", NAMESPACE, spec={**installed, "schedulerName": "nobody"})
+    pod["metadata"]["labels"] = deployment()["selector"]["matchLabels"]
+    plane.api.apply_objects(thing("v1", "Namespace", "metacontroller"))
+    made = World(plane.api, POOL, stateful=0, stateless=1)
+    with present(plane, metacontroller, pod, *user("doctor", READ, *TRY), *user("reader", READ)):
+        status = {"podIP": "127.0.0.1", "conditions": [{"type": "Ready", "status": "True"}]}
+        plane.api.patch("Pod", "hooks", {"status": status}, NAMESPACE, "status")
+        made.create()
+        yield made
+    for kind in ("Deployment", "StatefulSet", "PodDisruptionBudget", "NodePool"):
+        for one in plane.api.find(kind):
+            if one["metadata"]["name"].startswith(POOL):
+                plane.api.delete(
+                    kind, one["metadata"]["name"], one["metadata"].get("namespace", "")
+                )
+
+
+@pytest.fixture(scope="module")
+def doctor(plane: ControlPlane, world: World) -> Doctor:
+    assert world is not None
+    return doctor_as(plane, "doctor")
+
+
+def test_a_working_installation_passes_before_any_policy_exists_and_nothing_changes(
+    plane: ControlPlane,
+    world: World,
+    doctor: Doctor,
+    server: HookServer,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def metrics(_client: DryRunClient, path: str) -> str:
+        assert path == f"/api/v1/namespaces/{NAMESPACE}/pods/hooks:8080/proxy/metrics"
+        text = requests.get(f"{server.url}/metrics", timeout=30).text
+        # A changed NodePool causes a sync, so that the test does not wait for the periodic one.
+        plane.api.patch("NodePool", POOL, {"metadata": {"annotations": {"at": str(time.time())}}})
+        return text
+
+    monkeypatch.setattr(DryRunClient, "text", metrics)
+    monkeypatch.setattr("hooks.doctor.hook_calls.POLL_SECONDS", 0.2)
+    status, results = doctor.run(wait=120)
+    # Metacontroller has reported errors for the time in which no hook server ran.
+    assert results.pop("sync-errors")["status"] in {"passed", "warning"}
+    assert [one for one in results.values() if one["status"] != "passed"] == []
+    assert {*DRY_RUNS, "hook-calls"} <= results.keys()
+    assert status == 0
+
+    (claim,) = map(world.claim, world.claims())
+    node = world.node_of(claim["metadata"]["name"])
+    assert "deletionTimestamp" not in claim["metadata"]
+    assert "unschedulable" not in node["spec"]
+    assert names.PREFIX not in json.dumps([claim, node, world.pool()])
+    assert plane.api.find("Pod", labelSelector=names.SURGE_FOR) == []
+    entries = map(json.loads, plane.audit_log.read_text().split("\n")[:-1])
+    ours = [one for one in entries if one["user"]["username"].endswith(":doctor")]
+    writes = [one for one in ours if one["verb"] in WRITES]
+    assert all(one["requestURI"].endswith("?dryRun=All") for one in writes)
+    assert all("limit=" in one["requestURI"] for one in ours if one["verb"] == "list")
+    assert {
+        (one["verb"], resource, one["impersonatedUser"]["username"].rpartition(":")[2])
+        for one in writes
+        if not (resource := one["objectRef"]["resource"]).endswith("reviews")
+    } == {
+        ("update", "nodepools", "metacontroller"),
+        ("create", "pods", "metacontroller"),
+        ("patch", "nodes", SERVICE_ACCOUNT),
+        ("patch", "nodeclaims", SERVICE_ACCOUNT),
+        ("delete", "nodeclaims", SERVICE_ACCOUNT),
+    }
+
+
+@pytest.mark.usefixtures("world")
+def test_what_a_user_may_not_try_is_not_checked(plane: ControlPlane) -> None:
+    _, results = doctor_as(plane, "reader").run()
+    for check in DRY_RUNS:
+        assert results[check]["status"] == "notChecked"
+        assert "cannot impersonate" in results[check]["refusal"]
+    assert results["hook-server-permissions"]["status"] == "notChecked"
+    assert results["hook-calls"]["status"] == "notChecked"
+    assert "address not allowed" in results["hook-calls"]["refusal"]
+
+
+def test_admission_policies_are_quoted_and_the_installed_settings_are_used(
+    plane: ControlPlane, doctor: Doctor
+) -> None:
+    by_hooks = f"request.userInfo.username.endsWith(':{SERVICE_ACCOUNT}')"
+    policies = (
+        *denial(
+            "labels",
+            "nodes",
+            "UPDATE",
+            f"{by_hooks} && object.metadata.labels != oldObject.metadata.labels",
+        ),
+        *denial("keep", "nodeclaims", "DELETE", by_hooks),
+        *denial(
+            "team",
+            "pods",
+            "CREATE",
+            f"request.namespace == '{NAMESPACE}' && !('team' in object.metadata.labels)",
+        ),
+    )
+    set_env = ("set", "env", f"--namespace={NAMESPACE}", f"deployment/{SERVICE_ACCOUNT}")
+    with present(plane, *policies):
+        results = doctor.until("failed", "node-patch", "nodeclaim-delete", "placeholder")
+        plane.api.kubectl(*set_env, "NODEROTATION_PLACEHOLDER_LABELS=team=platform")
+        try:
+            status, with_label = doctor.run()
+        finally:
+            plane.api.kubectl(*set_env, "NODEROTATION_PLACEHOLDER_LABELS-")
+    assert "denies label changes" in results["node-patch"]["message"]
+    assert "labels says no" in results["node-patch"]["refusal"]
+    assert "keep says no" in results["nodeclaim-delete"]["refusal"]
+    assert "team says no" in results["placeholder"]["refusal"]
+    assert "NODEROTATION_PLACEHOLDER_LABELS" in results["placeholder"]["fix"]
+    assert results["nodeclaim-patch"]["status"] == "passed"
+    assert (status, with_label["placeholder"]["status"]) == (1, "passed")
+    doctor.until("passed", *DRY_RUNS)
+
+
+def test_a_limit_range_that_rejects_the_placeholder_is_named(
+    plane: ControlPlane, doctor: Doctor
+) -> None:
+    limits = [{"type": "Container", "max": {"cpu": "50m"}}]
+    with present(plane, thing("v1", "LimitRange", "small", NAMESPACE, spec={"limits": limits})):
+        result = doctor.until("failed", "placeholder")["placeholder"]
+    assert "maximum cpu usage per Container is 50m" in result["refusal"]
+    assert "LimitRange" in result["fix"]
+    doctor.until("passed", "placeholder")
+
+
+def test_the_webhook_passes_only_if_the_api_server_reaches_and_trusts_it(
+    plane: ControlPlane, installation: Installation, doctor: Doctor
+) -> None:
+    drain = GracefulDrain(plane, installation)
+    kinds = {"ServiceAccount", "Deployment", "ValidatingWebhookConfiguration"}
+    with present(plane, *(one for one in drain.manifests() if one["kind"] in kinds)), drain.serving():
+        results = doctor.until("passed", "eviction-webhook")
+        plane.api.kubectl(
+            "patch",
+            f"validatingwebhookconfiguration/{names.WEBHOOK_CONFIGURATION}",
+            "--type=json",
+            '--patch=[{"op": "remove", "path": "/webhooks/0/clientConfig/caBundle"}]',
+        )
+        untrusted = doctor.until("failed", "eviction-webhook")["eviction-webhook"]
+    assert "no caBundle" in untrusted["message"]
+    # The roles of the graceful drain were left out.
+    assert results["eviction-server-permissions"]["status"] == "failed"
+    assert "patch deployments.apps" in results["hook-server-permissions"]["message"]
