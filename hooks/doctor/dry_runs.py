@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cache, cached_property, partial
+from http import HTTPStatus
 from typing import Final
 
 from hooks import names
@@ -351,6 +352,6 @@ def _judge(result: DryRunResult, what: str, fix: str) -> Outcome:
         raise CannotCheck(f"The API server refused to try {what}.", "", text)
     if "failed calling webhook" in text:
         fix = "Repair or remove the admission webhook that the refusal names."
-    elif not isinstance(error, Refused):
+    elif not isinstance(error, Refused) or error.status == HTTPStatus.UNAUTHORIZED:
         raise error
     return failed(f"The cluster refuses {what}.", fix, text)

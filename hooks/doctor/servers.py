@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
+from importlib.metadata import version
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
@@ -67,6 +69,13 @@ def _readiness(server: Workload | None, namespace: str, name: str) -> Outcome:
             f"The Deployment {name} specifies the image {image}, but its Ready Pods run another image.",
             f"Wait until the rollout has finished. {fix}",
             _why_not_ready(server),
+        )
+    release, own = re.fullmatch(r"v?(\d+\.\d+\.\d+)", server.image_tag), version("noderotation")
+    if release and release[1] != own:
+        return warning(
+            f"{message} This command has the version {own}, so its checks and its placeholder Pod may "
+            "differ from what that image does.",
+            "Use the same version for the command and the image.",
         )
     return passed(message)
 

@@ -70,7 +70,7 @@ def _metacontroller_crds(installation: Installation) -> Outcome:
 
 def _metacontroller_image(installation: Installation) -> Outcome:
     image = installation.metacontroller.container["image"]
-    tag = image.partition("@")[0].rpartition("/")[2].partition(":")[2]
+    tag = installation.metacontroller.image_tag
     if _major_and_minor(tag, of=f"Metacontroller's image {image}") < MIN_METACONTROLLER:
         return failed(f"Metacontroller's image {image} is too old.", _INSTALL_METACONTROLLER)
     return passed(f"Metacontroller's image {image} is supported.")

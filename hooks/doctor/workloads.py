@@ -67,6 +67,11 @@ class Workload:
         return next((one for one in containers if one["name"] in _CONTAINER_NAMES), containers[0])
 
     @property
+    def image_tag(self) -> str:
+        """The tag of the container's image, or "" if the image has none."""
+        return str(self.container["image"]).partition("@")[0].rpartition("/")[2].partition(":")[2]
+
+    @property
     def user(self) -> str:
         """The user name of the workload's ServiceAccount."""
         account = self.pod_spec.get("serviceAccountName") or "default"

@@ -154,6 +154,15 @@ def test_a_ca_without_key_identifiers_is_named(
     assert "Missing Authority Key Identifier" in found["message"]
 
 
+def test_an_image_of_another_version_gives_a_warning(run: Run, cluster: Cluster) -> None:
+    assert result(run, "hook-server")["status"] == "passed"
+    for spec in (cluster[DEPLOYMENT]["spec"]["template"], *cluster[PODS]["items"]):
+        spec["spec"]["containers"][0]["image"] = "registry:5000/hooks:0.1.0"
+    assert (
+        result(run, "hook-server")["fix"] == "Use the same version for the command and the image."
+    )
+
+
 def test_pods_that_are_not_ready_fail_with_the_reason(run: Run, cluster: Cluster) -> None:
     cluster[PODS] = {"items": [pod(ready=False)]}
     done = run("doctor", "--wait=0")
