@@ -13,6 +13,7 @@ from pathlib import Path
 from random import Random
 from uuid import UUID
 
+import pytest
 import urllib3
 
 from forecast.cli.listing import KINDS
@@ -214,6 +215,7 @@ def read_everything_uncompressed(server: ApiServer) -> dict[str, int]:
     return counts
 
 
+@pytest.mark.timeout(1200)
 def test_one_pool_takes_less_than_a_tenth_of_a_full_read(tmp_path: Path) -> None:
     chance = Random(0)  # noqa: S311 - generated test data
     with serving(stored(each, chance) for each in cluster(chance)) as server:

@@ -78,6 +78,8 @@ class Listing:
         self._connection, self._notes, self._required = connection, notes, required
         self._answered: set[Query] = set()
         self._counts: dict[Query, float] = {}
+        # The cost of all narrow queries so far that a list of the kind or namespace would have answered.
+        self._spent: defaultdict[Query, float] = defaultdict(float)
         self._sizes: defaultdict[str, list[int]] = defaultdict(list)
 
     def has(self, query: Query) -> bool:
@@ -144,10 +146,11 @@ class Listing:
         """Read the parts in turn, until one list of ``whole`` appears cheaper. Return the total cost."""
         count, costs = self.count(whole), list[float]()
         for done, read_part in enumerate(parts):
-            expected = sum(costs) + median_low([_REQUEST_COST, *costs]) * (len(parts) - done)
-            if expected > _NARROW_SHARE * self._cost(whole.kind, count):
+            remaining = median_low([_REQUEST_COST, *costs]) * (len(parts) - done)
+            if self._spent[whole] + remaining > _NARROW_SHARE * self._cost(whole.kind, count):
                 return sum(costs) + self.read(whole)
             costs.append(read_part())
+            self._spent[whole] += costs[-1]
         return sum(costs)
 
     def _cost(self, kind: str, count: float) -> float:

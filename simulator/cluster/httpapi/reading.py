@@ -69,7 +69,7 @@ class Reader:
     def _all(self, target: Target, request: Request) -> _Rest:
         matcher = matcher_of(target, request)
         stored, revision = self._store.snapshot(stored_kind(target.resource), target.namespace)
-        items = [from_stored(target.resource, obj) for obj in stored]
+        items = [from_stored(target.resource, obj) for obj in matcher.candidates(stored)]
         if matcher.takes_all:
             return _Rest(items, revision, counted=True)
         return _Rest([item for item in items if matcher.matches(item)], revision, counted=False)

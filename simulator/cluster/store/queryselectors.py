@@ -79,6 +79,13 @@ class Matcher:
         """Whether there is no condition at all."""
         return not (self.labels.requirements or self.fields.requirements)
 
+    def candidates(self, objects: list[Obj]) -> list[Obj]:
+        """Return the objects that can match. This is a fast way to rule out the Pods of other nodes."""
+        for each in self.fields.requirements:
+            if (each.key, each.operator) == ("spec.nodeName", "In"):
+                return [obj for obj in objects if (obj["spec"].get("nodeName") or "") in each.values]
+        return objects
+
     def matches(self, obj: Obj) -> bool:
         """Tell whether an object is meant."""
         return self.labels.matches(labels_of(obj)) and all(
