@@ -148,9 +148,9 @@ class RecordingFleet(Fleet):
         return super().node(name)
 
     @override
-    def all_nodes(self) -> tuple[Node, ...]:
-        self.asked.add(Query("Node"))
-        return super().all_nodes()
+    def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
+        self.asked.add(Query("Node", labels=format_selector(selector), most=most))
+        return super().some_nodes(selector, most)
 
     @override
     def pods_on(self, node: str) -> tuple[Pod, ...]:
@@ -161,14 +161,17 @@ class RecordingFleet(Fleet):
         return pods
 
     @override
-    def pods_in(self, namespace: str) -> tuple[Pod, ...]:
-        self.asked.add(Query("Pod", namespace))
-        return super().pods_in(namespace)
+    def pods_in(self, namespace: str, selector: Selector) -> tuple[Pod, ...]:
+        self.asked.add(Query("Pod", namespace, labels=format_selector(selector)))
+        return super().pods_in(namespace, selector)
 
     @override
-    def pending_pods(self) -> tuple[Pod, ...]:
-        self.asked.add(Query("Pod", fields="status.phase=Pending"))
-        return super().pending_pods()
+    def unscheduled_pods(
+        self, namespace: str | None, selector: Selector, most: int
+    ) -> tuple[Pod, ...]:
+        labels, no_node = format_selector(selector), f"spec.nodeName=,{UNFINISHED}"
+        self.asked.add(Query("Pod", namespace or "", labels=labels, fields=no_node, most=most))
+        return super().unscheduled_pods(namespace, selector, most)
 
     @override
     def active_pods(

@@ -93,10 +93,11 @@ class Listing:
         if self.has(query):
             return 0
         by_name = query.name and f"metadata.name={resources.escape_field_value(query.name)}"
-        selectors = {"labelSelector": query.labels, "fieldSelector": by_name or query.fields}
+        parameters = {"labelSelector": query.labels, "fieldSelector": by_name or query.fields}
+        parameters["limit"] = str(query.most or "")
         count = 0
         with self._if_permitted(query):
-            items = self._connection.items(_path(query), {k: v for k, v in selectors.items() if v})
+            items = self._connection.items(_path(query), {k: v for k, v in parameters.items() if v})
             count = self._add(query.kind, islice(items, query.most or None))
         self._answered.add(query)
         return self._cost(query.kind, count)

@@ -83,7 +83,9 @@ class Matcher:
         """Return the objects that can match. This is a fast way to rule out the Pods of other nodes."""
         for each in self.fields.requirements:
             if (each.key, each.operator) == ("spec.nodeName", "In"):
-                return [obj for obj in objects if (obj["spec"].get("nodeName") or "") in each.values]
+                return [
+                    obj for obj in objects if (obj["spec"].get("nodeName") or "") in each.values
+                ]
         return objects
 
     def matches(self, obj: Obj) -> bool:
