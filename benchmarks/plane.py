@@ -132,6 +132,19 @@ class BarePlane(ControlPlane):
         finally:
             connection.close()
 
+    def collect_garbage(self) -> None:
+        """Make the API server collect its garbage now, so that no collection falls into the next 20 seconds.
+
+        One collection delays more than 1 % of the calls of a round. Without this, the p99 of a round would
+        show only whether a collection happened to fall into that round.
+        """
+        with self.as_administrator() as admin:
+            headers = {"Authorization": admin.authorization() or ""}
+            answer = admin.http.request(
+                "GET", f"{admin.host}/debug/pprof/heap?gc=1", headers=headers
+            )
+        assert answer.status == HTTPStatus.OK
+
     def reviews(self) -> Mapping[str, int]:
         """How many calls of the webhook the API server counts, by their bound ``le`` (seconds)."""
         text = self.api.kubectl("get", "--raw=/metrics")

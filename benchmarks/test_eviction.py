@@ -1,15 +1,13 @@
-"""The webhook of the graceful drain on the real API server: 50 evictions a second for a minute.
+"""Measures the eviction webhook on the real API server, at 50 evictions a second.
 
-The Pods of 1,000 Deployments are evicted in turn, three times: the first time a Deployment is tracked
-(four reads, a patch, an Event), the others find its rollout under way (four reads); no controller
-rolls anything out, so every answer must be our 429. That is measured twice. Of the webhook alone, by
-reviews that the client posts itself, as the API server does; beside it stand the four reads that each
-review makes, for as long, and the reads with a patch, by the same client and machine at the same rate.
-And of whole evictions through the API server, as an evictor waits for them. Latencies count from when
-a call was due (open loop). Held are p50 and p99 of the webhook, each below three times that of the
-reads, and p99 of the whole evictions in milliseconds. With ``--brief`` there are a tenth as many
-Deployments at half the rate, which two shared cores can bear; the p99 of so few reads is chance, and
-the ratio to it is only told.
+The Pods of 1,000 Deployments are evicted in three rounds. In the first round the webhook reads four objects
+and patches the Deployment. In the other rounds it only reads. No controller runs, so every eviction must be
+denied.
+
+The benchmark posts reviews to the webhook as the API server does, and compares their latency with that of
+the same API calls made directly, at the same rate. It also measures whole evictions through the API server.
+A latency counts from the time at which the call was due. With ``--brief`` there are a tenth as many
+Deployments at half the rate. The p99 of so few calls is chance, so its ratios are only printed.
 """
 
 from __future__ import annotations
@@ -39,8 +37,9 @@ from tests.support.waiting import wait_until
 DEPLOYMENTS: Final = 1000
 BRIEFLY: Final = 100
 A_SECOND: Final = 50
-TURNS: Final = 3
-TIMES_THE_BASELINE: Final = 3.0
+ROUNDS: Final = 3
+P50_FACTOR: Final = 3.0
+P99_FACTOR: Final = 2.0
 MILLISECONDS: Final = 250.0
 
 EVICTED: Final = "evicted"
@@ -95,13 +94,16 @@ def read_and_patch(connection: Connection, one: Singleton) -> str:
     return str(patched["metadata"]["resourceVersion"])
 
 
-def in_turn(
-    call: Callable[[Singleton], str], singletons: Sequence[Singleton], count: int
+def in_rounds(
+    plane: BarePlane, call: Callable[[Singleton], str], singletons: Sequence[Singleton], rounds: int
 ) -> list[Timed[str]]:
-    """Call it for one after the other, so many times in all, at the rate of the benchmark."""
-    chosen = (singletons[number % len(singletons)] for number in range(count))
+    """Make the call for each Deployment, ``rounds`` times, at the rate of the benchmark."""
     rate = A_SECOND if len(singletons) == DEPLOYMENTS else A_SECOND // 2
-    return run([partial(call, one) for one in chosen], rate)
+    timed: list[Timed[str]] = []
+    for _ in range(rounds):
+        plane.collect_garbage()
+        timed += run([partial(call, one) for one in singletons], rate)
+    return timed
 
 
 def is_ours(one: Singleton, answer: str) -> bool:
@@ -125,21 +127,15 @@ class Measured:
     spent: Mapping[str, float]
     """Seconds of the processors that each program had during the evictions."""
 
-    @property
-    def times_the_p50(self) -> float:
-        """How many times as long as the reads alone half of the reviews take at most."""
-        return Latencies.of(self.reviews).p50 / Latencies.of(self.reads).p50
-
-    @property
-    def times_the_p99(self) -> float:
-        """The same of all but one in a hundred."""
-        return Latencies.of(self.reviews).p99 / Latencies.of(self.reads).p99
-
     def figures(self) -> dict[str, float]:
-        """Return the three figures that have bounds."""
+        """Return the figures that have bounds."""
+        first_round = len(self.patches)
+        patching, reading = self.reviews[:first_round], self.reviews[first_round:]
+        reads = Latencies.of(self.reads)
         return {
-            "p50 / reads": self.times_the_p50,
-            "p99 / reads": self.times_the_p99,
+            "p50 / reads": Latencies.of(self.reviews).p50 / reads.p50,
+            "p99 / direct, reading": Latencies.of(reading).p99 / reads.p99,
+            "p99 / direct, patching": Latencies.of(patching).p99 / Latencies.of(self.patches).p99,
             "p99 of evictions (ms)": Latencies.of(self.evictions).p99,
         }
 
@@ -161,22 +157,13 @@ class Measured:
             " that only read": self.evictions[deployments:],
         }
         table = [f"{name:20} {Latencies.of(timed)}" for name, timed in lines.items()]
-        whole = Latencies.of(self.evictions).p99 / Latencies.of(self.reads).p99
-        ratios = f"p50 {self.times_the_p50:.1f}, p99 {self.times_the_p99:.1f}"
-        ratios += f"; whole evictions: p99 {whole:.1f}"
-        return "\n".join(
-            [
-                *table,
-                f"the webhook takes so many times the reads: {ratios}",
-                f"of the processors, for each eviction: {of_each}",
-            ]
-        )
+        return "\n".join([*table, f"CPU time for each eviction: {of_each}"])
 
 
 def measure(plane: BarePlane, deployments: int) -> Measured:
     """Install, fill, and run all four loads; half of the Deployments are for the reviews."""
-    # A p99 is made by the API server's rare collections: only runs of one length can be compared by it.
-    baseline = TURNS * deployments if deployments == DEPLOYMENTS else deployments
+    # The direct reads are as many as the reviews that only read, so that their p99 can be compared.
+    read_rounds = ROUNDS - 1 if deployments == DEPLOYMENTS else 1
     with (
         plane.serving(),
         plane.as_administrator() as admin,
@@ -187,12 +174,12 @@ def measure(plane: BarePlane, deployments: int) -> Measured:
         evicted, reviewed = singletons[:deployments], singletons[deployments:]
         wait_until("the webhook is called", lambda: is_asked(plane, admin, evicted[0]), 30)
         print(f"\nload average before: {os.getloadavg()[0]:.1f}")
-        reads = in_turn(partial(read, reader), evicted, baseline)
-        reviews = in_turn(partial(ask, post), reviewed, TURNS * deployments)
+        reads = in_rounds(plane, partial(read, reader), evicted, read_rounds)
+        reviews = in_rounds(plane, partial(ask, post), reviewed, ROUNDS)
         start = plane.processor_seconds()
-        evictions = in_turn(partial(evict, admin), evicted, TURNS * deployments)
+        evictions = in_rounds(plane, partial(evict, admin), evicted, ROUNDS)
         end = plane.processor_seconds()
-        patches = in_turn(partial(read_and_patch, reader), evicted, deployments)
+        patches = in_rounds(plane, partial(read_and_patch, reader), evicted, 1)
     spent = {name: end[name] - start[name] for name in end}
     return Measured(reviews, evictions, reads, patches, spent)
 
@@ -218,6 +205,7 @@ def run_once(deployments: int) -> Measured:
 def test_evictions_in_their_time(*, brief: bool) -> None:
     """Prints the quantiles; fails above the bounds."""
     medians = median_of_runs(lambda: run_once(BRIEFLY if brief else DEPLOYMENTS).figures())
-    assert medians["p50 / reads"] < TIMES_THE_BASELINE
-    assert brief or medians["p99 / reads"] < TIMES_THE_BASELINE
+    assert medians["p50 / reads"] < P50_FACTOR
+    assert brief or medians["p99 / direct, reading"] < P99_FACTOR
+    assert brief or medians["p99 / direct, patching"] < P99_FACTOR
     assert medians["p99 of evictions (ms)"] < MILLISECONDS
