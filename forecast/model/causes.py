@@ -129,8 +129,8 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         Reason.STATIC_NODE_POOL: (
             (
-                "the NodePool has a fixed size (spec.replicas), so no replacement node can be "
-                "added before the old node is drained"
+                "noderotation cannot add a replacement node to a NodePool with a fixed size"
+                " (spec.replicas)"
             ),
             (
                 "Set `strategy: Recreate` in the RotationPolicy. Each node is then drained in a"

@@ -195,7 +195,7 @@ def is_successor(facts: Facts) -> Consequences:
 
     The new Pod must stay, because the Deployment controller is about to remove the old Pod.
     """
-    cause = "The eviction is delayed until the older Pod that this Pod replaces is gone."
+    cause = "This Pod is a replacement, and cannot be evicted until the original Pod is gone."
     return _deny(facts, cause, _since(facts))
 
 

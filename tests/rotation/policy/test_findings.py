@@ -592,7 +592,7 @@ def test_forty_claims_of_one_creation_time() -> None:
         # window of Saturday in Tokyo opens.
         "40 NodeClaims must be rotated by the end of the maintenance window that opens at "
         "2026-12-18T17:00:00Z. Only 20 rotations can start by then, because each window has time "
-        "for 10. In total, 20 of them will expire without a rotation. Make each window longer "
+        "for 10. In total, 20 of these NodeClaims will expire without a rotation. Make each window longer "
         "than 7h55m, add windows, or shorten cooldownAfter. You can also rotate some nodes "
         "earlier with `noderotation rotate`.",
     )
@@ -629,7 +629,7 @@ def test_a_burst_with_fewer_windows_left_than_k() -> None:
         "ThroughputBurstShortfall",
         "21 NodeClaims must be rotated by the end of the maintenance window that opens at "
         "2026-12-01T17:00:00Z. Only 10 rotations can start by then, because each window has time "
-        "for 10. In total, 11 of them will expire without a rotation. Make each window longer "
+        "for 10. In total, 11 of these NodeClaims will expire without a rotation. Make each window longer "
         "than 4h10m, add windows, or shorten cooldownAfter. You can also rotate some nodes "
         "earlier with `noderotation rotate`.",
     )
