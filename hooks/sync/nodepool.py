@@ -11,7 +11,7 @@ response, because Metacontroller would apply it.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from threading import Lock
@@ -35,6 +35,7 @@ from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync, must_end_sync
 from hooks.settings import Settings
 from hooks.sync.observe import observe
+from hooks.sync.superseded import SupersededRequests
 from hooks.telemetry.log import LOG_CACHE_SIZE, SyncLog
 from hooks.telemetry.metrics import Metrics
 
@@ -83,6 +84,7 @@ class NodePoolSync:
     metrics: Metrics = field(default_factory=Metrics)
     events: EventCache = field(default_factory=lambda: EventCache(EVENT_RETRY_SYNCS))
     examined: ExaminedCache = field(default_factory=ExaminedCache)
+    superseded: SupersededRequests = field(default_factory=SupersededRequests)
     volumes: VolumeCache = field(default_factory=lambda: LRUCache(LOG_CACHE_SIZE))
     # The key is the NodePool's UID and the lane number. The value is the last time that the placeholder
     # Pod either existed or was not requested.
@@ -108,8 +110,18 @@ class NodePoolSync:
             annotations=self.settings.placeholder_annotations,
             examined=self.examined.known(now),
         )
-        api, decisions, all_lanes_synced = self.within(deadline), list[Decision](), True
-        lanes, shared = lanes_to_sync(obs), SharedLists()
+        api, lanes = self.within(deadline), lanes_to_sync(obs)
+        if self.superseded.is_superseded(obs.pool, api):
+            return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))
+        decisions = self._sync_lanes(lanes, api, request_id)
+        self.superseded.remember(obs.pool, decisions)
+        return render(*decisions)
+
+    def _sync_lanes(
+        self, lanes: Sequence[Observation], api: Api, request_id: str
+    ) -> list[Decision]:
+        """Advance each rotation of a NodePool in turn, and return one decision for each."""
+        decisions, all_lanes_synced, shared = list[Decision](), True, SharedLists()
         for lane in lanes:
             try:
                 decisions.append(self._sync_lane(lane, api, request_id, shared))
@@ -124,10 +136,10 @@ class NodePoolSync:
                 skipped = (
                     stop(later_lane, Reason.UNKNOWN_STATE) for later_lane in lanes[len(decisions) :]
                 )
-                return render(*decisions, *skipped)
+                return [*decisions, *skipped]
         if all_lanes_synced:
-            self.metrics.set_pool_gauges(obs.pool.name, *combine_lane_gauges(decisions))
-        return render(*decisions)
+            self.metrics.set_pool_gauges(lanes[0].pool.name, *combine_lane_gauges(decisions))
+        return decisions
 
     def _sync_lane(
         self, lane_obs: Observation, api: Api, request_id: str, shared: SharedLists

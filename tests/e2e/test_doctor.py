@@ -275,7 +275,10 @@ def test_the_webhook_passes_only_if_the_api_server_reaches_and_trusts_it(
 ) -> None:
     drain = GracefulDrain(plane, installation)
     kinds = {"ServiceAccount", "Deployment", "ValidatingWebhookConfiguration"}
-    with present(plane, *(one for one in drain.manifests() if one["kind"] in kinds)), drain.serving():
+    with (
+        present(plane, *(one for one in drain.manifests() if one["kind"] in kinds)),
+        drain.serving(),
+    ):
         results = doctor.until("passed", "eviction-webhook")
         plane.api.kubectl(
             "patch",

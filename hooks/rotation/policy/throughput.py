@@ -122,7 +122,8 @@ def _check_burst(
             f"{groups[last]} NodeClaims must be rotated by the end of the maintenance window that "
             f"opens at {opens}. Only {starts_left[last]} rotations can start by then, because "
             f"each window has time for {schedule.capacity}. In total, {count} of these NodeClaims "
-            f"will expire without a rotation. {_capacity_advice(schedule, -(-groups[last] // window_count))}. "
+            "will expire without a rotation. "
+            f"{_capacity_advice(schedule, -(-groups[last] // window_count))}. "
             "You can also rotate some nodes earlier with `noderotation rotate`."
         )
     yield warning(Code.THROUGHPUT_BURST_SHORTFALL, text)
