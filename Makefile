@@ -88,9 +88,7 @@ bench-webhook: $(VENV)/.wheel ## measure how long an eviction waits for the webh
 bench-share: $(VENV)/.wheel ## measure how much of a rotation's duration is due to noderotation (part of bench-plane)
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
-.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-metacontroller bench-fleet soak-lanes soak-safety
-.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-fleet soak-lanes soak-safety
-.PHONY: bench-scale
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-metacontroller bench-scale bench-fleet soak-lanes soak-safety
 bench-scale: $(VENV)/.wheel ## compare what a rotation costs the hook server in clusters of 100 and of 1,000 nodes
 	$(RUN) pytest benchmarks/scale/test_scale.py -s $(ARGS)
 
