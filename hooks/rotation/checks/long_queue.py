@@ -44,7 +44,7 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
     # Recreate waits for unscheduled Pods whether or not the policy enforces the other safety checks.
     safety = replace(policy.safety, enforce=True)
     hazard = blocking_hazard((unknown,), safety, last_chance=candidate.last_chance)
-    return hazard and StartBlocker(hazard.reason, now + POLL_DELAY, hazard.detail)
+    return None if hazard is None else StartBlocker(hazard.reason, now + POLL_DELAY, hazard.detail)
 
 
 def _selectors(candidate: Candidate) -> Iterator[tuple[str, Selector]]:
