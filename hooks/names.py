@@ -62,6 +62,9 @@ ABORT: Final = PREFIX + "abort"
 
 The hook response that ends the rotation removes this annotation.
 """
+REFUSED: Final = PREFIX + "refused"
+"""Written together with ``abort`` if noderotation itself aborts a rotation, because a write was refused."""
+
 FREEZE: Final = PREFIX + "freeze"
 """The time (RFC 3339) until which the user has paused the NodePool: no rotation starts or escalates.
 
@@ -132,6 +135,7 @@ ACTIVE_ROTATION_KEYS: Final = (
     ROTATION_MODE,
     WORKLOADS,
     ABORT,
+    REFUSED,
     MOVING,
     LAST_CHANCE,
     FOR_DRIFT,
@@ -377,6 +381,7 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             ROTATION_HALTED,
             ROTATION_RESUMED,
             "DriftLoop",
+            "WriteRefused",
         ),
         (NODEPOOL_KIND,),
     )

@@ -43,7 +43,7 @@ RIGHTS = {
     ("cluster", HOOKS, "storage.k8s.io", "csinodes"): ["get"],
     ("cluster", HOOKS, "metacontroller.k8s.io", "decoratorcontrollers"): ["get"],
     (SYSTEM, HOOKS, "", "pods"): ["get", "delete"],
-    ("default", EVENTS, "events.k8s.io", "events"): ["create"],
+    ("default", EVENTS, "events.k8s.io", "events"): ["create", "list"],
 }
 
 OBJECTS = {

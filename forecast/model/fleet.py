@@ -159,6 +159,11 @@ class Fleet:
         """Return the Pod that the named DaemonSet would create, or None if there is no such DaemonSet."""
         return next((p for p in self.daemons if (p.namespace, p.name) == (namespace, name)), None)
 
+    def placeholder_rejection(self, pool_uid: str, since: datetime) -> str:
+        """Return "", because a forecast assumes that the API server admits every placeholder Pod."""
+        del pool_uid, since
+        return ""
+
     def daemon_sets(self) -> tuple[Pod, ...]:
         """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node."""
         return self.daemons

@@ -2,17 +2,19 @@
 
 Before each patch or delete, this module reads the Node or NodeClaim again. If a precondition of the
 write now fails (for example, the old NodeClaim is gone), the sync skips its remaining writes. A
-patch that conflicts with another update is retried.
+patch that conflicts with another update is retried. A write that admission control or RBAC refuses is
+recorded, and :mod:`hooks.rotation.steps.refusal` decides what follows.
 
 :mod:`hooks.rotation` decides what to write, and :mod:`hooks.cluster.events` creates the Events.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import Final, TypeAlias
 
-from hooks.cluster.errors import Conflict, NotFound
+from hooks.cluster.errors import Conflict, NotFound, Refused
 from hooks.cluster.events import EventRecorder
 from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.patches import build_patch
@@ -30,15 +32,43 @@ from hooks.rotation.model.writes import (
     EmitEvent,
     PatchClaim,
     ProtectNode,
+    RefusedWrite,
     UnprotectNode,
     Write,
 )
-from hooks.rotation.state.node_marks import NodeChange, protect_change, unprotect_change
+from hooks.rotation.state.node_marks import (
+    PROTECTIONS,
+    NodeChange,
+    part_of,
+    protect_change,
+    unprotect_change,
+)
 
 MAX_PATCH_ATTEMPTS: Final = 4
 """How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 
 _ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
+_DENIAL_STATUSES: Final = frozenset({400, 403, 422})
+"""The HTTP statuses with which admission webhooks, RBAC and admission policies refuse a request."""
+
+
+class _DeniedError(Exception):
+    """A patch or delete was refused. Unlike :class:`Refused`, this is never raised for a read."""
+
+    def __init__(self, request: tuple[str, str, str], error: Refused) -> None:
+        super().__init__(error.message)
+        self.request = request
+        self.error = error
+
+
+@contextmanager
+def _writing(verb: str, kind: str, name: str) -> Iterator[None]:
+    try:
+        yield
+    except Refused as error:
+        if error.status not in _DENIAL_STATUSES:
+            raise
+        raise _DeniedError((verb, kind, name), error) from error
 
 
 class Applier:
@@ -49,16 +79,27 @@ class Applier:
         self._api = api
         self._reader = reader
         self._recorder = recorder
+        self.refused: list[RefusedWrite] = []
 
-    def apply(self, writes: Sequence[Write]) -> Reason | None:
+    def apply(
+        self, writes: Sequence[Write], is_essential: Callable[[Write], bool] = lambda _: True
+    ) -> Reason | None:
         """Send the patches, deletes and Events in ``writes`` to the API server, in order.
 
         Return None if the whole list was processed. If a change in the cluster prevents a write, stop
         there and return a reason code, such as ``CLAIM_GONE`` for a NodeClaim that no longer exists.
-        Raise ClusterError if an API call fails.
+        A write that the API server refuses is added to ``refused``, and stops the list only if
+        ``is_essential`` is true for the write. Raise ClusterError if an API call fails in any other way.
         """
         for write in writes:
-            refusal = self._send(write)
+            try:
+                refusal = self._send(write)
+            except _DeniedError as denied:
+                essential, error = is_essential(write), denied.error
+                self.refused.append(
+                    RefusedWrite(write, essential, *denied.request, error.status, error.message)
+                )
+                refusal = Reason.WRITE_REFUSED if essential else None
             # A write is refused if its preconditions no longer apply, or if it conflicts with
             # another update.
             if refusal is not None:
@@ -74,8 +115,8 @@ class Applier:
                 return self._patch_node(
                     node, lambda n: protect_change(n, claim, cordon=cordon, avoid=avoid)
                 )
-            case UnprotectNode(node, claim):
-                return self._patch_node(node, lambda n: _unprotect_change_for(n, claim))
+            case UnprotectNode():
+                return self._unprotect_node(write)
             case DeleteRotatedClaim():
                 return self._delete_rotated_claim(write)
             case DeleteUnusedClaim():
@@ -100,13 +141,31 @@ class Applier:
             if not operations:
                 return None
             try:
-                self._api.patch_nodeclaim(write.claim, operations)
+                with _writing("patch", "NodeClaim", write.claim):
+                    self._api.patch_nodeclaim(write.claim, operations)
             except NotFound:
                 return Reason.CLAIM_GONE
             except Conflict:
                 continue
             return None
         return Reason.CONFLICT
+
+    def _unprotect_node(self, write: UnprotectNode) -> Reason | None:
+        def whole(node: Node) -> NodeChange | None:
+            return _unprotect_change_for(node, write.claim)
+
+        def only(keys: tuple[str, ...]) -> _ComputeNodeChange:
+            return lambda node: part_of(whole(node), keys)
+
+        try:
+            return self._patch_node(write.node, whole)
+        except _DeniedError:
+            # A policy may forbid only a part of the patch, usually the labels. The Node must not stay
+            # cordoned or protected because of that part.
+            for keys in PROTECTIONS:
+                with suppress(_DeniedError):
+                    self._patch_node(write.node, only(keys))
+            raise
 
     def _patch_node(self, name: str, compute_change: _ComputeNodeChange) -> Reason | None:
         for _ in range(MAX_PATCH_ATTEMPTS):
@@ -126,7 +185,8 @@ class Applier:
                 unschedulable=change.unschedulable,
             )
             try:
-                self._api.patch_node(name, operations)
+                with _writing("patch", "Node", name):
+                    self._api.patch_node(name, operations)
             except NotFound:
                 return None
             except Conflict:
@@ -139,9 +199,10 @@ class Applier:
         if refusal is not None or claim is None:
             return refusal or Reason.CLAIM_GONE
         try:
-            self._api.delete_nodeclaim(
-                claim.name, uid=claim.uid, resource_version=claim.resource_version
-            )
+            with _writing("delete", "NodeClaim", claim.name):
+                self._api.delete_nodeclaim(
+                    claim.name, uid=claim.uid, resource_version=claim.resource_version
+                )
         except NotFound:
             return Reason.CLAIM_GONE
         except Conflict:
@@ -153,9 +214,10 @@ class Applier:
         if unused is None:
             return None
         try:
-            self._api.delete_nodeclaim(
-                unused.name, uid=unused.uid, resource_version=unused.resource_version
-            )
+            with _writing("delete", "NodeClaim", unused.name):
+                self._api.delete_nodeclaim(
+                    unused.name, uid=unused.uid, resource_version=unused.resource_version
+                )
         except (NotFound, Conflict):
             # The NodeClaim was deleted or changed after the check, so leave it alone. Karpenter
             # consolidates the node if it stays empty.

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from functools import partial
 from http import HTTPStatus
 from typing import Final, TypeAlias, TypeVar
@@ -18,7 +19,7 @@ from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused, TooManyObjects
 from hooks.cluster.lists import ListQuery, SharedLists
 from hooks.cluster.parsing import parse_api_object
-from hooks.cluster.resources import Resource
+from hooks.cluster.resources import Resource, escape_field_value
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
 from hooks.drain.facts import is_opted_out
@@ -35,6 +36,7 @@ from hooks.protocol.core import (
 )
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volume_name
+from hooks.protocol.sync_errors import parse_rejection
 from hooks.rotation.model.objects import (
     Budget,
     Claim,
@@ -122,6 +124,18 @@ class ApiReader:
         """Return the PodDisruptionBudgets of a namespace."""
         query = ListQuery(resources.PODDISRUPTIONBUDGETS, WHOLE_LIST_LIMIT, namespace)
         return self._list(parse_pdb, "a PodDisruptionBudget", query)
+
+    def placeholder_rejection(self, pool_uid: str, since: datetime) -> str:
+        """Return the latest rejection of one of a NodePool's placeholder Pods since a time, or "".
+
+        Metacontroller creates the Pods, and reports a rejection only in a SyncError Event on the NodePool.
+        """
+        fields = f"reason=SyncError,regarding.uid={escape_field_value(pool_uid)}"
+        events = self.api.list_all(
+            resources.EVENTS, fields, LIST_LIMIT, namespace=names.EVENT_NAMESPACE
+        )
+        rejections = filter(None, map(parse_rejection, events))
+        return max((found for found in rejections if found[0] >= since), default=(since, ""))[1]
 
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Read the named Deployment, ReplicaSet, StatefulSet or Job. Return None if it does not exist."""

@@ -60,6 +60,7 @@ DEPLOYMENTS: Final = Resource("/apis/apps/v1", "deployments")
 REPLICASETS: Final = Resource("/apis/apps/v1", "replicasets")
 STATEFULSETS: Final = Resource("/apis/apps/v1", "statefulsets")
 JOBS: Final = Resource("/apis/batch/v1", "jobs")
+EVENTS: Final = Resource("/apis/events.k8s.io/v1", "events")
 ROTATIONPOLICIES: Final = Resource(POLICIES, "rotationpolicies")
 DECORATORCONTROLLERS: Final = Resource(
     "/apis/metacontroller.k8s.io/v1alpha1", "decoratorcontrollers"

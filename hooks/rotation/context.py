@@ -16,6 +16,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks import names
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.guards import cancellation, delete_guard, is_frozen, surge_ready
@@ -202,8 +203,13 @@ class Rotation:
 
     @property
     def aborted(self) -> bool:
-        """Whether the user has cancelled this rotation with the NodePool's ``abort`` annotation."""
+        """Whether this rotation has been cancelled with the NodePool's ``abort`` annotation."""
         return self.pool.abort == self.claim.name
+
+    @property
+    def abort_reason(self) -> Reason:
+        """Why an aborted rotation was cancelled: the API server refused a write, or a user asked for it."""
+        return Reason.WRITE_REFUSED if names.REFUSED in self.pool.leftovers else Reason.ABORTED
 
     @property
     def started_at(self) -> datetime | None:

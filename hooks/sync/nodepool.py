@@ -14,6 +14,7 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from threading import Lock
 
 from hooks.cluster.apply import Applier
@@ -28,11 +29,13 @@ from hooks.rotation.context import placeholder_of, stop
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.objects import ClaimState, NodeCheckResult, Observation
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import RefusedWrite
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.gauges import combine_lane_gauges
 from hooks.rotation.selection.select import MEMORY
 from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync, must_end_sync
+from hooks.rotation.steps.refusal import is_essential, respond_to_refusals
 from hooks.settings import Settings
 from hooks.sync.observe import observe
 from hooks.sync.superseded import SupersededRequests
@@ -177,21 +180,34 @@ class NodePoolSync:
         decision = decide(obs, replace(reader, shared=lists))
         decision = replace(decision, reports=decision.reports + lists.take_log_lines())
         shared.forget_before(decision.writes)
+        outcome, refused = self._apply(obs, decision, api, reader, request_id)
+        if not refused:
+            return outcome
+        # Any write of this second decision that is refused too is left to the next sync's cleanup.
+        response = respond_to_refusals(obs, reader, outcome, refused)
+        return self._apply(obs, response, api, reader, request_id)[0]
+
+    def _apply(
+        self, obs: Observation, decision: Decision, api: Api, reader: ApiReader, request_id: str
+    ) -> tuple[Decision, list[RefusedWrite]]:
+        """Send and report the writes of ``decision``. Return what to respond, and the refused writes."""
         recorder = EventRecorder(api, self.events)
-        applied = False
+        applier, applied = Applier(api, reader, recorder), False
         try:
-            refusal = Applier(api, reader, recorder).apply(decision.writes)
+            refusal = applier.apply(decision.writes, partial(is_essential, decision))
             if refusal is None:
                 applied = True
                 recorder.record_best_effort(decision.events)
         finally:
             # Writes that succeeded before a failure are not undone, so report them too.
-            self.journal.record(pool, decision, recorder.counted, request_id, landed=applied)
-            self.metrics.count(pool, decision, recorder.counted)
+            self.journal.record(
+                obs.pool.name, decision, recorder.counted, request_id, landed=applied
+            )
+            self.metrics.count(obs.pool.name, decision, recorder.counted)
         # If a safety check refused one of the writes, the response must change nothing.
-        return (
-            decision if refusal is None else replace(stop(obs, refusal), figures=decision.figures)
-        )
+        if refusal is not None:
+            decision = replace(stop(obs, refusal), figures=decision.figures)
+        return decision, applier.refused
 
 
 def _is_about_to_delete(obs: Observation) -> bool:

@@ -161,10 +161,11 @@ metadata:
     app.kubernetes.io/part-of: noderotation
 rules:
   # The hook server creates Events that report the results and failures of rotations. It never patches an
-  # Event.
+  # Event. If a placeholder Pod is missing, the hook server lists Metacontroller's SyncError Events to quote
+  # the API server's rejection of the Pod.
   - apiGroups: [events.k8s.io]
     resources: [events]
-    verbs: [create]
+    verbs: [create, list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

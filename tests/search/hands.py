@@ -18,7 +18,14 @@ from typing_extensions import override
 from hooks import names
 from hooks.cluster.errors import Conflict, NotFound
 from hooks.cluster.reader import ApiReader
-from hooks.cluster.resources import DAEMONSETS, PODDISRUPTIONBUDGETS, PODS, REPLICASETS, Resource
+from hooks.cluster.resources import (
+    DAEMONSETS,
+    EVENTS,
+    PODDISRUPTIONBUDGETS,
+    PODS,
+    REPLICASETS,
+    Resource,
+)
 from hooks.rotation.model.objects import Claim, Node, Pod, Pool
 from tests.search.state import State, find
 from tests.search.things import Thing, going, thing
@@ -155,6 +162,8 @@ class Hands:
             assert kind.plural == POD
             return [pod.obj for pod in self.whole("apps") if labels == f"{APP}={app_of(pod.obj)}"]
         assert most is not None
+        if kind is EVENTS:
+            return []
         assert kind in {DAEMONSETS, PODS} or (kind is PODDISRUPTIONBUDGETS and namespace)
         assert not fields or kind.plural == POD
         return []

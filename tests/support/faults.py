@@ -10,14 +10,20 @@ from hooks.cluster import errors
 from hooks.rotation.model.reader import ListTooLongError, ReadError
 from tests.support.live import Json, Live
 
+_REFUSALS = {
+    "Denied": (400, 'admission webhook "policy.example.com" denied the request: not allowed'),
+    "Forbidden": (403, 'User "hooks" cannot patch resource "nodeclaims" at the cluster scope'),
+    "Unauthorized": (401, "Unauthorized"),
+}
+
 
 @dataclass(frozen=True)
 class Trouble:
     """Something that happens when a call is made: an error, or a change to the cluster before it.
 
     ``verb`` and ``name`` select the calls (an empty name: all), ``nth`` the one of them that is
-    hit (0: each). ``error`` is a class of :mod:`hooks.cluster.errors`, TooMany, or Lost (the
-    call lands, its answer does not); ``change`` replaces live objects by kind and name,
+    hit (0: each). ``error`` is a class of :mod:`hooks.cluster.errors`, TooMany, a key of ``_REFUSALS``,
+    or Lost (the call lands, its answer does not); ``change`` replaces live objects by kind and name,
     None takes one away.
     """
 
@@ -59,6 +65,8 @@ def _change(live: Live, change: Mapping[str, Mapping[str, Json | None]]) -> None
 def _raise(error: str) -> str | None:
     if error == "Lost":
         return "after"
+    if error in _REFUSALS:
+        raise errors.Refused(*_REFUSALS[error])
     if error:
         kind: type[ReadError] = ListTooLongError if error == "TooMany" else getattr(errors, error)
         message = "the connection was reset"

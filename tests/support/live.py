@@ -15,6 +15,7 @@ import jsonpatch
 
 from hooks.cluster.errors import ClusterError, Conflict, NotFound
 from hooks.cluster.resources import Resource
+from simulator.cluster.store.eventconversion import NEW_EVENTS
 from simulator.cluster.store.kinds import PODS
 from simulator.cluster.store.queryselectors import matcher_from
 
@@ -29,6 +30,7 @@ ONLY_READ = (
     "daemonsets",
     "decoratorcontrollers",
     "deployments",
+    "events",
     "jobs",
     "replicasets",
     "statefulsets",
@@ -105,7 +107,7 @@ class Live:
     ) -> list[Json]:
         self.reads.append(f"list {kind.plural}")
         self.fault(f"list {kind.plural}", "")
-        selected = matcher_from(PODS, labels, fields)
+        selected = matcher_from(NEW_EVENTS if kind.plural == "events" else PODS, labels, fields)
         return [
             copy.deepcopy(one)
             for one in self.objects[kind.plural].values()

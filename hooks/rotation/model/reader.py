@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime
 from typing import Final, ParamSpec, Protocol, TypeVar
 
 from hooks.rotation.model.objects import (
@@ -71,6 +72,9 @@ class Reader(Protocol):
 
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of a namespace."""
+
+    def placeholder_rejection(self, pool_uid: str, since: datetime) -> str:
+        """Return the latest rejection of one of a NodePool's placeholder Pods since a time, or ""."""
 
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Return the named Deployment, ReplicaSet, StatefulSet or Job, or None if it does not exist."""
@@ -141,6 +145,7 @@ class CachingReader:
         self.pods_on = _cached(reader.pods_on)
         self.placeholder = _cached(reader.placeholder)
         self.budgets = _cached(reader.budgets)
+        self.placeholder_rejection = reader.placeholder_rejection
         self.controller = _cached(reader.controller)
         self.active_pods = _cached(reader.active_pods)
         self.daemon_set = _cached(reader.daemon_set)

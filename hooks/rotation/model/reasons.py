@@ -77,6 +77,7 @@ class Reason(StrEnum):
     STATE_CHANGED = "StateChanged"
     DECISION_MISSING = "MirrorMissing"
     ABORTED = "Aborted"
+    WRITE_REFUSED = "WriteRefused"
     FALLBACK_NOT_OK = "FallbackNotOk"
     PLACEHOLDER_MISSING = "PlaceholderMissing"
     PLACEHOLDER_NOT_RUNNING = "PlaceholderNotRunning"

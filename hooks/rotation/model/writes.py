@@ -165,3 +165,17 @@ class EmitEvent:
 Write: TypeAlias = (
     PatchClaim | ProtectNode | UnprotectNode | DeleteRotatedClaim | DeleteUnusedClaim | EmitEvent
 )
+
+
+@dataclass(frozen=True, slots=True)
+class RefusedWrite:
+    """A patch or delete that admission control or RBAC refused, with the API server's response."""
+
+    write: Write
+    essential: bool
+    """Whether the rotation cannot continue without the write. If so, no later write was sent."""
+    verb: str
+    kind: str
+    name: str
+    status: int
+    message: str

@@ -45,6 +45,17 @@ NOT_CREATED_HINT: Final = (
 )
 
 
+def advise_on_rejection(rejection: str) -> str:
+    """Return what to do about a missing placeholder Pod. ``rejection`` is the API server's message, or ""."""
+    if not rejection:
+        return NOT_CREATED_HINT
+    return (
+        f"The API server rejected the Pod: {with_period(rejection)} Change that quota or policy to allow"
+        " the Pod. If the Pod lacks a label or an annotation, set NODEROTATION_PLACEHOLDER_LABELS or"
+        " NODEROTATION_PLACEHOLDER_ANNOTATIONS"
+    )
+
+
 def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) -> datetime:
     """Return the time from which a rotation's wait for its new node deserves a Warning Event.
 
@@ -73,12 +84,12 @@ def report_surge_wait(
     # the Event is delayed.
     warning = why in names.EVENTS and now >= warning_starts_at(rotation, why, began)
     if why is Reason.SURGE_NOT_CREATED:
-        line = LogLine("placeholder not created", (("hint", NOT_CREATED_HINT),), warning=True)
-        timeout = format_go_duration(PLACEHOLDER_CREATION_TIMEOUT)
+        hint = advise_on_rejection(detail)
+        line = LogLine("placeholder not created", (("hint", hint),), warning=True)
+        timeout = "" if detail else f" within {format_go_duration(PLACEHOLDER_CREATION_TIMEOUT)}"
         detail = (
             "The rotation cannot get a replacement node. The placeholder Pod that makes "
-            f"Karpenter provision the node has not been created within {timeout}. "
-            f"{NOT_CREATED_HINT}"
+            f"Karpenter provision the node has not been created{timeout}. {hint}"
         )
     elif why is Reason.SURGE_UNSCHEDULABLE and pod is not None:
         warning = warning and _is_still_unscheduled(rotation, pod)

@@ -9,10 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.objects import Node
 from hooks.rotation.successor.placeholder import label_value
+
+PROTECTIONS: Final = ((names.CORDONED,), (names.DO_NOT_DISRUPT, names.DO_NOT_DISRUPT_OWNED))
+"""The annotations of each protection that can be removed from a Node without the others."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,3 +94,17 @@ def unprotect_change(node: Node) -> NodeChange | None:
         labels[names.AVOID] = None
     uncordon = node.cordoned_by_us and node.unschedulable
     return NodeChange(annotations, labels, unschedulable=False if uncordon else None)
+
+
+def part_of(change: NodeChange | None, keys: tuple[str, ...]) -> NodeChange | None:
+    """Return the part of an unprotecting change that concerns the annotations ``keys``, or None.
+
+    The uncordon goes with the ``cordoned`` annotation. No label is changed, so the Node remains in
+    Metacontroller's requests until the rest has been removed too.
+    """
+    if change is None or not change.annotations.keys() & keys:
+        return None
+    return NodeChange(
+        {key: value for key, value in change.annotations.items() if key in keys},
+        unschedulable=change.unschedulable if names.CORDONED in keys else None,
+    )

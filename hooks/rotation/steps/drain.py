@@ -136,7 +136,9 @@ def step_back(rotation: GovernedRotation) -> Decision:
     # and the rotation can safely wait again.
     return Decision(
         Step.STEP_BACK,
-        rotation.delete_refusal or Reason.STATE_CHANGED,
+        rotation.abort_reason
+        if rotation.aborted
+        else rotation.delete_refusal or Reason.STATE_CHANGED,
         claim=rotation.claim.name,
         writes=(rotation.patch({names.STATE: ClaimState.PENDING}),),
         annotations=clear_delete_decision(rotation.pool),

@@ -9,8 +9,10 @@ Pod if the response omits it.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Final
 
 from hooks.rotation.checks.guards import create_guard
 from hooks.rotation.context import GovernedRotation
@@ -18,7 +20,7 @@ from hooks.rotation.model.decision import LogLine, LogValue, Manifest
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Claim, ClaimState, Node, Pod, Pool
 from hooks.rotation.model.quantity import format_quantity
-from hooks.rotation.model.reader import pods_with_volumes
+from hooks.rotation.model.reader import ReadError, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.schedule import PLACEHOLDER_CREATION_TIMEOUT
@@ -31,6 +33,9 @@ from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext
 from hooks.rotation.successor.placeholder_size import ClampOutcome
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
+
+_USUAL_CREATION_TIME: Final = timedelta(seconds=3)
+"""How long the placeholder Pod may be missing before noderotation looks for a rejection."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +91,17 @@ def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
     return add_clamped(
         max(at for at in since if isinstance(at, datetime)), PLACEHOLDER_CREATION_TIMEOUT
     )
+
+
+def placeholder_rejection(rotation: GovernedRotation) -> str:
+    """Return the message with which the API server rejected the missing placeholder Pod, or "" if unknown."""
+    requested_at = placeholder_creation_deadline(rotation) - PLACEHOLDER_CREATION_TIMEOUT
+    if rotation.view.pod is None and rotation.now - requested_at > _USUAL_CREATION_TIME:
+        with suppress(ReadError):
+            # Event timestamps have whole seconds.
+            since = requested_at.replace(microsecond=0)
+            return rotation.reader.briefly().placeholder_rejection(rotation.pool.uid, since)
+    return ""
 
 
 def _is_unschedulable(pod: Pod) -> bool:
@@ -152,9 +168,11 @@ def _new_placeholder(
     risks = pending_pod_risks(node, pods, rotation.reader.briefly())
     # If a successor is recorded, the Pod existed before. It was preempted, not rejected.
     refused = rotation.now > placeholder_creation_deadline(rotation) and claim.surge_claim is None
+    rejection = placeholder_rejection(rotation)
     return DesiredPlaceholder(
         built.manifest,
-        Reason.SURGE_NOT_CREATED if refused else Reason.SURGE_PENDING,
+        Reason.SURGE_NOT_CREATED if refused or rejection else Reason.SURGE_PENDING,
+        detail=rejection,
         reports=(_created_line(built, f"{claim.uid} {claim.started_at}", obs.none_missing_at),),
         announcements=(
             *clamp_events(pool, claim, built.clamped, reschedulable_pods(pods), rotation.now),

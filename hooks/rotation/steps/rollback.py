@@ -20,9 +20,9 @@ from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import backoff
 from hooks.rotation.reports import events
 from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, attempt_event, started_event
-from hooks.rotation.reports.slow_surge import NOT_CREATED_HINT
+from hooks.rotation.reports.slow_surge import advise_on_rejection
 from hooks.rotation.state.annotations import Changes, clear_rotation, record_attempt_end
-from hooks.rotation.steps.placeholder import placeholder_creation_deadline
+from hooks.rotation.steps.placeholder import placeholder_creation_deadline, placeholder_rejection
 from hooks.rotation.steps.protect import record_freeze, record_successor, unprotect
 from hooks.rotation.steps.wait import candidate_selected_line
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
@@ -31,6 +31,14 @@ ABORTED: Final = (
     "A user aborted the rotation. noderotation will try to rotate the node again later. To "
     "prevent another attempt, annotate the Node with karpenter.sh/do-not-disrupt=true"
 )
+_ABORTS: Final = {
+    Reason.ABORTED: ABORTED,
+    Reason.WRITE_REFUSED: (
+        "The API server refused a change that the rotation needs. The old node keeps running, and"
+        " noderotation will try again later. The NodePool's WriteRefused Event quotes the refusal"
+        " and says what to change"
+    ),
+}
 _CANCELLATIONS: Final = {
     Reason.HALTED: (
         "The rotation was rolled back, because noderotation has halted all rotations in the "
@@ -62,7 +70,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     """
     claim = rotation.claim
     timeout_reason = Reason.FROZEN if _was_frozen(rotation) else Reason.ROTATION_FAILED
-    reason = Reason.ABORTED if rotation.aborted else rotation.cancellation or timeout_reason
+    reason = rotation.abort_reason if rotation.aborted else rotation.cancellation or timeout_reason
     # The first sync only removes the placeholder Pod. A later sync deletes unused new nodes, removes
     # `do-not-disrupt` and the cordon from the Nodes, and records the failure.
     if rotation.view.kept_placeholder is not None or (
@@ -98,12 +106,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         return _postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
     if not rotation.aborted and claim.waited_attempt and claim.waited_attempt == claim.started_at:
         return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
-    waited = format_go_duration(rotation.policy.ready_timeout)
-    timed_out = (
-        f"No replacement node was ready within {waited} (surge.readyTimeout). The old node keeps "
-        "running, and noderotation will try again later"
-    )
-    text = ABORTED if rotation.aborted else f"{timed_out}. {_advice_after_timeout(rotation)}"
+    text = _ABORTS[reason] if rotation.aborted else _explain_timeout(rotation)
     return _fail_attempt(
         rotation,
         Step.ROLL_BACK,
@@ -117,7 +120,8 @@ def abort_fallback(rotation: GovernedRotation) -> Decision:
     """Record a failed attempt, because the user aborted a rotation that would delete the old node first."""
     # The recorded failure delays the next attempt for the old NodeClaim, as a timeout does. Without that
     # delay, the next sync would start the same rotation again.
-    return _fail_attempt(rotation, Step.ABORT_FALLBACK, Reason.ABORTED, ABORTED)
+    reason = rotation.abort_reason
+    return _fail_attempt(rotation, Step.ABORT_FALLBACK, reason, _ABORTS[reason])
 
 
 def retry(rotation: GovernedRotation) -> Decision:
@@ -264,13 +268,20 @@ def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
     return None
 
 
-def _advice_after_timeout(rotation: GovernedRotation) -> str:
-    """Return where to look for the cause of a timeout, naming any DaemonSet that fails on the successor."""
+def _explain_timeout(rotation: GovernedRotation) -> str:
+    """Return the message for an attempt that has timed out."""
+    waited = f"within {format_go_duration(rotation.policy.ready_timeout)} (surge.readyTimeout)"
+    later = "The old node keeps running, and noderotation will try again later"
     if _placeholder_never_created(rotation):
         return (
-            "The placeholder Pod that makes Karpenter provision the replacement node could "
-            f"not be created. {NOT_CREATED_HINT}"
+            "The placeholder Pod that makes Karpenter provision the replacement node could not be "
+            f"created {waited}. {later}. {advise_on_rejection(placeholder_rejection(rotation))}"
         )
+    return f"No replacement node was ready {waited}. {later}. {_advice_after_timeout(rotation)}"
+
+
+def _advice_after_timeout(rotation: GovernedRotation) -> str:
+    """Return where to look for the cause of a timeout, naming any DaemonSet that fails on the successor."""
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
     reader, hazard = rotation.reader.briefly(), None
     with suppress(ReadError):
@@ -298,9 +309,10 @@ def _failed_for_capacity(rotation: GovernedRotation) -> bool:
 
 
 def _placeholder_never_created(rotation: GovernedRotation) -> bool:
-    """Return whether the placeholder Pod has been missing for longer than its creation can take."""
+    """Return whether the placeholder Pod was rejected, or is missing for longer than its creation takes."""
     remembered = rotation.view.obs.none_missing_at is not None and rotation.view.pod is None
-    return remembered and rotation.now > placeholder_creation_deadline(rotation)
+    overdue = remembered and rotation.now > placeholder_creation_deadline(rotation)
+    return overdue or bool(placeholder_rejection(rotation))
 
 
 def _failure_line(

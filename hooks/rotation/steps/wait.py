@@ -207,7 +207,7 @@ def _cancel_reason(rotation: GovernedRotation) -> Reason:
     if rotation.view.frozen:
         return Reason.FROZEN
     if rotation.aborted:
-        return Reason.ABORTED
+        return rotation.abort_reason
     return rotation.cancellation or rotation.not_ready_reason or Reason.STATE_CHANGED
 
 

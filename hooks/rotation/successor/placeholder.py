@@ -133,7 +133,7 @@ def _hash(text: str) -> str:
     return sha256(text.encode()).hexdigest()[:_HASH_DIGITS]
 
 
-def build_placeholder(
+def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the Pod
     pool: Pool,
     policy: Policy,
     claim: Claim,

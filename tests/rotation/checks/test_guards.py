@@ -127,6 +127,9 @@ class Live:
     ) -> tuple[Pod, ...]:
         return ()
 
+    def placeholder_rejection(self, _pool_uid: str, _since: datetime) -> str:
+        return ""
+
     def daemon_sets(self) -> tuple[Pod, ...]:
         return ()
 

@@ -66,6 +66,7 @@ PINNED = [
     "StateChanged",
     "MirrorMissing",
     "Aborted",
+    "WriteRefused",
     "FallbackNotOk",
     "PlaceholderMissing",
     "PlaceholderNotRunning",

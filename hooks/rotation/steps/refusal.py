@@ -1,0 +1,129 @@
+"""Decide what happens when admission control or RBAC refuses a write to a Node or a NodeClaim.
+
+Every refusal is quoted in a Warning Event. What follows depends on what the write was for:
+
+- A write that advances a rotation stops the sync, and the rotation is aborted. The usual rollback follows,
+  which does not count an abort as a lack of capacity.
+- Any other write cleans up or records a result. It is skipped, so that the rest of the cleanup happens.
+  :mod:`hooks.rotation.cleanup.orphans` repeats it in later syncs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from hooks import names
+from hooks.rotation.context import Rotation, View
+from hooks.rotation.model.decision import Decision, LogLine, Step
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.objects import NodeCheckResult, Observation, StartBlocker
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import (
+    DeleteRotatedClaim,
+    EmitEvent,
+    PatchClaim,
+    ProtectNode,
+    RefusedWrite,
+    Write,
+)
+from hooks.rotation.reports.events import event_name, pool_event, with_period
+from hooks.rotation.state.annotations import clear_rotation, with_lane_keys
+from hooks.rotation.steps.protect import unprotect
+
+_ADVANCING_STEPS: Final = frozenset(
+    {
+        Step.AWAIT_SUCCESSOR,
+        Step.DECIDE_DELETE,
+        Step.DELETE,
+        Step.DELETE_WITHOUT_SUCCESSOR,
+        Step.RESUME_DELETE,
+        Step.STEP_BACK,
+        Step.RETRY,
+    }
+)
+"""The steps whose writes must succeed for a rotation to continue."""
+_SKIPPED: Final = (
+    "The API server refused a patch of the NodeClaim. See the NodePool's WriteRefused Event"
+)
+
+
+def is_essential(decision: Decision, write: Write) -> bool:
+    """Return whether the rotation of ``decision`` cannot continue if ``write`` is refused."""
+    if decision.step is Step.AWAIT_SUCCESSOR and decision.placeholder is None:
+        # No placeholder Pod is created while any write is outstanding, even one for an earlier rotation.
+        return True
+    advances = isinstance(write, PatchClaim | ProtectNode | DeleteRotatedClaim)
+    return decision.step in _ADVANCING_STEPS and advances and write.claim == decision.claim
+
+
+def respond_to_refusals(
+    obs: Observation, reader: Reader, decision: Decision, refusals: Sequence[RefusedWrite]
+) -> Decision:
+    """Return the decision that replaces ``decision``, after the API server refused some of its writes."""
+    essential = any(refusal.essential for refusal in refusals)
+    result = (
+        _end_rotation(View(obs, reader)) if essential else replace(decision, writes=(), events=())
+    )
+    warnings = [_warning(obs, refusal) for refusal in refusals]
+    # A NodeClaim that cannot be patched cannot record its backoff. Skip it for as long as checks are cached.
+    skipped = {
+        refusal.write.uid: NodeCheckResult(StartBlocker(Reason.WRITE_REFUSED, detail=_SKIPPED))
+        for refusal in refusals
+        if isinstance(refusal.write, PatchClaim)
+    }
+    return replace(
+        result,
+        writes=(*warnings, *result.writes),
+        reports=tuple(
+            LogLine("write refused", (("why", event.note),), once=event.name, warning=True)
+            for event in warnings
+        ),
+        examined={**decision.examined, **skipped},
+        figures=decision.figures,
+        lane=obs.pool.lane,
+    )
+
+
+def _end_rotation(view: View) -> Decision:
+    """Abort the rotation. If it is already aborted, end it without recording anything on the NodeClaim."""
+    pool, claim = view.pool, view.claim
+    stopped = view.stop(Reason.WRITE_REFUSED)
+    if claim is None or pool.abort != claim.name:
+        # Metacontroller writes the NodePool's annotations, so they do not depend on the refused permission.
+        abort = dict.fromkeys((names.ABORT, names.REFUSED), pool.anchor)
+        return replace(stopped, annotations=with_lane_keys(pool, abort))
+    ended = clear_rotation(pool) | {names.LAST_FAILURE_AT: format_timestamp(view.now)}
+    return replace(
+        stopped,
+        writes=(Rotation(view, claim).claim_precondition(), *unprotect(view)),
+        annotations=with_lane_keys(pool, ended),
+        placeholder=None,
+    )
+
+
+def _warning(obs: Observation, refusal: RefusedWrite) -> EmitEvent:
+    """Return the WriteRefused Event, which is emitted again after each failed attempt in the NodePool."""
+    request = f"{refusal.verb} {refusal.kind} {refusal.name}"
+    consequence = (
+        "The rotation is rolled back, and the old node keeps running."
+        if refusal.essential
+        else "The object may keep labels or annotations of a rotation, or remain unused."
+    )
+    # This is how the API server words a denial by RBAC.
+    if f'cannot {refusal.verb} resource "' in refusal.message:
+        advice = "Restore that permission in the ClusterRole noderotation-hooks."
+    else:
+        advice = (
+            "Change the admission policy or webhook so that it allows this request from the "
+            f"ServiceAccount {obs.namespace}/noderotation-hooks."
+        )
+    note = (
+        f"The API server refused noderotation's request to {request} (HTTP {refusal.status}): "
+        f"{with_period(refusal.message)} {consequence} {advice}"
+    )
+    # The message is not part of the name, because some webhooks put a request ID into each message.
+    name = event_name(obs.pool.uid, Reason.WRITE_REFUSED, request, str(obs.pool.last_failure_at))
+    return pool_event(obs.pool, name, Reason.WRITE_REFUSED, note, obs.now)
