@@ -54,7 +54,7 @@ HOOK_SERVER: Final = (
     *_rule("get", "", "persistentvolumeclaims persistentvolumes"),
     *_rule("get", "storage.k8s.io", "csinodes"),
     *_rule("get", _METACONTROLLER, "decoratorcontrollers", name=names.DRAIN_CONTROLLER),
-    *_rule("create", "events.k8s.io", "events", names.EVENT_NAMESPACE),
+    *_rule("create list", "events.k8s.io", "events", names.EVENT_NAMESPACE),
 )
 HOOK_SERVER_FOR_DRAIN: Final = (
     *_rule("list", "", "pods"),
