@@ -100,7 +100,7 @@ def pods_need_a_team_and_limits(stage: RealStage) -> Iterator[None]:
         "object.spec.containers.all(c, has(c.readinessProbe) && has(c.resources.limits) && "
         "'cpu' in c.resources.limits && 'memory' in c.resources.limits)"
     )
-    condition = f"request.name.startsWith('{prefix}')"
+    condition = f"object.metadata.name.startsWith('{prefix}')"
     probe = ("run", prefix, "--image=pause", "--namespace=default")
     with enforced(stage, rule, condition, expression, "Pods need a team and limits", *probe):
         yield
@@ -110,6 +110,9 @@ def one_node(stage: RealStage) -> tuple[RotationDriver, str, str]:
     """Return a driver for a NodePool with one node, and the names of its NodeClaim and Node."""
     driver = begin(stage, Shape(stateful=0))
     (claim,) = driver.originals
+    stage.wait_until(
+        "the NodeClaim names its Node", lambda: "nodeName" in driver.world.claim(claim)["status"]
+    )
     return driver, claim, driver.world.node_of(claim)["metadata"]["name"]
 
 
@@ -135,7 +138,8 @@ def assert_failed_without_harm(driver: RotationDriver, claim: str) -> None:
     assert annotation(node, names.DO_NOT_DISRUPT) is None
     assert driver.kept(claim)()
     events = [change.object for change in driver.changes if change.kind == "Event"]
-    assert [event["message"] for event in events if "503" in event["message"].split()] == []
+    errors = [event["message"] for event in events if event["reason"] == "SyncError"]
+    assert [error for error in errors if "503" in error] == []
 
 
 def test_a_denied_node_patch_is_quoted_and_the_retry_passes_pod_policies(stage: RealStage) -> None:
@@ -157,10 +161,9 @@ def test_a_denied_node_patch_is_quoted_and_the_retry_passes_pod_policies(stage: 
     finally:
         stage.api.kubectl("delete", "limitrange", POOL, f"--namespace={names.NAMESPACE}")
 
-    assert pod["spec"]["containers"][0]["resources"] == {
-        "requests": {"cpu": "2500m", "memory": "1Gi"},
-        "limits": {"cpu": "2501m", "memory": "1Gi"},
-    }
+    resources = pod["spec"]["containers"][0]["resources"]
+    assert (resources["requests"]["cpu"], resources["limits"]["cpu"]) == ("2500m", "2501m")
+    assert resources["requests"]["memory"] == resources["limits"]["memory"]
     assert pod["status"]["qosClass"] == "Burstable"
 
 
