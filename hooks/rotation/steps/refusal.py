@@ -55,8 +55,11 @@ def is_essential(decision: Decision, write: Write) -> bool:
     if decision.step is Step.AWAIT_SUCCESSOR and decision.placeholder is None:
         # No placeholder Pod is created while any write is outstanding, even one for an earlier rotation.
         return True
-    advances = isinstance(write, PatchClaim | ProtectNode | DeleteRotatedClaim)
-    return decision.step in _ADVANCING_STEPS and advances and write.claim == decision.claim
+    return (
+        decision.step in _ADVANCING_STEPS
+        and isinstance(write, PatchClaim | ProtectNode | DeleteRotatedClaim)
+        and write.claim == decision.claim
+    )
 
 
 def respond_to_refusals(
