@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from functools import cache, cached_property, partial
+from functools import cache, partial
 from http import HTTPStatus
 from typing import Final
 
@@ -265,12 +265,12 @@ class _Trial:
     def _hook_user(self) -> str:
         return self.shared.impersonate(self.installation.require_hook_server().user)
 
-    @cached_property
+    @lazy
     def _pool(self) -> Pool:
         pool = self.installation.client.get(NODEPOOLS.object_path(self.name))
         return parse_api_object(parse_nodepool, f"NodePool {self.name}", pool)
 
-    @cached_property
+    @lazy
     def _sample(self) -> _Sample:
         """The largest of the NodePool's first nodes that is not being rotated or deleted."""
         client = self.installation.client

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property
 from typing import Final
 
 from hooks import names, settings
@@ -14,6 +13,7 @@ from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
 from hooks.doctor.results import CannotCheck
 from hooks.doctor.workloads import Workload, find
+from hooks.lazy import lazy
 
 HOOK_SERVER: Final = "noderotation-hooks"
 MAX_OBJECTS: Final = 500
@@ -41,17 +41,17 @@ class Installation:
     ca_file: str | None = None
     """The file with the cluster's CA, from the user's kubeconfig."""
 
-    @cached_property
+    @lazy
     def hook_server(self) -> Workload | None:
         """The Deployment of the hook server, or None if it does not exist."""
         return self._deployment(HOOK_SERVER)
 
-    @cached_property
+    @lazy
     def eviction_server(self) -> Workload | None:
         """The Deployment of the eviction webhook, or None if it does not exist."""
         return self._deployment(names.EVICTION_SERVER)
 
-    @cached_property
+    @lazy
     def webhook_configuration(self) -> Json | None:
         """The ValidatingWebhookConfiguration of the graceful drain, or None if it does not exist."""
         return find(self.client, _WEBHOOKS.object_path(names.WEBHOOK_CONFIGURATION))
@@ -67,7 +67,7 @@ class Installation:
             raise CannotCheck(f"The Deployment {self.namespace}/{HOOK_SERVER} does not exist.")
         return self.hook_server
 
-    @cached_property
+    @lazy
     def placeholder_settings(self) -> settings.Settings:
         """The hook server's settings for placeholder Pods. All other settings have their defaults."""
         server = self.require_hook_server()
@@ -85,7 +85,7 @@ class Installation:
                 str(error),
             ) from error
 
-    @cached_property
+    @lazy
     def controllers(self) -> dict[str, Json | None]:
         """The objects that tell Metacontroller to call the hooks, by kind and name. None if missing."""
         decorators = [names.DECORATOR_CONTROLLER]
@@ -99,7 +99,7 @@ class Installation:
         paths[f"CompositeController {composite}"] = COMPOSITECONTROLLERS.object_path(composite)
         return {name: find(self.client, path) for name, path in paths.items()}
 
-    @cached_property
+    @lazy
     def metacontroller(self) -> Workload:
         """The StatefulSet or Deployment of Metacontroller. Raise CannotCheck unless there is exactly one."""
         namespace = self.metacontroller_account.partition(":")[0] or None
@@ -119,7 +119,7 @@ class Installation:
             f"If Metacontroller runs in this cluster, label it {names.APP_NAME_LABEL}=metacontroller.",
         )
 
-    @cached_property
+    @lazy
     def metacontroller_user(self) -> str:
         """The user name of Metacontroller's ServiceAccount."""
         if self.metacontroller_account:
@@ -137,12 +137,12 @@ class Installation:
                 str(error),
             ) from error
 
-    @cached_property
+    @lazy
     def policies(self) -> list[Json]:
         """The RotationPolicies of the cluster."""
         return self.client.first(resources.ROTATIONPOLICIES.collection_path(), MAX_OBJECTS)
 
-    @cached_property
+    @lazy
     def nodepools(self) -> list[Json]:
         """The NodePools of the cluster."""
         return self.client.first(resources.NODEPOOLS.collection_path(), MAX_OBJECTS)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property
 from typing import Final
 
 from hooks import settings
@@ -12,6 +11,7 @@ from hooks.cluster.errors import NotFound, NotServed
 from hooks.cluster.resources import PODS, Resource
 from hooks.cluster.responses import Json
 from hooks.doctor.results import CannotCheck
+from hooks.lazy import lazy
 from hooks.rotation.model.objects import Requirement, Selector
 from hooks.rotation.model.selectors import format_selector
 
@@ -77,7 +77,7 @@ class Workload:
         account = self.pod_spec.get("serviceAccountName") or "default"
         return f"system:serviceaccount:{self.namespace}:{account}"
 
-    @cached_property
+    @lazy
     def pods(self) -> list[Json]:
         """The workload's Pods that have not finished and are not being deleted."""
         pods = self.client.first(
