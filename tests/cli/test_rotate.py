@@ -9,7 +9,7 @@ import pytest
 
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, forbidding
-from tests.cluster.standin import StandIn
+from tests.cluster.standin import Reply, StandIn
 from tests.cluster.things import CLAIMS, NODES, POOLS, Json, claim, node, ours, pool
 
 BEFORE = "2026-11-10T00:00:00Z"
@@ -247,3 +247,14 @@ def test_an_estimate_without_pods_says_so(server: StandIn, run: Run) -> None:
     *_, estimate, note = run("rotate", "--claim", "api-1").stdout.splitlines()
     assert estimate.startswith(ESTIMATE)
     assert note == "note: You do not have permission to list pods, so the forecast ignores them."
+
+
+def test_a_busy_api_server_causes_a_note_on_standard_error(server: StandIn, run: Run) -> None:
+    _govern(server)
+    busy = Reply(429, {}, {"Retry-After": "0"})
+    server.rules.append(lambda _: busy if len(server.seen) % 2 else None)
+    done = run("rotate", "--claim", "api-1", "--output", "json")
+    assert json.loads(done.stdout)["doneBy"] is not None
+    assert set(done.stderr.splitlines()) == {
+        "note: The API server is busy (HTTP 429). Trying again in 0s (retry 1 of 5)."
+    }

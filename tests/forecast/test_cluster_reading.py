@@ -9,16 +9,24 @@ import json
 import math
 import os
 from collections.abc import Iterator
+from datetime import timedelta
 from pathlib import Path
 from random import Random
 
 import pytest
 
 from forecast.cli import cluster_reading, listing
+from forecast.model.fleet import Fleet
+from forecast.model.request_estimate import RequestEstimate, estimate_request
+from hooks.cluster.admin import AdminClient
 from hooks.rotation.model.objects import Pod
 from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
-from tests.forecast.dumps import KEPT, Object, at, budget, node, ours, pod, policy, pool, run
+from hooks.rotation.successor.placeholder import placeholder_name_for
+from tests.cluster.kubeconfigs import kubeconfig
+from tests.forecast.dumps import KEPT, NOW, Object, at, budget, node, ours, pod, policy, pool, run
 from tests.forecast.served import run_on, serving
 
 SEEDS = range(int(os.environ.get("NODEROTATION_FORECASTS", "4")))
@@ -96,8 +104,15 @@ def rotation(name: str, chance: Random) -> tuple[Object, Object]:
         "", "shop", controller_kind="StatefulSet", controller_name=f"{chance.choice(POOLS)}0"
     )
     workloads, claim = ",".join(workloads_of([other], ())), f"{name}-0"
+    moved = tuple(
+        Workload(ns, kind, f"{name}0", 2)
+        for ns in ("shop", "lab")
+        for kind in ("Deployment", "StatefulSet")
+    )
+    move = Move("gone", NOW - timedelta(minutes=9), moved, successor=claim, completed=NOW)
     return chance.choice(
         [
+            (ours(verifying=to_annotation(move), last_rotation_at=at("-1h")), {}),
             ({}, {}),
             ({}, {}),
             (ours(last_rotation_at=at("-1m"), last_workloads=workloads), {}),
@@ -108,6 +123,14 @@ def rotation(name: str, chance: Random) -> tuple[Object, Object]:
             ),
         ]
     )
+
+
+def placeholder(claim: str, host: str) -> Object:
+    made, marks = pod("placeholder", host), ours(surge_for=claim)
+    name = placeholder_name_for(claim)
+    return made | {
+        "metadata": {"name": name, "namespace": "system", "labels": marks, "annotations": marks}
+    }
 
 
 def random_cluster(seed: int) -> Iterator[Object]:
@@ -122,6 +145,8 @@ def random_cluster(seed: int) -> Iterator[Object]:
         for each in own:
             left = f"{chance.choice([chance.randrange(5, 40), chance.randrange(5, 300)])}h"
             yield node(each, left, of=name, marks=on_claim if each == own[0] else None)
+        if on_claim and chance.random() < 0.7:
+            yield placeholder(own[0], chance.choice(["", *own[1:]]))
         for number in range(3):
             hosts = own + (nodes[chance.choice(POOLS)] if chance.random() < 0.2 else [])
             yield from workload(f"{name}{number}", sorted(set(chance.choices(hosts, k=3))), chance)
@@ -141,6 +166,33 @@ def test_the_answers_match_those_for_a_full_dump(
             assert json.loads(narrow) == {**expected, "pools": [status]}
         for words in ("status --output json", "plan --for 2d --output json"):
             assert run_on(server, tmp_path, words) == run(words, *objects).stdout
+
+
+@pytest.mark.parametrize("seed", SEEDS[::2])
+def test_the_estimate_of_rotate_matches_that_of_a_simulation_of_all_pools(
+    seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(listing, "_NARROW_SHARE", math.inf)
+
+    def estimate(fleet: Fleet) -> RequestEstimate:
+        due = {
+            claim.name
+            for claim in fleet.claims_of("web")
+            if NOW - claim.created > timedelta(days=12)
+        }
+        return estimate_request(fleet, fleet.node_pools["web"], due, NOW)
+
+    with (
+        serving(random_cluster(seed)) as server,
+        AdminClient(kubeconfig(tmp_path, server.url, {})) as client,
+    ):
+        narrow = cluster_reading.OnDemandReader(listing.Listing(client.connection, [], ())).answer(
+            estimate
+        )
+        monkeypatch.setattr("forecast.model.request_estimate.linked_pools", lambda *_: POOLS)
+        assert narrow == estimate(
+            cluster_reading.read_all_pools(listing.Listing(client.connection, [], ())).fleet
+        )
 
 
 def test_a_pool_waits_for_a_pool_that_waits_for_a_third(
