@@ -6,6 +6,7 @@ The embedded API server applies selectors, pages and gzip by the rules of kube-a
 
 from __future__ import annotations
 
+import gc
 import json
 from collections.abc import Iterator
 from hashlib import sha256
@@ -217,8 +218,12 @@ def read_everything_uncompressed(server: ApiServer) -> dict[str, int]:
 
 @pytest.mark.timeout(1200)
 def test_one_pool_takes_less_than_a_tenth_of_a_full_read(tmp_path: Path) -> None:
+    # The garbage collector would spend most of the time scanning the server's objects.
+    gc.disable()
     chance = Random(0)  # noqa: S311 - generated test data
     with serving(stored(each, chance) for each in cluster(chance)) as server:
+        gc.freeze()
+        gc.enable()
         counts, full = read_everything_uncompressed(server), server.bytes_sent
         assert (counts["Node"], counts["Pod"], counts["PodDisruptionBudget"]) == (1000, 20000, 3000)
         print(

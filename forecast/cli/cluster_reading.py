@@ -16,11 +16,10 @@ from typing import Final, TypeVar
 
 from typing_extensions import override
 
-from forecast.cli.listing import KINDS, UNFINISHED, Listing, Query
+from forecast.cli.listing import KINDS, UNFINISHED, Listing, Query, pods_on_query
 from forecast.model.fleet import Fleet
 from forecast.snapshot import Snapshot
 from hooks import names
-from hooks.cluster.resources import escape_field_value
 from hooks.rotation.model.objects import (
     Budget,
     Claim,
@@ -66,10 +65,12 @@ def _finished_pod_queries(fleet: Fleet) -> Iterator[Query]:
         if lane.anchor is not None:
             yield _PLACEHOLDERS
             old = fleet.claim(lane.anchor)
-            yield from (_pods_on(old.node_name),) if old and old.node_name else ()
+            yield from (pods_on_query(old.node_name),) if old and old.node_name else ()
         if lane.verifying is not None and lane.verifying.successor:
-            yield _pods_on(lane.verifying.successor)
-    yield from (_pods_on(pod.node_name) for pod in fleet.placeholders.values() if pod.node_name)
+            yield pods_on_query(lane.verifying.successor)
+    yield from (
+        pods_on_query(pod.node_name) for pod in fleet.placeholders.values() if pod.node_name
+    )
     if not fleet.pods:
         yield Query("Pod")
 
@@ -108,10 +109,6 @@ def _turn_of(query: Query) -> int:
     if query.kind == "Pod":
         return 1 if query.fields.startswith("spec.nodeName") else 2
     return 0 if query.labels else 1
-
-
-def _pods_on(node: str) -> Query:
-    return Query("Pod", fields=f"spec.nodeName={escape_field_value(node)}")
 
 
 @dataclass(frozen=True)
@@ -155,7 +152,7 @@ class RecordingFleet(Fleet):
     @override
     def pods_on(self, node: str) -> tuple[Pod, ...]:
         pods = super().pods_on(node)
-        self.asked.update([_pods_on(node)] if node else [])
+        self.asked.update([pods_on_query(node)] if node else [])
         # Some callers take the PDBs of these Pods straight from `disruption_budgets`.
         self.asked.update(Query("PodDisruptionBudget", ns) for ns in {p.namespace for p in pods})
         return pods
@@ -178,7 +175,10 @@ class RecordingFleet(Fleet):
         self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
     ) -> tuple[Pod, ...]:
         query = Query("Pod", namespace or "", labels=format_selector(selector), fields=UNFINISHED)
-        self.asked.add(query if namespace else replace(query, most=most))
+        nodes = {pod.node_name for pod in self.pod_index.active(namespace, selector)} - {""}
+        self.asked.add(
+            replace(query, seen_on=tuple(sorted(nodes))) if namespace else replace(query, most=most)
+        )
         return super().active_pods(namespace, selector, most)
 
     @override

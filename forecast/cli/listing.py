@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from http import HTTPStatus
 from itertools import islice
@@ -45,13 +45,17 @@ KINDS: Final = {
 }
 REQUIRED_KINDS: Final = frozenset({names.POLICY_KIND, "NodePool", "NodeClaim"})
 UNFINISHED: Final = "status.phase!=Succeeded,status.phase!=Failed"
-_REQUEST_COST: Final = 10_000
+_REQUEST_COST: Final = 5_000
 """What one more request is considered to cost, in bytes on the wire."""
 _COMPRESSED_FROM: Final = 128 * 1024
 """The API server compresses only responses of at least this many bytes."""
 _COMPRESSION_RATIO: Final = 10
-_NARROW_SHARE: Final = 0.5
+_NARROW_SHARE: Final = 0.3
 """The share of a whole list's cost that narrow queries may cost. More queries usually follow them."""
+_FEW_QUERIES: Final = 5
+"""So many queries in one namespace are sent without first counting the objects of the namespace."""
+_MAX_EXCLUDED_NODES: Final = 30
+"""How many nodes a field selector may exclude, so that the URL stays short."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -64,6 +68,13 @@ class Query:
     labels: str = ""
     fields: str = ""
     most: int = 0
+    seen_on: tuple[str, ...] = field(default=(), compare=False)
+    """The nodes on which matching Pods are already known to run."""
+
+
+def pods_on_query(node: str) -> Query:
+    """Return the query for all Pods on a node."""
+    return Query("Pod", fields=f"spec.nodeName={resources.escape_field_value(node)}")
 
 
 class Listing:
@@ -92,8 +103,7 @@ class Listing:
         """Read the objects that ``query`` selects, and return the estimated cost in bytes."""
         if self.has(query):
             return 0
-        by_name = query.name and f"metadata.name={resources.escape_field_value(query.name)}"
-        parameters = {"labelSelector": query.labels, "fieldSelector": by_name or query.fields}
+        parameters = {"labelSelector": query.labels, "fieldSelector": self._field_selector(query)}
         parameters["limit"] = str(query.most or "")
         count = 0
         with self._if_permitted(query):
@@ -101,6 +111,16 @@ class Listing:
             count = self._add(query.kind, islice(items, query.most or None))
         self._answered.add(query)
         return self._cost(query.kind, count)
+
+    def _field_selector(self, query: Query) -> str:
+        if query.name:
+            return f"metadata.name={resources.escape_field_value(query.name)}"
+        # Most Pods of a NodePool's workloads run on its own nodes, and have been read with those nodes.
+        known = [node for node in query.seen_on if self.has(pods_on_query(node))][
+            :_MAX_EXCLUDED_NODES
+        ]
+        excluded = (f"spec.nodeName!={resources.escape_field_value(node)}" for node in known)
+        return ",".join(filter(None, (query.fields, *excluded)))
 
     def count(self, whole: Query) -> float:
         """Return how many objects a kind has in the cluster or in a namespace, or infinity if unknown.
@@ -129,14 +149,15 @@ class Listing:
             parts += [partial(self._read_in_namespace, group) for group in by_namespace.values()]
             self._read_parts_or_whole(parts, Query(kind))
 
-    def _read_in_namespace(self, queries: Collection[Query]) -> float:
-        first, *others = queries
-        whole = Query(first.kind, first.namespace)
+    def _read_in_namespace(self, queries: Sequence[Query]) -> float:
+        whole = Query(queries[0].kind, queries[0].namespace)
         if whole in queries:
             return self.read(whole)
         parts = [partial(self.read, query) for query in queries]
         try:
-            return self._read_parts_or_whole(parts, whole) if others else self.read(first)
+            if len(parts) <= _FEW_QUERIES:
+                return sum(read_part() for read_part in parts)
+            return self._read_parts_or_whole(parts, whole)
         except Refused as error:
             # Older Pods and PDBs can contain a selector that the API server does not accept in a query.
             if error.status != HTTPStatus.BAD_REQUEST:

@@ -158,7 +158,7 @@ def test_the_answers_match_those_for_a_full_dump(
 ) -> None:
     objects = list(random_cluster(seed))
     # One list is always the cheapest for such a small cluster, so make narrow queries appear cheaper.
-    monkeypatch.setattr(listing, "_NARROW_SHARE", (math.inf, math.inf, 3, 0.5)[seed % 4])
+    monkeypatch.setattr(listing, "_NARROW_SHARE", (math.inf, math.inf, 3, 0.3)[seed % 4])
     expected = json.loads(run("status --output json", *objects).stdout)
     with serving(objects) as server:
         for status in expected["pools"]:
