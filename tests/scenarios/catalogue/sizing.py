@@ -22,7 +22,8 @@ def extended_resources_and_hugepages(stage: Stage) -> None:
     resources = driver.placeholder().object["spec"]["containers"][0]["resources"]
     driver.finish()
 
-    assert resources["limits"] == SPECIAL
+    assert resources["limits"].keys() == resources["requests"].keys()
+    assert {key: resources["limits"][key] for key in SPECIAL} == SPECIAL
     assert {key: resources["requests"][key] for key in SPECIAL} == SPECIAL
     assert driver.complaints() == []
     assert sorted(driver.reports()) == [("RotationCompleted", one) for one in driver.originals]
