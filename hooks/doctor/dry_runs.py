@@ -23,6 +23,7 @@ from hooks.cluster.responses import Json
 from hooks.doctor.installation import MAX_OBJECTS, Installation
 from hooks.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
 from hooks.doctor.workloads import find
+from hooks.lazy import lazy
 from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy

@@ -36,7 +36,7 @@ def test_the_ages_that_its_changes_lead_to_are_what_check_says() -> None:
     )
     said = [
         re.findall(
-            r"^  A node becomes due .*? age of (\w+),",
+            r"^  A node becomes due for rotation when its age reaches (\w+)\.",
             checked(files.replace(*change)),
             re.MULTILINE,
         )

@@ -209,8 +209,8 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         Verdict(
             Answer.DENY,
             Reason.IS_SUCCESSOR,
-            message=f"{WHO}The eviction is delayed until the older Pod that this Pod replaces"
-            " is gone."
+            message=f"{WHO}This Pod is a replacement, and cannot be evicted until the original"
+            " Pod is gone."
             f" The wait for a new Pod of Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,
