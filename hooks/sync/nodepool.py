@@ -16,6 +16,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from threading import Lock
+from typing import Final
 
 from hooks.cluster.apply import Applier
 from hooks.cluster.errors import OutOfTime, Unavailable
@@ -26,7 +27,7 @@ from hooks.cluster.verbs import Api
 from hooks.lru import LRUCache
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.context import placeholder_of, stop
-from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.objects import ClaimState, NodeCheckResult, Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import RefusedWrite
@@ -41,6 +42,12 @@ from hooks.sync.observe import observe
 from hooks.sync.superseded import SupersededRequests
 from hooks.telemetry.log import LOG_CACHE_SIZE, SyncLog
 from hooks.telemetry.metrics import Metrics
+
+MAX_DELETE_DECISIONS: Final = 10
+"""The most lanes that decide to delete their node in one sync, because each decision takes many reads.
+
+The other lanes lose no time: the response causes the next sync, and a sync deletes only one node anyway.
+"""
 
 
 class ExaminedCache:
@@ -135,7 +142,9 @@ class NodePoolSync:
                     raise
                 decisions.append(stop(lane, Reason.UNKNOWN_STATE))
                 all_lanes_synced = False
-            if not lane.last_turn and must_end_sync(lane, decisions[-1]):
+            if not lane.last_turn and (
+                must_end_sync(lane, decisions[-1]) or _has_decided_enough(decisions)
+            ):
                 skipped = (
                     stop(later_lane, Reason.UNKNOWN_STATE) for later_lane in lanes[len(decisions) :]
                 )
@@ -208,6 +217,11 @@ class NodePoolSync:
         if refusal is not None:
             decision = replace(stop(obs, refusal), figures=decision.figures)
         return decision, applier.refused
+
+
+def _has_decided_enough(decisions: Sequence[Decision]) -> bool:
+    """Return whether so many lanes have decided to delete their nodes that the others should wait."""
+    return sum(each.step is Step.DECIDE_DELETE for each in decisions) >= MAX_DELETE_DECISIONS
 
 
 def _is_about_to_delete(obs: Observation) -> bool:

@@ -23,6 +23,8 @@ from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.objects import Observation, Selector
 from hooks.rotation.model.reasons import Reason
+from hooks.sync import nodepool
+from simulator.cluster.controller import Pace
 from tests.scenarios.apps import budget_over
 from tests.scenarios.hard_pools import Pools
 from tests.support.calls import Watched, live_of, settings_from
@@ -226,3 +228,25 @@ def test_too_many_pdbs_fail_the_sync_and_delete_nothing(monkeypatch: pytest.Monk
     with pytest.raises(ClusterError, match=f"too many {BUDGET} .* in namespace {case.namespace}"):
         case.sync()
     assert not case.deleted
+
+
+def test_lanes_beyond_the_limit_of_delete_decisions_finish_in_later_syncs(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(nodepool, "MAX_DELETE_DECISIONS", 2)
+    decided: list[int] = []
+    render = nodepool.render
+
+    def counting(*decisions: Decision) -> bytes:
+        decided.append(sum(each.step is Step.DECIDE_DELETE for each in decisions))
+        return render(*decisions)
+
+    monkeypatch.setattr(nodepool, "render", counting)
+    with Pools("p", pace=Pace(spread=0)) as stage:
+        stage.pool()
+        for name in "abc":
+            stage.app(name, "3")
+        stage.renew(surge={"parallelism": 3})
+        stage.pause(180)
+        assert len(stage.told("RotationCompleted")) == 3
+    assert [count for count in decided if count] == [2, 1]
