@@ -128,7 +128,7 @@ class Installation:
             return self.metacontroller.user
         except (CannotCheck, Refused) as error:
             binding = find(self.client, _BINDINGS.object_path(_METACONTROLLER_BINDING)) or {}
-            subjects = binding.get("subjects") or ()
+            subjects = binding.get("subjects") or []
             if [one["kind"] for one in subjects] == ["ServiceAccount"]:
                 return f"system:serviceaccount:{subjects[0]['namespace']}:{subjects[0]['name']}"
             raise CannotCheck(

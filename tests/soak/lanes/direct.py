@@ -29,11 +29,11 @@ from tests.scenarios.embedded_stage import EmbeddedStage
 
 @dataclass(frozen=True, slots=True)
 class _Connection(Connection):
-    send: Callable[[transport.Request], transport.Response] = field(kw_only=True)
+    respond: Callable[[transport.Request], transport.Response] = field(kw_only=True)
 
     @override
     def _send(self, request: transport.Request, *, repeated: bool = False) -> transport.Response:
-        return self.send(request)
+        return self.respond(request)
 
 
 class _Transport(HttpTransport):
@@ -50,7 +50,7 @@ class Replica:
     """One life of a hook server, which begins with its sweep."""
 
     def __init__(self, stage: DirectStage) -> None:
-        connection = _Connection("", urllib3.PoolManager(), lambda: None, send=stage.call_api)
+        connection = _Connection("", urllib3.PoolManager(), lambda: None, respond=stage.call_api)
         settings = read_settings(stage.environment)
         assert prepare_cluster(settings, connection, stage.now()) is None
         self._client = Client(build_hook_app(settings, connection, stage.now), use_cookies=False)
