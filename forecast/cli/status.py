@@ -26,7 +26,7 @@ from forecast.model.simulation import simulate_until
 from forecast.output.json_output import status_json
 from forecast.output.text import status_text
 from forecast.output.words import printable
-from hooks.rotation.checks.drain_blockers import join_first_ten
+from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import Pool
 
@@ -121,7 +121,7 @@ def _read_one_status(
 
 def _find_pool(fleet: Fleet, name: str) -> Pool:
     if name not in fleet.node_pools:
-        known_pools = printable(join_first_ten(list(fleet.node_pools))) or "none"
+        known_pools = printable(join_first(list(fleet.node_pools))) or "none"
         raise click.ClickException(
             f"NodePool {name!r} was not found. The available NodePools are: {known_pools}."
         )

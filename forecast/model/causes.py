@@ -12,7 +12,7 @@ from typing import Final
 
 from forecast.model.simulated_node import Cause
 from hooks import names
-from hooks.rotation.checks.drain_blockers import join_first_ten
+from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.reasons import Reason
 
@@ -224,7 +224,7 @@ def as_sentence(clause: str) -> str:
 
 def cause_of_hazards(hazards: Sequence[Hazard]) -> Cause:
     """Return the most serious of a node's hazards as a cause, with a detail that names the Pods."""
-    return Cause(hazards[0].reason, join_first_ten([hazard.detail for hazard in hazards]))
+    return Cause(hazards[0].reason, join_first([hazard.detail for hazard in hazards]))
 
 
 def describe_cause(cause: Cause) -> str:

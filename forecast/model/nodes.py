@@ -17,7 +17,7 @@ from hooks.rotation.checks.budgets import read_budgets
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.drain_blockers import (
     describe_unevictable_pods,
-    join_first_ten,
+    join_first,
     pdbs_after_cordon,
 )
 from hooks.rotation.checks.start import candidate_blocker
@@ -181,7 +181,7 @@ def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
     if load.held and claim.termination_grace_period is None:
         return Cause(
             Reason.DRAIN_CANNOT_END,
-            f"Karpenter will not be able to evict {join_first_ten(load.held)}.",
+            f"Karpenter will not be able to evict {join_first(load.held)}.",
         )
     return None
 

@@ -11,7 +11,7 @@ from typing import Final
 from forecast.model import causes
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import SimulatedNode
-from hooks.rotation.checks.drain_blockers import join_first_ten
+from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.checks.hazards import Hazard, blocking_hazard
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.objects import Policy, Safety
@@ -83,7 +83,7 @@ def find_obstacles(
                 f"the drain will be stuck for {format_human_duration(grace)}"
                 " (the NodeClaim's terminationGracePeriod), and Karpenter will then delete the remaining Pods"
                 " by force",
-                f"Karpenter will not be able to evict {join_first_ten(node.load.held)}.",
+                f"Karpenter will not be able to evict {join_first(node.load.held)}.",
                 (
                     "Change each blocking PodDisruptionBudget to allow an eviction, and make sure "
                     "that no Pod is covered by more than one. Remove any do-not-disrupt annotation "
@@ -103,7 +103,7 @@ def find_obstacles(
                     "a Deployment has only one replica, so the Deployment will be down during the "
                     "drain until its new Pod is Ready"
                 ),
-                f"Evicting {join_first_ten(single_replicas_on_node)} leaves its Deployment "
+                f"Evicting {join_first(single_replicas_on_node)} leaves its Deployment "
                 "with no running Pod.",
                 (
                     "Run two replicas of the Deployment, or install noderotation's optional "

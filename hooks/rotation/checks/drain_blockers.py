@@ -51,20 +51,16 @@ def describe_blocking_pods(
     )
 
 
-def join_first_ten(parts: Sequence[str]) -> str:
-    """Return the first ten ``parts`` joined by semicolons, followed by "and N more" if there are more."""
-    return _join_first(MAX_PODS_NAMED, parts)
+def join_first(parts: Sequence[str], count: int = MAX_PODS_NAMED) -> str:
+    """Return the first ``count`` parts joined by semicolons, followed by "and N more" if there are more."""
+    more = (f"and {len(parts) - count} more",) if len(parts) > count else ()
+    return "; ".join((*parts[:count], *more))
 
 
 def join_for_event(parts: Sequence[str]) -> str:
-    """Join ``parts`` like :func:`join_first_ten`, but name fewer if an Event would become too long."""
+    """Join ``parts`` like :func:`join_first`, but name fewer if an Event would become too long."""
     lengths = accumulate(len(part) + len("; ") for part in parts[:MAX_PODS_NAMED])
-    return _join_first(max(sum(length <= _MAX_LIST_LENGTH for length in lengths), 1), parts)
-
-
-def _join_first(count: int, parts: Sequence[str]) -> str:
-    more = (f"and {len(parts) - count} more",) if len(parts) > count else ()
-    return "; ".join((*parts[:count], *more))
+    return join_first(parts, max(sum(length <= _MAX_LIST_LENGTH for length in lengths), 1))
 
 
 def termination_progress(conditions: Iterable[tuple[str, str, str]]) -> str:

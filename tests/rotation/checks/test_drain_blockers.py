@@ -12,7 +12,7 @@ from hooks.rotation.checks.drain_blockers import (
     blocker_after_drain,
     describe_blocking_pods,
     describe_unevictable_pods,
-    join_first_ten,
+    join_first,
     join_for_event,
     termination_progress,
 )
@@ -196,11 +196,11 @@ def test_what_never_goes(pod: Pod, never_goes: tuple[str, ...]) -> None:
 
 def test_what_is_listed_is_bounded() -> None:
     ten = [f"p{at}" for at in range(10)]
-    assert join_first_ten([]) == ""
-    assert join_first_ten(["a", "b"]) == "a; b"
-    assert join_first_ten(ten) == "p0; p1; p2; p3; p4; p5; p6; p7; p8; p9"
-    assert join_first_ten([*ten, "x"]) == "p0; p1; p2; p3; p4; p5; p6; p7; p8; p9; and 1 more"
-    assert join_first_ten([*ten, "x", "y", "z"]).endswith("p9; and 3 more")
+    assert join_first([]) == ""
+    assert join_first(["a", "b"]) == "a; b"
+    assert join_first(ten) == "p0; p1; p2; p3; p4; p5; p6; p7; p8; p9"
+    assert join_first([*ten, "x"]) == "p0; p1; p2; p3; p4; p5; p6; p7; p8; p9; and 1 more"
+    assert join_first([*ten, "x", "y", "z"]).endswith("p9; and 3 more")
 
 
 @pytest.mark.parametrize(

@@ -105,7 +105,9 @@ def test_what_cant_be_read_or_had_is_refused_by_the_pods_name_and_fits_nowhere(
     spec: Object,
 ) -> None:
     pods = [pod({}, "cache-1"), pod(spec)]
-    assert str(combine_pod_constraints(ZONED, OLD, pods)).startswith("Pod shop/web-1 ")
+    refusal = combine_pod_constraints(ZONED, OLD, pods)
+    assert isinstance(refusal, str)
+    assert refusal.partition("Pod ")[2].startswith("shop/web-1 ")
     found = first_fit_failure(pods, OLD, Host(NEAR))
     assert found is not None
     assert found.pod.name == "web-1"
