@@ -178,8 +178,10 @@ class _Trial:
             f"Allow {user} to patch NodeClaims, in RBAC and in the policy that the refusal names.",
         )
 
-    def patch_node(self) -> Outcome:
-        """Try the patch that protects, labels and cordons a Node."""
+    def patch_node(self) -> Outcome | None:
+        """Try the patch that protects, labels and cordons a Node, unless the NodePool never needs it."""
+        if self._policy.recreate or self._pool.static:
+            return None
         user, sample = self._hook_user, self._sample
         change = protect_change(sample.node, sample.claim.name, cordon=True)
         if change is None:
@@ -212,15 +214,14 @@ class _Trial:
 
     def create_placeholder(self) -> Outcome | None:
         """Try to create the placeholder Pod for a node, unless the NodePool never needs one."""
-        policy = _governance(self.installation, dict(self._pool.labels)).policy or _DEFAULT_POLICY
-        if policy.recreate or self._pool.static:
+        if self._policy.recreate or self._pool.static:
             return None
         user = self.shared.impersonate(self.installation.metacontroller_user)
         client, sample = self.installation.client, self._sample
         settings = self.installation.placeholder_settings
         built = build_placeholder(
             self._pool,
-            policy,
+            self._policy,
             sample.claim,
             sample.node,
             pods_with_volumes(client.reader(settings.namespace), sample.node.name),
@@ -272,6 +273,11 @@ class _Trial:
         return parse_api_object(parse_nodepool, f"NodePool {self.name}", pool)
 
     @lazy
+    def _policy(self) -> Policy:
+        """The NodePool's RotationPolicy, or a policy with the defaults if it has none."""
+        return _governance(self.installation, dict(self._pool.labels)).policy or _DEFAULT_POLICY
+
+    @lazy
     def _sample(self) -> _Sample:
         """The largest of the NodePool's first nodes that is not being rotated or deleted."""
         client = self.installation.client
@@ -285,11 +291,13 @@ class _Trial:
                 continue
             if node_json := find(client, NODES.object_path(claim.node_name)):
                 node = parse_api_object(parse_node, f"Node {claim.node_name}", node_json)
-                if not node.marked:
+                # The patch would omit a cordon or an annotation that the Node already has.
+                if not (node.marked or node.unschedulable or node.opted_out):
                     return _Sample(claim, claim_json, node, node_json)
         raise CannotCheck(
             f"The NodePool {self.name} has no node for a dry run.",
-            "Run the command again when the NodePool has a node that is not being rotated.",
+            "Run the command again when the NodePool has a node that is not cordoned, excluded or "
+            "being rotated.",
         )
 
 

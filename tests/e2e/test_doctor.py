@@ -24,7 +24,7 @@ from tests.e2e.api import Object
 from tests.e2e.audit import WRITES
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.server import GracefulDrain
-from tests.e2e.installation import NAMESPACE, SERVICE_ACCOUNT, Installation
+from tests.e2e.installation import NAMESPACE, SERVICE_ACCOUNT, Installation, policy
 from tests.e2e.stage import HookServer
 from tests.e2e.world import World
 from tests.manifest_files import deployment
@@ -257,6 +257,22 @@ def test_admission_policies_are_quoted_and_the_installed_settings_are_used(
     assert results["nodeclaim-patch"]["status"] == "passed"
     assert (status, with_label["placeholder"]["status"]) == (1, "passed")
     doctor.until("passed", *DRY_RUNS)
+
+
+def test_a_cordoned_node_proves_nothing_and_recreate_needs_no_node_patch(
+    plane: ControlPlane, world: World, doctor: Doctor
+) -> None:
+    (claim,) = world.claims()
+    node = world.node_of(claim)["metadata"]["name"]
+    plane.api.kubectl("cordon", node)
+    try:
+        assert doctor.run()[1]["node-patch"]["status"] == "notChecked"
+    finally:
+        plane.api.kubectl("uncordon", node)
+    recreate = policy(POOL)
+    recreate["spec"] |= {"strategy": "Recreate", "suspend": True}
+    with present(plane, recreate):
+        assert "node-patch" not in doctor.run()[1]
 
 
 def test_a_limit_range_that_rejects_the_placeholder_is_named(

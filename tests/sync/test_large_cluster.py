@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import json
 from collections.abc import Callable
+from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
@@ -23,6 +24,7 @@ from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.objects import Observation, Selector
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.state.workloads import workloads_of
 from hooks.sync import nodepool
 from simulator.cluster.controller import Pace
 from tests.scenarios.apps import budget_over
@@ -176,6 +178,18 @@ def test_recreate_finds_the_unscheduled_pod_of_a_workload_behind_a_queue(labels:
     other = {"labels": {"app": "batch"}} if labels == "other labels" else {}
     case.enqueue(100, ownerReferences=BATCH, **other)
     case.enqueue(1)
+    assert case.sync().reason is Reason.AWAITING_REPLACEMENT
+
+
+def test_recreate_finds_an_unscheduled_pod_of_the_previous_rotation_behind_a_queue() -> None:
+    case = Case("recreate-starts")
+    case.enqueue(100, labels={"app": "batch"}, ownerReferences=BATCH)
+    case.enqueue(1, labels={"app": "evicted"}, ownerReferences=[BATCH[0] | {"name": "evicted"}])
+    *_, evicted = case.live.objects[POD].values()
+    (workload,) = workloads_of([parse_pod_leniently(evicted)], ())
+    request = copy.deepcopy(case.fixture.request)
+    request["object"]["metadata"]["annotations"][names.LAST_WORKLOADS] = workload
+    case.fixture = replace(case.fixture, request=request)
     assert case.sync().reason is Reason.AWAITING_REPLACEMENT
 
 

@@ -36,7 +36,7 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
         return None
     try:
         blockers = (_blocker_among(candidate, *each) for each in _selectors(candidate))
-        return next(filter(None, blockers), None)
+        return next(filter(None, blockers), None) or _blocker_of_last_rotation(candidate)
     except ReadTimeoutError:
         raise
     except ReadError as error:
@@ -61,6 +61,18 @@ def _selectors(candidate: Candidate) -> Iterator[tuple[str, Selector]]:
     )
     yield from ((pod.namespace, Selector(group)) for pod in pods for group in group_labels(pod))
     yield from ((each.namespace, found) for each in moved if (found := selector_of(reader, each)))
+
+
+def _blocker_of_last_rotation(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if a workload of the lane's last rotation is among the first unscheduled Pods.
+
+    The NodePool may have only hashes of those workloads, from which no selector can be made.
+    """
+    situation = candidate.situation
+    others = situation.pool.last_workloads - candidate.workloads
+    pods = candidate.reader.unscheduled_pods(None, Selector(), LIST_LIMIT) if others else ()
+    blocker = blocker_for_unscheduled(pods, others, situation.policy, situation.now)
+    return None if blocker is None else replace(blocker, skip=SkipReason.WORKLOAD_BUSY)
 
 
 def _blocker_among(candidate: Candidate, namespace: str, selector: Selector) -> StartBlocker | None:

@@ -60,6 +60,6 @@ def describe_halt(pool: str, failures: Failures) -> str:
     return (
         f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces "
         "expired nodes and adds nodes with the new image. Pin the last good image or fix the "
-        "NodePool's spec.template, and then delete the NodeClaims of broken nodes. If the new "
-        f"nodes were not the cause, run `noderotation resume {pool}`."
+        "NodePool's spec.template, which ends the halt. Then delete the NodeClaims of broken "
+        f"nodes. If the new nodes were not the cause, run `noderotation resume {pool}`."
     )

@@ -113,7 +113,7 @@ def _warning(obs: Observation, refusal: RefusedWrite) -> EmitEvent:
     consequence = (
         "The rotation is rolled back, and the old node keeps running."
         if refusal.essential
-        else "The object may keep labels or annotations of a rotation, or remain unused."
+        else "The object may keep the labels and annotations of a rotation, and a Node may stay cordoned."
     )
     # This is how the API server words a denial by RBAC.
     if f'cannot {refusal.verb} resource "' in refusal.message:
