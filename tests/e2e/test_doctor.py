@@ -24,10 +24,11 @@ from tests.e2e.api import Object
 from tests.e2e.audit import WRITES
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.server import GracefulDrain
-from tests.e2e.installation import NAMESPACE, SERVICE_ACCOUNT, Installation, policy
+from tests.e2e.installation import NAMESPACE, SERVICE_ACCOUNT, Installation
 from tests.e2e.stage import HookServer
 from tests.e2e.world import World
 from tests.manifest_files import deployment
+from tests.scenarios.policies import policy
 from tests.support.waiting import wait_until
 
 POOL = "doctor"
