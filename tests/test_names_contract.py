@@ -99,9 +99,9 @@ def test_the_docs_tell_every_metric_as_it_is() -> None:
 
 
 def log_lines() -> dict[str, set[str]]:
-    """Return the event name and the levels of each log line in the source of hooks/rotation."""
+    """Return the event name and the levels of each log line that a NodePool sync can write."""
     found: dict[str, set[str]] = {}
-    for path in (ROOT / "hooks" / "rotation").rglob("*.py"):
+    for path in (ROOT / "hooks").rglob("*.py"):
         for node in ast.walk(ast.parse(path.read_text())):
             if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "LogLine":
                 event = ast.literal_eval(node.args[0])

@@ -40,8 +40,9 @@ def command(
     Run this command when you uninstall noderotation. First delete the DecoratorController node-rotation,
     the Metacontroller object that runs noderotation. The command changes nothing while that object exists.
 
-    If you installed noderotation's eviction webhook, uninstall the webhook before you run this command.
-    Otherwise the webhook annotates Deployments and ReplicaSets again.
+    The command also removes the eviction webhook's annotations from Deployments and ReplicaSets, even
+    during a rollout. The rollout continues, but the old Pod can then be evicted. Delete the webhook first,
+    or the webhook will add the annotations again.
 
     The command keeps any cordons and annotations that you set yourself, such as noderotation.io/freeze.
     """

@@ -136,7 +136,11 @@ def webhook() -> Obj:
     return {
         "apiVersion": "admissionregistration.k8s.io/v1",
         "kind": "ValidatingWebhookConfiguration",
-        "metadata": {"name": names.WEBHOOK_CONFIGURATION, "labels": _labels("eviction")},
+        "metadata": {
+            "name": names.WEBHOOK_CONFIGURATION,
+            "labels": _labels("eviction"),
+            "annotations": {"admissions.enforcer/disabled": "true"},
+        },
         "webhooks": [
             {
                 "name": names.WEBHOOK,

@@ -14,6 +14,7 @@ import pytest
 from click.testing import CliRunner
 
 from hooks.cli.main import COMMANDS, group, main
+from tests.docs.pages import PAGES
 
 CLI = Path(importlib.import_module("hooks.cli").__file__ or "").parent
 
@@ -109,5 +110,5 @@ def test_an_output_that_is_closed_hears_nothing(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_the_docs_have_a_heading_for_each_subcommand() -> None:
-    page = (CLI.parents[1] / "docs" / "commands.md").read_text()
+    page = PAGES[Path("docs/commands.md")]
     assert [name for name in COMMANDS if f"\n## `{name}`\n" not in page] == []

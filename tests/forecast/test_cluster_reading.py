@@ -236,6 +236,7 @@ def test_every_read_of_the_rotation_logic_is_recorded() -> None:
         "pool",
         "pools",
         "placeholder",
+        "placeholder_rejection",
         "daemon_set",
         "daemon_sets",
         "is_rolled",

@@ -202,6 +202,7 @@ def test_a_whole_pool() -> None:
             names.ROTATION_MODE: "forceful-fallback",
             names.WORKLOADS: "a1,b2",
             names.ABORT: "api-1",
+            names.REFUSED: "api-1",
             names.FREEZE: "2026-11-29T20:00:00Z",
             names.LAST_ROTATION_AT: "2026-11-29T20:00:00Z",
             names.LAST_FAILURE_AT: "2026-11-29T20:00:00Z",

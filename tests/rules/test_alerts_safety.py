@@ -31,7 +31,7 @@ from tests.telemetry.halts import HALT
 def halted(deadline: str = "2026-12-02T03:00:00Z") -> Fired:
     return Fired(
         "NodeRotationHalted",
-        "NodePool api is no longer rotated, because workloads or a new node became unhealthy.",
+        "NodePool api is not rotated, because workloads or a new node are unhealthy.",
         "noderotation has stopped rotating nodes in NodePool api, because workloads"
         " did not become Ready again after a drain, or the new node turned NotReady."
         " Affected workloads: Deployment shop/web,"
@@ -54,8 +54,7 @@ DRIFT_LOOP = Fired(
 )
 LAST_CHANCE = Fired(
     "NodeRotationLastChance",
-    "noderotation drained a node of NodePool api despite a risk to its Pods,"
-    " to prevent a node from expiring.",
+    "noderotation drained a node of NodePool api despite a risk to its Pods.",
     "In the last hour, noderotation drained 1 node(s) of NodePool api although a"
     " safety check had found a risk,"
     " such as a running Job or a PodDisruptionBudget that allows no eviction."

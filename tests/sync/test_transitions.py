@@ -37,6 +37,7 @@ AMONG_WRITES = {
     "VerificationFailed",
     "WorkloadNotRecovered",
     "RotationResumed",
+    "WriteRefused",
 }
 """Reasons of the Events that have their place among the writes; others are told after them."""
 

@@ -79,7 +79,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: NodePool {{ $labels.nodepool }} is no longer rotated, because workloads or a new node became unhealthy.
+            summary: NodePool {{ $labels.nodepool }} is not rotated, because workloads or a new node are unhealthy.
             description: >-
               noderotation has stopped rotating nodes in NodePool {{ $labels.nodepool }}, because workloads
               did not become Ready again after a drain, or the new node turned
@@ -115,7 +115,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: noderotation drained a node of NodePool {{ $labels.nodepool }} despite a risk to its Pods, to prevent a node from expiring.
+            summary: noderotation drained a node of NodePool {{ $labels.nodepool }} despite a risk to its Pods.
             description: >-
               In the last hour, noderotation drained {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }}
               although a safety check had found a risk,

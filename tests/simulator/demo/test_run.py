@@ -194,7 +194,8 @@ def test_one_rotation_is_given_up_and_begun_again(data: Ran) -> None:
 
 
 def test_the_singletons_pod_goes_when_its_successor_is_there(text: Ran) -> None:
-    told = [re.sub(r"till-\S+|shop-\S+", "…", one) for _, _, one in text.messages if "till" in one]
+    about_till = (one for _, _, one in text.messages if re.search(r"\btill\b", one))
+    told = [re.sub(r"till-\S+|shop-\S+", "…", one) for one in about_till]
     assert len(told) >= 4
     assert len(told) % 4 == 0
     for first in range(0, len(told), 4):
