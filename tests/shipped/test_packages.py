@@ -67,7 +67,7 @@ def test_the_workflow_is_well_formed(shell: Shell) -> None:
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
-        ("image ARCH=x86", "write amd64"),
+        ("image ARCH=x86", "Set ARCH to amd64"),
         ("image IMAGE=example.com/ours:1", "has a tag"),
         ("push IMAGE=ours BUILDER=false", "names no registry"),
     ],

@@ -112,7 +112,13 @@ class Run:
     def process(self, kind: type[NodePoolSync], known: Heard | None = None) -> NodePoolSync:
         """Give a new process of the hook, or one that remembers the same."""
         events = Heard(known)
-        return kind(settings_from({}), self.cluster.within, self.clock, events=events)
+        return kind(
+            settings_from({}),
+            self.cluster.within,
+            self.clock,
+            metrics=_lasting_metrics(),
+            events=events,
+        )
 
     def numbers(self) -> Counter[str]:
         """What all processes' metrics have counted."""
@@ -127,7 +133,7 @@ class Run:
         """The process dies here: what it would still count or write is nobody's."""
         self.untold += untold
         self.banked = counted
-        self.hook.metrics = Metrics()
+        self.hook.metrics = _lasting_metrics()
 
     def clock(self) -> datetime:
         """The time of the cluster."""
@@ -322,3 +328,8 @@ class Striking:
 
 def _moment(fault: Fault) -> str:
     return AFTER if fault in {Fault.DIES_AFTER, Fault.LOST} else BEFORE
+
+
+def _lasting_metrics() -> Metrics:
+    """Return metrics that never drop a NodePool, because a recorded run is compared many minutes later."""
+    return Metrics(lambda: 0.0)

@@ -105,6 +105,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "active-rotation",
             "active-rotation-uid",
             "active-rotation-state",
+            "refused",
             "draining-at",
             "surge-wait",
             "rotation-mode",

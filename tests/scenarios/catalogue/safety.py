@@ -36,7 +36,7 @@ def a_bad_image_halts_the_pool(stage: Stage) -> None:
 
     (broken,) = (pod for pod in world.pods() if not is_ready(pod))
     assert halted["type"] == "Warning"
-    assert f"Deployment {NAMESPACE}/{broken['metadata']['labels']['app']} " in halted["message"]
+    assert f"Deployment {NAMESPACE}/{broken['metadata']['labels']['app']}." in halted["message"]
     assert "The new image is" in halted["message"]
     assert [one.claim for one in driver.rotations()] == [first]
     assert set(driver.originals) - set(world.claims()) == {first}
