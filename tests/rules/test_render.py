@@ -151,10 +151,8 @@ def test_the_overlays_differ_in_the_certificate_alone() -> None:
         for overlay in DRAIN_OVERLAYS
     )
     webhook = "ValidatingWebhookConfiguration", names.WEBHOOK_CONFIGURATION
-    annotations = made[webhook]["metadata"].pop("annotations")
-    assert annotations == {
-        "cert-manager.io/inject-ca-from": f"{names.NAMESPACE}/{names.EVICTION_SERVER}"
-    }
+    injected = made[webhook]["metadata"]["annotations"].pop("cert-manager.io/inject-ca-from")
+    assert injected == f"{names.NAMESPACE}/{names.EVICTION_SERVER}"
     assert {kind for kind, _ in made.keys() - own.keys()} == {"Issuer", "Certificate"}
     assert {key: made[key] for key in own} == own
 
