@@ -9,6 +9,7 @@ nothing but itself. Leaves the programs' flags to :mod:`tests.e2e.control_plane`
 from __future__ import annotations
 
 import os
+import ssl
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from http import HTTPStatus
@@ -103,12 +104,10 @@ class BarePlane(ControlPlane):
     def as_api_server(self) -> Iterator[Callable[[bytes], bytes]]:
         """Post reviews to the webhook with the API server's certificate; gives the answers' bodies."""
         files = self.certificates
-        pool = urllib3.PoolManager(
-            maxsize=AT_ONCE,
-            ca_certs=str(files.ca),
-            cert_file=str(files.client_certificate),
-            key_file=str(files.client_key),
-        )
+        # Like the API server, read the certificates once instead of for each new connection.
+        context = ssl.create_default_context(cafile=files.ca)
+        context.load_cert_chain(files.client_certificate, files.client_key)
+        pool = urllib3.PoolManager(maxsize=AT_ONCE, ssl_context=context)
 
         def post(review: bytes) -> bytes:
             answer = pool.request("POST", self.webhook, body=review, headers=JSON, retries=False)

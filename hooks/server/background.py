@@ -1,7 +1,7 @@
 """This module runs the jobs that remain after a response is sent, such as emitting Events.
 
-One background thread takes the jobs from a bounded queue and runs them at a limited rate, so that they do
-not delay later requests.
+One background thread takes the jobs from a bounded queue. It runs them at a limited rate, and preferably
+while no requests arrive, so that they do not delay later requests.
 """
 
 from __future__ import annotations
@@ -15,7 +15,9 @@ from typing import Final
 from gunicorn.glogging import Logger
 
 PAUSE: Final = 0.1
-"""The seconds to wait after each background job before starting the next one."""
+"""The seconds to wait before each background job. If a request arrives meanwhile, the wait is repeated."""
+MAX_PAUSES: Final = 10
+"""The most pauses before one job, so that a steady stream of requests cannot starve the jobs."""
 MAX_QUEUED_JOBS: Final = 10_000
 """The maximum number of queued jobs. Further jobs are dropped with a warning in the log."""
 
@@ -23,11 +25,10 @@ MAX_QUEUED_JOBS: Final = 10_000
 class BackgroundTasks:
     """A queue for work that can wait until an HTTP response has been sent, such as emitting Events.
 
-    One background thread runs the jobs in order and waits ``pause`` seconds after each job. The parameter
-    ``most`` is the maximum number of queued jobs.
+    One background thread runs the jobs in order and waits ``pause`` seconds before each job. It waits longer
+    while requests keep arriving. The parameter ``most`` is the maximum number of queued jobs.
 
-    Jobs that are still queued when the process shuts down are run
-    without pauses.
+    Jobs that are still queued when the process shuts down are run without pauses.
     """
 
     def __init__(self, log: Logger, *, pause: float = PAUSE, most: int = MAX_QUEUED_JOBS) -> None:
@@ -41,6 +42,7 @@ class BackgroundTasks:
         self._pause = pause
         self._queue_slots = threading.BoundedSemaphore(most)
         self._shutting_down = threading.Event()
+        self._requests = 0
 
     def __call__(self, job: Callable[[], None]) -> None:
         """Queue a job and return immediately. If the queue is full, drop the job and log a warning."""
@@ -51,16 +53,24 @@ class BackgroundTasks:
                 "Dropped a background job, such as creating an Event, because the job queue is full."
             )
 
+    def note_request(self) -> None:
+        """Record that a request has arrived. Only the server's event loop may call this method."""
+        self._requests += 1
+
     def stop_pausing(self) -> None:
         """Run the remaining jobs without pausing between them, because the process is about to exit."""
         self._shutting_down.set()
 
     def _run(self, job: Callable[[], None]) -> None:
+        self._wait_for_quiet()
         self._queue_slots.release()
-        try:
-            job()
-        finally:
-            self._shutting_down.wait(self._pause)
+        job()
+
+    def _wait_for_quiet(self) -> None:
+        for _ in range(MAX_PAUSES):
+            before = self._requests
+            if self._shutting_down.wait(self._pause) or self._requests == before:
+                return
 
     def _log_failure(self, future: Future[None]) -> None:
         error = future.exception()

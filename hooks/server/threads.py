@@ -57,6 +57,7 @@ class BufferedThreadWorker(ThreadWorker):
         # Without this flag, gunicorn would wait for the client and read from the socket.
         conn.initialized = True
         self._in_flight[conn.sock] = parser, request
+        self.background.note_request()
         super().enqueue_req(conn)
 
     def unread(self) -> int:

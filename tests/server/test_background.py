@@ -7,8 +7,9 @@ from functools import partial
 import pytest
 from gunicorn.config import Config
 from gunicorn.glogging import Logger
+from typing_extensions import override
 
-from hooks.server.background import BackgroundTasks
+from hooks.server.background import MAX_PAUSES, BackgroundTasks
 
 
 def test_background_tasks_hold_up_nobody_and_are_run_in_their_order() -> None:
@@ -46,13 +47,12 @@ def test_one_that_fails_is_told_and_the_next_one_is_run(
     assert "on purpose" in capsys.readouterr().err
 
 
-def test_between_two_there_is_a_rest_that_the_end_cuts_short() -> None:
+def test_a_pause_precedes_each_job_until_the_server_shuts_down() -> None:
     tasks = BackgroundTasks(Logger(Config()), pause=3600)
     first, second = threading.Event(), threading.Event()
     tasks(first.set)
     tasks(second.set)
-    assert first.wait(10)
-    assert not second.wait(0.2)
+    assert not first.wait(0.2)
     tasks.stop_pausing()
     assert second.wait(10)
 
@@ -77,3 +77,30 @@ def test_so_many_may_wait_and_those_beyond_are_dropped_aloud(
     assert [ran.get(timeout=10), ran.get(timeout=10)] == [0, 1]
     tasks(partial(ran.put, 3))
     assert ran.get(timeout=10) == 3, "there is room again, and the third one is gone"
+
+
+class CountedPauses(threading.Event):
+    """Replaces the waits before a job. A request arrives during each of the first ``busy`` waits."""
+
+    def __init__(self, tasks: BackgroundTasks, busy: int) -> None:
+        super().__init__()
+        self.tasks, self.busy, self.count = tasks, busy, 0
+
+    @override
+    def wait(self, timeout: float | None = None) -> bool:
+        self.count += 1
+        if self.count <= self.busy:
+            self.tasks.note_request()
+        return False
+
+
+@pytest.mark.parametrize(("busy", "pauses"), [(0, 1), (3, 4), (1000, MAX_PAUSES)])
+def test_a_job_waits_until_requests_stop_but_not_forever(
+    monkeypatch: pytest.MonkeyPatch, busy: int, pauses: int
+) -> None:
+    tasks = BackgroundTasks(Logger(Config()))
+    waits = CountedPauses(tasks, busy)
+    monkeypatch.setattr(tasks, "_shutting_down", waits)
+    seen: queue.Queue[int] = queue.Queue()
+    tasks(lambda: seen.put(waits.count))
+    assert seen.get(timeout=10) == pauses
