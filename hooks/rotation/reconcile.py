@@ -27,7 +27,7 @@ from hooks.rotation.reports.invalid_state import report_invalid_annotations
 from hooks.rotation.reports.pool_warnings import pool_warning_events
 from hooks.rotation.reports.request_completed import with_request_completed_event
 from hooks.rotation.state.annotations import clear_idle_lanes, clear_rotation, with_lane_keys
-from hooks.rotation.state.lanes import active_lanes_of, lanes_of
+from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.steps import drain, finish, rollback, wait
 from hooks.rotation.steps.drift import review_drift_probe
 from hooks.rotation.steps.halt import update_halt
@@ -356,7 +356,7 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     upkeep = _upkeep(view, decision)
     return replace(
         decision,
-        annotations={**pool_changes, **upkeep.annotations, **decision.annotations},
+        annotations=pool_changes | _merge_annotations(decision, upkeep),
         writes=orphans.writes + decision.writes + upkeep.writes,
         resync_after=min(decision.resync_after, upkeep.resync_after),
         reports=lines + orphans.reports + decision.reports + upkeep.reports,
@@ -370,12 +370,18 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     )
 
 
+def _merge_annotations(decision: Decision, upkeep: Upkeep) -> dict[str, str | None]:
+    # The sync that completes a rotation can also verify it, which outdates the step's own record.
+    if decision.step is Step.COMPLETED:
+        return {**decision.annotations, **upkeep.annotations}
+    return {**upkeep.annotations, **decision.annotations}
+
+
 def _upkeep(view: View, decision: Decision) -> Upkeep:
     """Return the work that concerns all lanes: verifying finished rotations, halts and drift loops."""
     if view.pool.deleting:
         return Upkeep()
-    starts = decision.step in {Step.START, Step.START_FALLBACK}
-    review = review_rotations(view, rotating=starts or bool(active_lanes_of(view.pool)))
+    review = review_rotations(view, decision)
     return (
         review.upkeep
         + update_halt(view, review)

@@ -24,7 +24,14 @@ from hooks.rotation.health.recovery import (
     missing_pods,
 )
 from hooks.rotation.health.revisions import proven_at, suspect_revisions
-from hooks.rotation.model.decision import POLL_DELAY, LogLine, Upkeep, delay_until_next_sync
+from hooks.rotation.model.decision import (
+    POLL_DELAY,
+    Decision,
+    LogLine,
+    Step,
+    Upkeep,
+    delay_until_next_sync,
+)
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed, format_go_duration
 from hooks.rotation.model.objects import Policy, Pool, Selector
 from hooks.rotation.model.reader import ListTooLongError, ReadError
@@ -51,36 +58,65 @@ class Review:
     """Each rotation that has just failed verification, and whether its successor turned NotReady."""
     succeeded: bool = False
     """Whether a rotation has just shown that new nodes can run workloads."""
+    verified: bool = False
+    """Whether a verification has just ended without a failure."""
 
     def __add__(self, other: Review) -> Review:
         return Review(
             self.upkeep + other.upkeep,
             self.failed + other.failed,
             self.succeeded or other.succeeded,
+            self.verified or other.verified,
         )
 
 
-def review_rotations(view: View, *, rotating: bool) -> Review:
+def review_rotations(view: View, decision: Decision) -> Review:
     """Advance the verification of each lane's last rotation, and watch the successor of a verified one.
 
-    ``rotating`` is whether a rotation is in progress or is about to start.
+    ``decision`` is what this sync has decided for the lane of ``view``.
     """
     policy = view.governance.policy or _NO_POLICY
     review = Review()
     lanes = [(lane, lane.verifying) for lane in lanes_of(view.pool) if lane.verifying is not None]
     for lane, move in lanes:
         review += _Verification(view, policy, lane, move).review()
+    if decision.step is Step.COMPLETED and not lanes:
+        review = _verify_at_once(view, policy)
     watched = view.pool.last_verified
     if watched is None:
         return review
     forget = Upkeep({names.LAST_VERIFIED: None})
     if view.now >= _deadline(watched, policy) or not _has_more_to_rotate(view):
         return Review(forget) + review
-    # The result matters only to further rotations, so an idle NodePool reads nothing.
     reported = any(move.claim == watched.claim for _, move in lanes)
-    if rotating and not reported and _successor_has_failed(view, watched):
+    if _leads_to_a_drain(view, decision) and not reported and _successor_has_failed(view, watched):
         return review + Review(forget, ((watched, True),))
     return review
+
+
+def _verify_at_once(view: View, policy: Policy) -> Review:
+    """Verify the rotation that this sync completes, if its workloads have already recovered.
+
+    That saves a sync, because Pods are usually Ready again before the old instance has terminated. Any
+    other result is left to the next sync, which finds the ``verifying`` annotation in its request.
+    """
+    moving = view.pool.moving
+    if moving is None or moving.canary or not moving.surge:
+        return Review()
+    move = replace(moving, completed=view.now.replace(microsecond=0))
+    review = _Verification(view, policy, view.pool, move).review()
+    return review if review.verified else Review()
+
+
+def _leads_to_a_drain(view: View, decision: Decision) -> bool:
+    """Return whether this sync should check that the watched successor is still Ready."""
+    # The result matters only to further drains, so an idle NodePool reads nothing. It also comes too late
+    # for a delete in this sync. The other steps that are listed here cause another sync at once.
+    if decision.step in {Step.DELETE, Step.COMPLETED} or (
+        decision.step is Step.AWAIT_SUCCESSOR and decision.writes
+    ):
+        return len(active_lanes_of(view.pool)) > 1
+    return decision.step in {Step.START, Step.START_FALLBACK} or bool(active_lanes_of(view.pool))
 
 
 def _has_more_to_rotate(view: View) -> bool:
@@ -250,7 +286,7 @@ class _Verification:
             "rotation verified", fields, on_change=True, about=move.claim, change_key="1"
         )
         upkeep = self._store(verified) + self._watch(verified) + Upkeep(reports=(line,))
-        return Review(upkeep, succeeded=proof is not None)
+        return Review(upkeep, succeeded=proof is not None, verified=True)
 
     def _is_pressed_for_time(self) -> bool:
         """Return whether a node would miss its deadline if the NodePool waited for the soak."""
