@@ -556,6 +556,7 @@ class Policy:
     parallelism: int = 1
     recreate: bool = False
     rotate_drifted: bool = False
+    rotate_ahead: bool = False
     safety: Safety = Safety()
 
     @property

@@ -6,18 +6,18 @@ deadline. A node without a deadline never has a last chance.
 
 from __future__ import annotations
 
-from bisect import bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Claim, Policy
+from hooks.rotation.policy.capacity import Capacity, Demand, latest_starts
 from hooks.rotation.policy.chances import MIN_OPEN_TIME, open_periods
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.schedule import deadline, expected_rotation_time, max_rotation_time
-from hooks.rotation.policy.windows import HORIZON, Occurrence
+from hooks.rotation.policy.windows import HORIZON
 
 _LOOKAHEAD: Final = 2 * HORIZON
 """The time beyond which a deadline is too far away to cause a last chance."""
@@ -46,32 +46,24 @@ def last_chances(
     """
     horizon = add_clamped(now, _LOOKAHEAD)
     waiting = [
-        (each, add_clamped(expiry, -max_rotation_time(policy, each.claim.termination_grace_period)))
-        for each in sorted(queue, key=lambda each: order_key(each.claim), reverse=True)
+        (each, _demand(policy, each, expiry))
+        for each in sorted(queue, key=lambda each: order_key(each.claim))
         if (expiry := deadline(each.claim)) is not None and expiry < horizon
     ]
-    until = max((latest for _, latest in waiting), default=now)
+    demands = [demand for _, demand in waiting]
+    until = max((demand.latest for demand in demands), default=now)
     periods = [p for p in open_periods(policy, now, until) if p.end - p.start >= MIN_OPEN_TIME]
-    # Schedule backwards from the last deadline. Each node gets the latest start at which a lane and its
-    # workloads are free for long enough. The values are the times from which those are taken.
-    lanes, workloads = [horizon] * policy.parallelism, dict[str, datetime]()
+    slots = latest_starts(Capacity(periods, [now] * policy.parallelism), demands, MIN_OPEN_TIME)
     begins = {}
-    for each, latest in waiting:
-        lanes.sort()
-        taken = min((lanes[-1], *(workloads.get(name, horizon) for name in each.workloads)))
-        latest_start = min(latest, add_clamped(taken, -_time_in_lane(policy, each)))
-        period = _last_period_before(periods, add_clamped(latest_start, -MIN_OPEN_TIME))
-        if period is None:
-            begins[each.claim.name] = now
-            # The node cannot be saved by waiting, but it takes none of the later capacity.
-            continue
-        start = min(latest_start, period.end - MIN_OPEN_TIME)
-        lanes[-1] = start
-        workloads |= dict.fromkeys(each.workloads, start)
+    for each, demand in reversed(waiting):
+        slot = slots.get(demand.name)
         # Begin one rotation early, because another node may have just taken the lane.
         # A rotation that is about to take the last lane may even need as long as a rotation can.
         margin = _time_in_lane(policy, Queued(rival or each.claim, blocked=rival is not None))
-        begins[each.claim.name] = max(period.start, add_clamped(start, -margin))
+        # A node without a slot cannot be saved by waiting.
+        begins[demand.name] = (
+            now if slot is None else max(slot.period.start, add_clamped(slot.start, -margin))
+        )
     return begins
 
 
@@ -93,6 +85,7 @@ def _time_in_lane(policy: Policy, queued: Queued) -> timedelta:
     return rotation_time(policy, grace) + afterwards
 
 
-def _last_period_before(periods: Sequence[Occurrence], at: datetime) -> Occurrence | None:
-    index = bisect_right(periods, at, key=lambda period: period.start)
-    return periods[index - 1] if index else None
+def _demand(policy: Policy, queued: Queued, expiry: datetime) -> Demand:
+    claim = queued.claim
+    latest = add_clamped(expiry, -max_rotation_time(policy, claim.termination_grace_period))
+    return Demand(claim.name, latest, _time_in_lane(policy, queued), workloads=queued.workloads)
