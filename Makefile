@@ -24,7 +24,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DELETE_ON_ERROR:
 # Targets run one at a time, because parallel benchmarks would distort each other's results.
 .NOTPARALLEL:
-.PHONY: help demo test test-rest check fix coverage search soak e2e e2e-long rules bench web picture lock clean
+.PHONY: help demo test test-rest check fix coverage search soak e2e e2e-long e2e-node rules bench web picture lock clean
 
 help: ## show this list of targets
 	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 15
@@ -54,6 +54,9 @@ e2e: $(VENV)/.wheel ## run the end-to-end tests on a real control plane (needs G
 
 e2e-long: $(VENV)/.wheel ## like `make e2e`, but repeat the tests more often and watch an idle NodePool for ten minutes
 	NODEROTATION_LONG=1 $(RUN) pytest tests/e2e $(ARGS)
+
+e2e-node: $(VENV)/.wheel ## test the chart and the pre-pull on real kubelets (needs root, Go and containerd)
+	$(VENV)/bin/python -P tests/node/launch.py $(ARGS)
 
 search: $(VENV)/.wheel ## search 100,000 states of a small simulated cluster for a violated guarantee
 	PYTHONHASHSEED=0 $(RUN) pytest tests/search -s $(ARGS)

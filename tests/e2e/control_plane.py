@@ -37,8 +37,23 @@ class ControlPlane:
     unless ``keep_logs()`` was called, which a failing test does.
     """
 
-    def __init__(self, programs: Mapping[str, Path], say: Callable[[str], None] = print) -> None:
-        """Nothing is started before ``with``."""
+    def __init__(
+        self,
+        programs: Mapping[str, Path],
+        say: Callable[[str], None] = print,
+        *,
+        address: str = "127.0.0.1",
+        services: str = "127.77.0.0/16",
+        kwok: bool = True,
+    ) -> None:
+        """Nothing is started before ``with``.
+
+        The API server listens on ``address``, and Services get their addresses from ``services``.
+        Without ``kwok``, the caller must run a kubelet for each Node.
+        """
+        self._address = address
+        self._services = services
+        self._has_kwok = kwok
         self._programs = programs
         self._say = say
         self._running = ExitStack()
@@ -46,7 +61,7 @@ class ControlPlane:
         self._keep_logs = False
         self.logs = Path(tempfile.mkdtemp(prefix="noderotation-e2e-"))
         self._etcd, self._peer, port, *self._other = free_ports(8)
-        self.url = f"https://127.0.0.1:{port}"
+        self.url = f"https://{address}:{port}"
         self.credentials = Credentials(self.logs, self.url)
         self.ca = self.credentials.ca
         self.certificates = make_certificates(self.logs / "webhooks")
@@ -124,14 +139,14 @@ class ControlPlane:
             (
                 f"--etcd-servers=http://127.0.0.1:{self._etcd}",
                 f"--secure-port={urlsplit(self.url).port}",
-                "--bind-address=127.0.0.1",
-                "--advertise-address=127.0.0.1",
+                f"--bind-address={self._address}",
+                f"--advertise-address={self._address}",
                 f"--cert-dir={known.certificates}",
                 f"--token-auth-file={known.users_file()}",
                 f"--service-account-key-file={known.service_account_key}",
                 f"--service-account-signing-key-file={known.service_account_key}",
                 f"--service-account-issuer={ISSUER}",
-                "--service-cluster-ip-range=127.77.0.0/16",
+                f"--service-cluster-ip-range={self._services}",
                 "--authorization-mode=RBAC",
                 "--allow-privileged",
                 f"--audit-policy-file={known.audit_policy()}",
@@ -150,7 +165,7 @@ class ControlPlane:
         begun = (
             self._kubernetes("kube-controller-manager", manager, *self._manager_flags()),
             self._kubernetes("kube-scheduler", scheduler),
-            self._kwok(kwok),
+            *([self._kwok(kwok)] if self._has_kwok else []),
             self._karpenter(metrics, probes),
         )
         self._watchers = [child for child, _ in begun]

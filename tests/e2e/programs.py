@@ -14,7 +14,7 @@ import os
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -62,6 +62,11 @@ PROGRAMS = (
     Program("kwok", "kwok", "sigs.k8s.io/kwok/cmd/kwok", "KWOK"),
     Program("karpenter", "karpenter", "sigs.k8s.io/karpenter/kwok", "KARPENTER"),
 )
+NODE_PROGRAMS = (
+    Program("kubelet", "node", "k8s.io/kubernetes/cmd/kubelet", "KUBELET", VERSIONED),
+    Program("kube-proxy", "node", "k8s.io/kubernetes/cmd/kube-proxy", "KUBE_PROXY", VERSIONED),
+)
+"""Only ``make e2e-node`` needs these programs."""
 
 
 def cache_directory(environment: Mapping[str, str]) -> Path:
@@ -70,15 +75,17 @@ def cache_directory(environment: Mapping[str, str]) -> Path:
     return Path(base) / "noderotation-e2e"
 
 
-def programs(say: Callable[[str], None] = print) -> dict[str, Path]:
-    """Every program by name, building what is missing.
+def programs(
+    say: Callable[[str], None] = print, needed: Sequence[Program] = PROGRAMS
+) -> dict[str, Path]:
+    """Every needed program by name, building what is missing.
 
     An interrupted call loses only the program that was being built. Raises :class:`ProgramError`
     when an override names no file, when there is no Go, or when a build fails.
     """
     found: dict[str, Path] = {}
     wanted: list[Program] = []
-    for program in PROGRAMS:
+    for program in needed:
         override = os.environ.get(program.override)
         if override is None:
             wanted.append(program)

@@ -32,6 +32,17 @@ class Image:
 
 def build(folder: Path) -> Image:
     """For this machine's architecture, with a store of images of its own in ``folder``."""
+    buildah, name = build_in_store(folder)
+    container = output(*buildah, "from", "--pull-never", name)
+    return Image(
+        Path(output(*buildah, "mount", container)),
+        json.loads(output(*buildah, "inspect", "--type=image", name))["OCIv1"]["config"],
+        ROOT / "build" / f"sbom-{name.rpartition('-')[2]}.spdx.json",
+    )
+
+
+def build_in_store(folder: Path) -> tuple[tuple[str, ...], str]:
+    """Build the image, and return the buildah command for the store in ``folder`` and the image's name."""
     architecture = output("dpkg", "--print-architecture")
     store = folder / "storage.conf"
     store.write_text(
@@ -52,13 +63,7 @@ def build(folder: Path) -> Image:
         f"BASE={BASE}",
         f"ARGS=--pull-never {_pip_as_here(folder)}",
     )
-    name = f"{NAME}:{VERSION}-{architecture}"
-    container = output(*env, "buildah", "from", "--pull-never", name)
-    return Image(
-        Path(output(*env, "buildah", "mount", container)),
-        json.loads(output(*env, "buildah", "inspect", "--type=image", name))["OCIv1"]["config"],
-        ROOT / "build" / f"sbom-{architecture}.spdx.json",
-    )
+    return (*env, "buildah"), f"{NAME}:{VERSION}-{architecture}"
 
 
 def _base(folder: Path) -> Path:

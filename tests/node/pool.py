@@ -1,0 +1,108 @@
+"""A NodePool with one real node, which runs the only Pod of a Deployment."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from simulator.verdict.history import Change
+from simulator.verdict.queries import is_ready, label
+from tests.e2e.api import Object
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.history import Recorder
+from tests.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
+from tests.scenarios.policies import policy
+from tests.shipped.shell import output
+
+PATIENCE = 240.0
+"""Seconds for each wait. Only a hang takes so long."""
+_NAMES = (f"pool-{letter}" for letter in "abcdefghijklmnopqrstuvwxyz")
+
+
+@dataclass(frozen=True)
+class Start:
+    """A workload Pod, and the seconds from its creation until it was Ready."""
+
+    pod: str
+    node: str
+    seconds: float
+
+
+class Pool:
+    """Nothing exists before ``create``."""
+
+    def __init__(self, plane: ControlPlane, history: Recorder) -> None:
+        self.name = next(_NAMES)
+        self.api = plane.api
+        self._kubeconfig = plane.kubeconfig
+        self._history = history
+        self._since = len(history.changes)
+        self._started: set[str] = set()
+
+    def create(self, image: str, **pod_spec: object) -> Start:
+        """Create the NodePool and the Deployment, and wait until the Pod is Ready."""
+        deployment = lodgers(self.name, "app", "100m", 1, **pod_spec)
+        deployment["spec"]["template"]["spec"]["containers"][0]["image"] = image
+        nodes = node_pool(self.name, Shape(cpu="2"))
+        self.api.apply_objects(node_class(self.name), nodes, deployment)
+        return self.next_start()
+
+    def rotate(self, **spec: object) -> None:
+        """Apply a policy with these fields, and request the rotation of the node as a user would."""
+        self.api.apply_objects(policy(self.name, name=self.name, surge=None, **spec))
+        (claim,) = self.claims()
+        command = Path(sys.executable).with_name("noderotation")
+        output("env", f"KUBECONFIG={self._kubeconfig}", command, "rotate", "--claim", claim)
+
+    def claims(self) -> list[str]:
+        """Return the names of the NodeClaims that exist now."""
+        found = self.api.find("NodeClaim", labelSelector=f"pool={self.name}")
+        return [claim["metadata"]["name"] for claim in found]
+
+    def next_start(self) -> Start:
+        """Wait until another workload Pod is Ready."""
+        ready = self.wait_for(
+            "a new workload Pod is Ready",
+            lambda one: (
+                self.is_workload(one) and one.name not in self._started and is_ready(one.object)
+            ),
+        )
+        self._started.add(ready.name)
+        created = next(one for one in self.changes("Pod") if one.name == ready.name)
+        return Start(ready.name, ready.object["spec"]["nodeName"], ready.at - created.at)
+
+    def restart(self, start: Start) -> Start:
+        """Delete a workload Pod, and wait until its replacement is Ready."""
+        self.api.delete("Pod", start.pod, NAMESPACE)
+        return self.next_start()
+
+    def event(self, reason: str) -> Object:
+        """Wait for an Event with this reason about the NodePool or one of its NodeClaims."""
+        return self.wait_for(
+            f"the Event {reason}",
+            lambda one: (
+                one.kind == "Event"
+                and one.object["reason"] == reason
+                and one.object["involvedObject"]["name"].startswith(self.name)
+            ),
+        ).object
+
+    def wait_for(self, what: str, holds: Callable[[Change], bool]) -> Change:
+        """Return the first change during this test for which ``holds`` is true."""
+        return self._history.wait_for(what, holds, PATIENCE, self._since)
+
+    def changes(self, kind: str) -> list[Change]:
+        """Return the changes of one kind during this test."""
+        return [one for one in self._history.changes[self._since :] if one.kind == kind]
+
+    def is_workload(self, change: Change) -> bool:
+        """Return whether a change concerns a Pod of the Deployment."""
+        return change.kind == "Pod" and label(change.object, "app") == f"{self.name}-app"
+
+    def remove(self) -> None:
+        """Delete the policy, the Deployment and the NodePool with its nodes."""
+        self.api.delete("RotationPolicy", self.name)
+        self.api.delete("Deployment", f"{self.name}-app", NAMESPACE)
+        self.api.delete("NodePool", self.name)
