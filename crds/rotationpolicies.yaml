@@ -533,16 +533,51 @@ spec:
                                 fieldPath: .values
                                 reason: FieldValueInvalid
                 prePull:
-                  description: Reserved for a future feature that pulls container images in advance.
+                  description: >-
+                    Pulls the images of the old node's Pods onto the replacement node before the drain,
+                    without running them. The cluster must support image volumes.
                   type: object
                   default: {}
                   properties:
                     enabled:
                       description: >-
-                        Must be false, because pulling images in advance is not implemented yet.
+                        If true, the drain waits until the images are on the replacement node. The default
+                        is false.
                       type: boolean
-                      enum: [false]
                       default: false
+                    timeout:
+                      description: >-
+                        How long the drain waits for the images. This time is added to surge.readyTimeout.
+                        The duration must be greater than zero. The default is 10m.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
+                      x-kubernetes-validations:
+                        - rule: duration(self) >= duration('1us')
+                          message: timeout must be a duration greater than zero, such as 10m
+                    failurePolicy:
+                      description: >-
+                        What noderotation does if an image cannot be pulled, or if the timeout runs out.
+                        Ignore (the default) emits a Warning Event and drains the node. Fail rolls the
+                        rotation back, so that no Pod is evicted.
+                      type: string
+                      enum: [Ignore, Fail]
+                    imagePullSecrets:
+                      description: >-
+                        The Secrets with which private images are pulled. They must exist in noderotation's
+                        namespace, because noderotation never reads or copies the Secrets of your Pods.
+                      type: array
+                      maxItems: 32
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        required: [name]
+                        properties:
+                          name:
+                            description: The name of a Secret in noderotation's namespace.
+                            type: string
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
             status:
               description: >-
                 The observed state of the policy and its NodePools. The status is only informational, and no

@@ -193,6 +193,12 @@ WAITED_ATTEMPT: Final = PREFIX + "waited-attempt"
 For example, the attempt waited for a canary or for a degraded workload. Its timeout is not a failure.
 """
 
+PRE_PULL: Final = PREFIX + "pre-pull"
+"""The progress and the result of the attempt's pre-pull (JSON).
+
+The end of the attempt removes this annotation, unless the pre-pull made the attempt fail.
+"""
+
 SURGE_CLAIM: Final = PREFIX + "surge-claim"
 """The name of the successor NodeClaim, that is, the NodeClaim of the Node that runs the placeholder Pod."""
 DUE: Final = PREFIX + "due"
@@ -286,6 +292,16 @@ PLACEHOLDER_LABELS: Final[Mapping[str, str]] = MappingProxyType(
     }
 )
 """The standard labels of a placeholder Pod. The name is not the servers', so their selectors skip the Pod."""
+PRE_PULL_PREFIX: Final = "noderotation-prepull-"
+PRE_PULL_LABELS: Final[Mapping[str, str]] = MappingProxyType(
+    {
+        **PLACEHOLDER_LABELS,
+        APP_NAME_LABEL: "noderotation-prepull",
+        "app.kubernetes.io/component": "prepull",
+    }
+)
+PAUSE_CONTAINER: Final = "pause"
+"""The name of the container of a placeholder Pod and of a pre-pull Pod."""
 DECORATOR_CONTROLLER: Final = "node-rotation"
 COMPOSITE_CONTROLLER: Final = "rotation-policy"
 DRAIN_CONTROLLER: Final = "graceful-drain"
@@ -332,6 +348,10 @@ WORKLOAD_NOT_RECOVERED: Final = "WorkloadNotRecovered"
 ROTATION_HALTED: Final = "RotationHalted"
 ROTATION_RESUMED: Final = "RotationResumed"
 PODS_MAY_WAIT: Final = "PodsMayWait"
+PRE_PULL_COMPLETED: Final = "PrePullCompleted"
+PRE_PULL_FAILED: Final = "PrePullFailed"
+PRE_PULL_SKIPPED: Final = "PrePullSkipped"
+PRE_PULL_UNAVAILABLE: Final = "PrePullUnavailable"
 SURGE_CLAMPED: Final = "SurgeClamped"
 SURGE_CLAMP_REFUSED: Final = "SurgeClampRefused"
 SURGE_CLAMP_BAND_EXCEEDED: Final = "SurgeClampBandExceeded"
@@ -344,6 +364,7 @@ NORMAL_EVENTS: Final = frozenset(
         ROTATION_POSTPONED,
         ROTATION_RESUMED,
         SURGE_CLAMPED,
+        PRE_PULL_COMPLETED,
     }
 )
 """The reasons of the rotation Events that have type Normal. All other rotation Events are Warnings."""
@@ -382,6 +403,7 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             ROTATION_RESUMED,
             "DriftLoop",
             "WriteRefused",
+            PRE_PULL_UNAVAILABLE,
         ),
         (NODEPOOL_KIND,),
     )
@@ -400,6 +422,9 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             SURGE_CLAMPED,
             SURGE_CLAMP_REFUSED,
             SURGE_CLAMP_BAND_EXCEEDED,
+            PRE_PULL_COMPLETED,
+            PRE_PULL_FAILED,
+            PRE_PULL_SKIPPED,
             "DrainStuck",
             "JobProtected",
             "DisruptionNotAllowed",

@@ -34,6 +34,7 @@ from hooks.protocol.core_shapes import (
     TolerationShape,
 )
 from hooks.protocol.errors import ShapeError
+from hooks.protocol.images import images_of, pull_status_of
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.objects import Budget, Container, Node, Pod, Resources
@@ -212,6 +213,11 @@ def pod_from(shape: PodShape) -> Pod:
             seconds=min(max(spec.get("terminationGracePeriodSeconds") or 0, 0), _MAX_GRACE_SECONDS)
         ),
         ready_since=transition_time(status.get("conditions"), READY),
+        images=images_of(spec, status),
+        has_pull_secrets=bool(spec.get("imagePullSecrets")),
+        pull_status=pull_status_of(spec, status)
+        if meta["name"].startswith(names.PRE_PULL_PREFIX)
+        else None,
         claims_devices=bool(spec.get("resourceClaims")),
         do_not_disrupt=annotations.get("do_not_disrupt"),
         outlives_drain=any(map(_tolerates_disrupted_taint, spec.get("tolerations") or ())),

@@ -87,6 +87,12 @@ class PortShape(TypedDict, total=False):
     protocol: str | None
 
 
+class MountShape(TypedDict, total=False):
+    """An entry of a container's ``volumeMounts``."""
+
+    name: str | None
+
+
 class ContainerShape(TypedDict, total=False):
     """A container in a Pod's ``spec``. Only init containers have a ``restartPolicy``."""
 
@@ -94,6 +100,23 @@ class ContainerShape(TypedDict, total=False):
     restartPolicy: str | None
     name: str | None
     ports: list[PortShape] | None
+    image: str | None
+    imagePullPolicy: str | None
+    volumeMounts: list[MountShape] | None
+
+
+class Waiting(TypedDict, total=False):
+    """Why a container has not started."""
+
+    reason: str | None
+    message: str | None
+
+
+class ContainerState(TypedDict, total=False):
+    """The ``state`` in a container's status."""
+
+    waiting: Waiting | None
+    running: object
 
 
 class ResourceStatus(TypedDict, total=False):
@@ -101,6 +124,7 @@ class ResourceStatus(TypedDict, total=False):
 
     name: str | None
     restartCount: StrictInt | None
+    state: ContainerState | None
     allocatedResources: Quantities | None
     resources: ResourcesShape | None
 
@@ -158,12 +182,20 @@ class PVCSource(TypedDict):
     claimName: str
 
 
+class ImageSource(TypedDict, total=False):
+    """The image of an image volume."""
+
+    reference: str | None
+    pullPolicy: str | None
+
+
 class VolumeShape(TypedDict, total=False):
     """An entry of a Pod's ``spec.volumes``."""
 
     name: str | None
     persistentVolumeClaim: PVCSource | None
     ephemeral: object
+    image: ImageSource | None
 
 
 class Affinity(TypedDict, total=False):
@@ -205,12 +237,15 @@ class PodSpec(TypedDict, total=False):
     hostNetwork: StrictBool | None
     volumes: list[VolumeShape] | None
     resourceClaims: list[object] | None
+    imagePullSecrets: list[object] | None
 
 
 class PodStatus(ResourceStatus, total=False):
     """The ``status`` of a Pod."""
 
     phase: str | None
+    reason: str | None
+    message: str | None
     startTime: str | None
     resize: str | None
     containerStatuses: list[ResourceStatus] | None

@@ -45,6 +45,7 @@ from hooks.protocol.karpenter_shapes import (
 from hooks.protocol.records import Record, parse_record
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_karpenter_duration, parse_timestamp
+from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
@@ -192,6 +193,8 @@ def _with_annotations(claim: Claim, annotations: ClaimAnnotations) -> Claim:
         frozen_attempt=parse_timestamp(annotations.get("frozen_attempt")),
         waited_attempt=parse_timestamp(annotations.get("waited_attempt")),
         surge_claim=annotations.get("surge_claim") or None,
+        # An invalid record is overwritten, and the pre-pull starts again.
+        pre_pull=_valid_record(PullRecord, annotations.get("pre_pull")),
         due_requested=annotations.get("due") == names.TRUE,
     )
 

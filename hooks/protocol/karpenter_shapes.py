@@ -44,6 +44,7 @@ class ClaimAnnotations(TypedDict, total=False):
     frozen_attempt: Annotated[str, Field(alias=names.FROZEN_ATTEMPT)]
     waited_attempt: Annotated[str, Field(alias=names.WAITED_ATTEMPT)]
     other_failures: Annotated[str, Field(alias=names.OTHER_FAILURES)]
+    pre_pull: Annotated[str, Field(alias=names.PRE_PULL)]
     surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]
     due: Annotated[str, Field(alias=names.DUE)]
     nodepool_hash: Annotated[str, Field(alias=names.NODEPOOL_HASH_ANNOTATION)]

@@ -35,11 +35,13 @@ from hooks.protocol.policy_shapes import (
     LabelSelector,
     MaintenanceWindow,
     PolicySpec,
+    PrePullSpec,
     SafetySpec,
 )
 from hooks.protocol.unknown_fields import fields_of, unknown_field_message
 from hooks.rotation.model.codes import Finding, ObjectCode
 from hooks.rotation.model.durations import parse_duration
+from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.objects import (
     Exclusion,
     InvalidPolicy,
@@ -194,6 +196,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         recreate=recreate,
         rotate_drifted=bool(spec.rotate_drifted),
         safety=_safety(spec.safety or SafetySpec()),
+        pre_pull=_pre_pull(spec.pre_pull) if spec.pre_pull.enabled else None,
     )
 
 
@@ -206,6 +209,14 @@ def _safety(part: SafetySpec) -> Safety:
         canary_soak=default.canary_soak if soak is None else parse_duration(soak),
         failure_threshold=part.failure_threshold or default.failure_threshold,
         managed_budgets=None if budgets is None else _selector(budgets),
+    )
+
+
+def _pre_pull(part: PrePullSpec) -> PrePull:
+    return PrePull(
+        timeout=_optional_duration(part.timeout) or PrePull().timeout,
+        required=part.failure_policy == "Fail",
+        secrets=tuple(dict.fromkeys(secret.name for secret in part.image_pull_secrets or ())),
     )
 
 

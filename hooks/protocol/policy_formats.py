@@ -33,6 +33,7 @@ TIMESTAMP: Final = (
 LABEL_KEY: Final = (
     "^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$"
 )
+OBJECT_NAME: Final = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
 LABEL_VALUE: Final = "^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$"
 
 _MIN_POSITIVE_DURATION: Final = timedelta(microseconds=1)
@@ -205,3 +206,12 @@ LabelValue = Annotated[
     _string_schema(LABEL_VALUE, 63),
 ]
 """A Kubernetes label value, which may be empty."""
+
+SecretName = Annotated[
+    str,
+    _pattern_validator(
+        OBJECT_NAME, 253, "name", "must be the name of a Secret, such as registry-credentials"
+    ),
+    _string_schema(OBJECT_NAME, 253),
+]
+"""The name of a Secret, without a namespace."""

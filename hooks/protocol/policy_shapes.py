@@ -33,6 +33,7 @@ from hooks.protocol.policy_formats import (
     LabelValue,
     NonNegativeDuration,
     PositiveDuration,
+    SecretName,
     TimestampString,
     TimeZoneName,
     WindowEnd,
@@ -69,11 +70,6 @@ def _only_value(value: object, message: str) -> AfterValidator:
 
 AlwaysOne = Annotated[
     int, _only_value(1, "must be 1"), WithJsonSchema({"type": "integer", "enum": [1]})
-]
-AlwaysFalse = Annotated[
-    bool,
-    _only_value(value=False, message="is reserved for a future feature and must be false"),
-    WithJsonSchema({"type": "boolean", "enum": [False]}),
 ]
 Day = Literal["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
 
@@ -224,10 +220,21 @@ class Surge(PolicyModel):
     )
 
 
-class PrePull(PolicyModel):
-    """The ``spec.prePull`` of a RotationPolicy, reserved for image pre-pulling, which is not implemented."""
+class SecretReference(PolicyModel):
+    """An entry of ``spec.prePull.imagePullSecrets``: a Secret in noderotation's namespace."""
 
-    enabled: AlwaysFalse = False
+    name: SecretName
+
+
+class PrePullSpec(PolicyModel):
+    """The ``spec.prePull`` of a RotationPolicy. The class ``PrePull`` has the defaults."""
+
+    enabled: bool = False
+    timeout: PositiveDuration | None = None
+    failure_policy: Literal["Ignore", "Fail"] | None = Field(default=None, alias="failurePolicy")
+    image_pull_secrets: Annotated[list[SecretReference], Field(max_length=32)] | None = Field(
+        default=None, alias="imagePullSecrets"
+    )
 
 
 class SafetySpec(PolicyModel):
@@ -271,4 +278,4 @@ class PolicySpec(PolicyModel):
     strategy: Literal["Surge", "Recreate"] | None = None
     surge: Surge = Surge()
     safety: SafetySpec | None = None
-    pre_pull: PrePull = Field(default=PrePull(), alias="prePull")
+    pre_pull: PrePullSpec = Field(default=PrePullSpec(), alias="prePull")

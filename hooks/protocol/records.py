@@ -1,4 +1,4 @@
-"""Parsing of the JSON records that workload safety stores in NodePool annotations.
+"""Parsing of the JSON records that workload safety and the pre-pull store in annotations.
 
 :mod:`hooks.rotation.model.records` defines the records. Unknown JSON members are ignored, so that a later
 release can add some.
@@ -13,13 +13,14 @@ from typing import Any, Final, TypeVar
 
 from pydantic import TypeAdapter, ValidationError
 
+from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.objects import Malformed
 from hooks.rotation.model.records import DriftProbe, Failures, Move
 
-Record = TypeVar("Record", Move, Failures, DriftProbe)
+Record = TypeVar("Record", Move, Failures, DriftProbe, PullRecord)
 
 _ADAPTERS: Final[dict[str, TypeAdapter[Any]]] = {
-    kind.__name__: TypeAdapter(kind) for kind in (Move, Failures, DriftProbe)
+    kind.__name__: TypeAdapter(kind) for kind in (Move, Failures, DriftProbe, PullRecord)
 }
 _YEARS: Final = range(1970, 9000)
 """The years that a stored time may have. The range leaves room to add any duration to the time."""

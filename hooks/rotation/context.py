@@ -21,6 +21,7 @@ from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.guards import cancellation, delete_guard, is_frozen, surge_ready
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
+from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
 from hooks.rotation.checks.start import (
     pool_blocker,
     start_blocker,
@@ -28,6 +29,8 @@ from hooks.rotation.checks.start import (
 )
 from hooks.rotation.cleanup.orphans import OrphanCleanup, plan_orphan_cleanup
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step
+from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.objects import (
     Claim,
     ClaimState,
@@ -43,11 +46,12 @@ from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
 from hooks.rotation.policy.governance import Governance, resolve_governance
-from hooks.rotation.policy.schedule import Schedule, is_overdue
+from hooks.rotation.policy.schedule import Schedule, max_pre_pull_time
 from hooks.rotation.state.lanes import is_rotating_claim, other_rotating_claims
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.state.workloads import WorkloadReservation, reservations_of_others
 from hooks.rotation.successor.placeholder import placeholder_name_for
+from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
 
 MAX_CLOCK_SKEW: Final = timedelta(minutes=5)
 """How far a ``started-at`` annotation may lie in the future and still count as clock skew.
@@ -275,8 +279,19 @@ class GovernedRotation(Rotation):
 
     @property
     def overdue(self) -> bool:
-        """Whether the current attempt has lasted longer than the policy's ``readyTimeout``."""
-        return is_overdue(self.policy, self.started_at, self.now)
+        """Whether the current attempt has lasted longer than it may."""
+        return self.started_at is not None and self.now - self.started_at > self.time_limit
+
+    @property
+    def time_limit(self) -> timedelta:
+        """How long the attempt may last: ``readyTimeout``, plus ``prePull.timeout`` once a pull has begun."""
+        pulling = ZERO if current_pull(self.claim) is None else max_pre_pull_time(self.policy)
+        return self.policy.ready_timeout + pulling
+
+    @property
+    def failed_pull(self) -> PullRecord | None:
+        """The pre-pull whose failure ends this attempt (``failurePolicy: Fail``), or None."""
+        return fatal_pull(self.policy, self.claim)
 
     @lazy
     def cancellation(self) -> Reason | None:
@@ -410,6 +425,12 @@ def manifest_to_keep(pod: Pod | None) -> Manifest | None:
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
 
 
+def kept_pre_pull_pod(obs: Observation) -> Manifest | None:
+    """Return the manifest that keeps the current rotation's pre-pull Pod, or None if there is no such Pod."""
+    name = pre_pull_name_for(obs.pool.anchor or "")
+    return manifest_to_keep(next((pod for pod in obs.pre_pull_pods if pod.name == name), None))
+
+
 def stop(obs: Observation, reason: Reason) -> Decision:
     """Return a ``Decision`` that changes nothing, reports ``reason`` and asks for another sync soon."""
     # List an existing placeholder Pod, because Metacontroller deletes a Pod that the hook response omits.
@@ -419,5 +440,6 @@ def stop(obs: Observation, reason: Reason) -> Decision:
         reason,
         claim=obs.pool.anchor,
         placeholder=manifest,
+        pre_pull_pod=kept_pre_pull_pod(obs),
         resync_after=SHORT_RESYNC_DELAY,
     )

@@ -133,7 +133,7 @@ def _may_decide_to_delete(rotation: GovernedRotation) -> bool:
 
 
 def _is_called_off(rotation: GovernedRotation) -> bool:
-    return rotation.aborted or rotation.cancellation is not None
+    return rotation.aborted or rotation.cancellation is not None or rotation.failed_pull is not None
 
 
 def _needs_rollback(rotation: GovernedRotation) -> bool:
@@ -177,7 +177,8 @@ def _has_no_usable_successor(rotation: GovernedRotation) -> bool:
     may_go_on = rotation.is_state(ClaimState.PENDING) and rotation.placeholder_is_running
     if not may_go_on or rotation.view.frozen or _is_called_off(rotation):
         return True
-    return rotation.not_ready_reason is not None
+    # The pre-pull has its own timeout.
+    return rotation.not_ready_reason not in {None, Reason.PRE_PULLING}
 
 
 def _successor_is_ready(rotation: GovernedRotation) -> bool:

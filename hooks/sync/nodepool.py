@@ -252,7 +252,10 @@ def render(*decisions: Decision) -> bytes:
     if annotations:
         response["annotations"] = dict(sorted(annotations.items()))
     response["attachments"] = [
-        decision.placeholder for decision in decisions if decision.placeholder is not None
+        pod
+        for decision in decisions
+        for pod in (decision.placeholder, decision.pre_pull_pod)
+        if pod is not None
     ]
     response["resyncAfterSeconds"] = to_seconds(
         min(decision.resync_after for decision in decisions)

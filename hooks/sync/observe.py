@@ -32,6 +32,8 @@ def observe(
     ``examined`` maps the UID of each NodeClaim that was recently skipped for rotation to the reason.
     """
     by_name = attrgetter("name")
+    # Only Pods in noderotation's own namespace count as placeholder Pods or pre-pull Pods.
+    pods = sorted((pod for pod in request.placeholders if pod.namespace == namespace), key=by_name)
     return Observation(
         # The time is timezone-aware, and is read once for each request.
         now=now,
@@ -39,10 +41,8 @@ def observe(
         policies=tuple(sorted(request.policies, key=by_name)),
         claims=tuple(sorted(request.claims, key=by_name)),
         nodes=tuple(sorted(request.nodes, key=by_name)),
-        # Only Pods in noderotation's own namespace count as placeholder Pods.
-        placeholders=tuple(
-            sorted((pod for pod in request.placeholders if pod.namespace == namespace), key=by_name)
-        ),
+        placeholders=tuple(pod for pod in pods if pod.pull_status is None),
+        pre_pull_pods=tuple(pod for pod in pods if pod.pull_status is not None),
         suspended=suspended,
         namespace=namespace,
         image=image,

@@ -205,6 +205,7 @@ def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
         "spec.surge.retryBackoff",
         "spec.safety.recoveryTimeout",
         "spec.safety.canarySoak",
+        "spec.prePull.timeout",
         "spec.safety.operatorManagedBudgets.matchLabels",
         "spec.safety.operatorManagedBudgets.matchExpressions[].values",
     }

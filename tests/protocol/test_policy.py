@@ -7,6 +7,7 @@ import pytest
 
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.codes import ObjectCode, fatal
+from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.objects import (
     Exclusion,
     InvalidPolicy,
@@ -126,6 +127,7 @@ def test_every_field_is_read() -> None:
         required=(),
         preferred=("topology.kubernetes.io/zone", "example.com/disk"),
         fallback=True,
+        pre_pull=PrePull(timedelta(minutes=7), required=True, secrets=("registry.example.com",)),
         safety=Safety(
             enforce=False,
             rotate_on_last_chance=False,
@@ -161,7 +163,7 @@ def test_all_problems_are_collected() -> None:
         ],
         minRotationChances=0,
         surge={"readyTimeout": "0s", "retryBackoff": "soon", "maxUnavailable": 2},
-        prePull={"enabled": True},
+        prePull={"enabled": True, "failurePolicy": "fail"},
         suspend="yes",
         exclusions=[{"start": "2026-12-24T00:00:00Z"}],
     )
@@ -184,7 +186,7 @@ def test_all_problems_are_collected() -> None:
         "spec.surge.readyTimeout": "must be a duration greater than zero, such as 15m, but is '0s'.",
         "spec.surge.retryBackoff": "must be a duration such as 15m or 1h30m, but is 'soon'.",
         "spec.surge.maxUnavailable": "must be 1, but is 2.",
-        "spec.prePull.enabled": "is reserved for a future feature and must be false, but is true.",
+        "spec.prePull.failurePolicy": "must be 'Ignore' or 'Fail', but is 'fail'. Write Fail.",
         "spec.suspend": "must be true or false, but is 'yes'. Write true without quotes.",
         "spec.exclusions[0].end": "is required, but is missing.",
     }

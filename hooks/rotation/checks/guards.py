@@ -55,6 +55,8 @@ STEP_BACK_REASONS: Final = frozenset(
         Reason.NO_LONGER_DUE,
         Reason.AWAITING_CANARY,
         Reason.DAEMON_SET_NOT_READY,
+        Reason.PRE_PULLING,
+        Reason.PRE_PULL_FAILED,
         *HAZARD_REASONS,
     }
 )

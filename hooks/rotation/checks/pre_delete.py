@@ -21,6 +21,7 @@ from hooks.rotation.checks.canary import canary_ahead, canary_message
 from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
 from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance
+from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
 from hooks.rotation.model.objects import Claim, InvalidPolicy, Mode, Node, Policy, Pool
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
@@ -34,6 +35,7 @@ from hooks.rotation.state.workloads import (
     reservations_of_others,
     workloads_on,
 )
+from hooks.rotation.successor.images import images_to_pull
 from hooks.rotation.successor.node_fit import AvoidReason, FitFailure, Host, first_fit_failure
 from hooks.rotation.successor.placeholder import placeholder_name_for
 from hooks.rotation.successor.placeholder_size import compute_placeholder_size
@@ -81,7 +83,9 @@ def find_delete_objection(
         return node_objection
     objection = find_reason_to_wait(reader, write, pool, claim)
     if objection is None and host is not None:
-        objection = _check_pods_fit(reader, pool, claim, host)
+        objection = _check_pods_fit(reader, pool, claim, host) or _check_images(
+            reader, write.policy, claim, host
+        )
     # A remaining `drain_problem` is a PDB that protects a role, such as a database's primary. Cordoning the
     # old node may make the database's operator move that role to another Pod.
     if objection is None and drain_problem is not None:
@@ -172,6 +176,22 @@ def _check_pods_fit(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Obj
         "Node and with the NodePool's template"
     )
     return Objection(Reason.POD_DOES_NOT_FIT, detail, failure.cause)
+
+
+def _check_images(reader: Reader, policy: Policy, claim: Claim, host: Node) -> Objection | None:
+    """Return an objection if the pre-pull is enabled, and has failed or has images left to pull."""
+    if policy.pre_pull is None:
+        return None
+    current = reader.claim(claim.name) or claim
+    failed = fatal_pull(policy, current)
+    if failed is not None:
+        return Objection(Reason.PRE_PULL_FAILED, failed.detail)
+    # The Pods are compared each time, because a Pod with another image may have arrived since the pull.
+    images = images_to_pull(reader.pods_on(claim.node_name), policy.pre_pull)
+    if is_pull_over(images, current_pull(current), host.name):
+        return None
+    detail = f"The drain waits until the images of the old node's Pods are on Node {host.name}"
+    return Objection(Reason.PRE_PULLING, detail)
 
 
 def _first_pod_not_fitting(

@@ -44,6 +44,7 @@ CLAIM_KEYS: Final = (
     names.FROZEN_ATTEMPT,
     names.WAITED_ATTEMPT,
     names.SURGE_CLAIM,
+    names.PRE_PULL,
     names.DUE,
 )
 """The annotations that noderotation writes on NodeClaims."""

@@ -9,12 +9,14 @@ from dataclasses import replace
 from typing import Final
 
 from hooks.rotation.checks.pre_delete import created_during_attempt
+from hooks.rotation.checks.pre_pull import fatal_pull
 from hooks.rotation.model.objects import Claim, ClaimState, Observation, Pod, Policy, Pool
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.writes import DeleteUnusedClaim
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.lanes import belongs_to_other_lane, is_rotating_claim, lane_of
 from hooks.rotation.successor import placeholder
+from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
 
 _MAX_EXTRA_NODES: Final = 5
 
@@ -79,9 +81,14 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
     candidate = reader.claim(write.claim)
     if candidate is None or candidate.uid != write.uid or candidate.state is not ClaimState.PENDING:
         return None
-    # The attempt must have timed out or been aborted, or the NodePool must have lost its RotationPolicy.
-    overdue = write.policy is None or is_overdue(write.policy, candidate.started_at, write.now)
-    if not overdue and pool.abort != candidate.name:
+    # The attempt must have timed out, failed its pre-pull or been aborted, or the NodePool must have lost
+    # its RotationPolicy.
+    over = (
+        write.policy is None
+        or is_overdue(write.policy, candidate.started_at, write.now)
+        or fatal_pull(write.policy, candidate) is not None
+    )
+    if not over and pool.abort != candidate.name:
         return None
     unused = _find_unused_claim(reader, write, pool, candidate)
     if unused is None or unused.pool != write.pool or unused.deleting:
@@ -186,8 +193,9 @@ def _is_empty(reader: Reader, unused: Claim, candidate: Claim) -> bool:
 
 def _is_disposable(pod: Pod, candidate: Claim) -> bool:
     finished = pod.phase in {"Succeeded", "Failed"}
-    is_placeholder = (
-        pod.name == placeholder.placeholder_name_for(candidate.name)
-        and pod.surge_for == candidate.name
+    own_names = (
+        placeholder.placeholder_name_for(candidate.name),
+        pre_pull_name_for(candidate.name),
     )
-    return finished or pod.mirror or pod.is_daemon or is_placeholder
+    is_own = pod.name in own_names and pod.surge_for == candidate.name
+    return finished or pod.mirror or pod.is_daemon or is_own

@@ -149,6 +149,8 @@ class Decision:
     # The manifest of the placeholder Pod to create, or only the Pod's name to keep an existing Pod. None
     # makes Metacontroller delete the Pod.
     placeholder: Manifest | None = None
+    pre_pull_pod: Manifest | None = None
+    """The pre-pull Pod to create or keep, in the same form as ``placeholder``."""
     resync_after: timedelta = DEFAULT_RESYNC_DELAY
     reports: tuple[LogLine, ...] = ()
     # The Events to emit after the writes have succeeded, most important first. No write waits for them.

@@ -15,6 +15,7 @@ from typing import Final, TypeAlias
 
 from hooks import names
 from hooks.rotation.model.codes import Finding
+from hooks.rotation.model.images import Image, PrePull, PullRecord, PullStatus
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.model.records import UNKNOWN_REVISION, DriftProbe, Failures, Move, Revision
 
@@ -113,6 +114,7 @@ class Claim:
     frozen_attempt: ParsedTime = None
     waited_attempt: ParsedTime = None
     surge_claim: str | None = None
+    pre_pull: PullRecord | None = None
     due_requested: bool = False
     # The remaining fields are set only if the NodeClaim was read from the API server. They are empty if the
     # NodeClaim came from Metacontroller's request.
@@ -318,6 +320,10 @@ class Pod:
     """The Pod's ``terminationGracePeriodSeconds``."""
     ready_since: ParsedTime = None
     """When the ``Ready`` condition last changed."""
+    images: tuple[Image, ...] = ()
+    has_pull_secrets: bool = False
+    pull_status: PullStatus | None = None
+    """The progress of a pre-pull Pod, and None for any other Pod."""
     unreadable: str = ""
     """A description of what could not be parsed, or empty. If this is set, only the Pod's name is known."""
 
@@ -558,6 +564,8 @@ class Policy:
     rotate_drifted: bool = False
     rotate_ahead: bool = False
     safety: Safety = Safety()
+    pre_pull: PrePull | None = None
+    """The settings of the pre-pull, or None if it is not enabled."""
 
     @property
     def may_forgo_successor(self) -> bool:
@@ -643,6 +651,7 @@ class Observation:
     nodes: tuple[Node, ...] = ()
     """The Nodes that Metacontroller sent, which are those with noderotation's ``surge-for`` label."""
     placeholders: tuple[Pod, ...] = ()
+    pre_pull_pods: tuple[Pod, ...] = ()
     suspended: bool = False
     """Whether the ``NODEROTATION_SUSPEND`` setting prevents new rotations from starting."""
     namespace: str = "node-rotation-system"

@@ -88,6 +88,8 @@ class Reason(StrEnum):
     HOST_DUE = "HostDue"
     POD_DOES_NOT_FIT = "PodDoesNotFit"
     DAEMON_SET_NOT_READY = "DaemonSetNotReady"
+    PRE_PULLING = "PrePulling"
+    PRE_PULL_FAILED = "PrePullFailed"
     HOST_LEAVING = "HostLeaving"
     HOST_UNSCHEDULABLE = "HostUnschedulable"
     HOST_OF_ANOTHER_POOL = "HostOfAnotherPool"

@@ -28,7 +28,13 @@ from hooks.rotation.policy.chances import (
     last_chances_begin_at,
     merge_exclusions,
 )
-from hooks.rotation.policy.schedule import Schedule, deadline, lead_time, max_rotation_time
+from hooks.rotation.policy.schedule import (
+    Schedule,
+    deadline,
+    lead_time,
+    max_pre_pull_time,
+    max_rotation_time,
+)
 from hooks.rotation.policy.windows import Occurrence, is_continuous, next_opening, open_occurrence
 
 OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
@@ -196,7 +202,9 @@ def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
     if not policy.fallback or expiry is None:
         return False
     # Too little time is left to be sure that a normal rotation finishes before the expiry.
-    return expiry - now < max_rotation_time(policy, claim.termination_grace_period)
+    # The pre-pull is not counted, because it is never a reason to go without a new node.
+    longest = max_rotation_time(policy, claim.termination_grace_period)
+    return expiry - now < longest - max_pre_pull_time(policy)
 
 
 def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:

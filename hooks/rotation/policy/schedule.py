@@ -29,6 +29,7 @@ _DEFAULT_FAILURE_PAUSE: Final = timedelta(minutes=10)
 
 DEFAULT_PROVISIONING_ESTIMATE: Final = timedelta(minutes=5)
 _DEFAULT_DRAIN_ESTIMATE: Final = timedelta(minutes=10)
+_PRE_PULL_ESTIMATE: Final = timedelta(minutes=2)
 _MIN_START_INTERVAL: Final = timedelta(seconds=1)
 _MAX_BACKOFF_FACTOR: Final = 8
 _MAX_BACKOFF_DOUBLINGS: Final = 3
@@ -118,24 +119,40 @@ def max_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
     known_grace = duration_or_none(grace)
     return (
         policy.ready_timeout
+        + max_pre_pull_time(policy)
         + (ASSUMED_GRACE_PERIOD if known_grace is None else known_grace)
         + SYNC_MARGIN
     )
 
 
 def expected_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
-    """Return how long one rotation is expected to take: the time to provision a node plus the time to drain.
+    """Return how long one rotation is expected to take: the time to prepare a node plus the time to drain.
 
     ``grace`` is the old node's ``terminationGracePeriod``.
     """
-    provisioning, drain = policy.provisioning_estimate, policy.drain_estimate
+    provisioning = policy.provisioning_estimate
     if provisioning is None:
         provisioning = DEFAULT_PROVISIONING_ESTIMATE
-    if drain is None:
-        drain = _DEFAULT_DRAIN_ESTIMATE
+    # Provisioning cannot outlast readyTimeout.
+    preparation = min(provisioning, policy.ready_timeout) + expected_pre_pull_time(policy)
+    return preparation + expected_drain_time(policy, grace)
+
+
+def expected_drain_time(policy: Policy, grace: ParsedDuration) -> timedelta:
+    """Return how long a drain is expected to take, which is at most the ``terminationGracePeriod``."""
+    drain = _DEFAULT_DRAIN_ESTIMATE if policy.drain_estimate is None else policy.drain_estimate
     limit = duration_or_none(grace)
-    # Provisioning cannot outlast readyTimeout, and the drain cannot outlast terminationGracePeriod.
-    return min(provisioning, policy.ready_timeout) + (drain if limit is None else min(drain, limit))
+    return drain if limit is None else min(drain, limit)
+
+
+def max_pre_pull_time(policy: Policy) -> timedelta:
+    """Return the longest that a rotation waits for images, which is zero if it pulls none."""
+    return ZERO if policy.pre_pull is None or policy.recreate else policy.pre_pull.timeout
+
+
+def expected_pre_pull_time(policy: Policy) -> timedelta:
+    """Return how long a rotation is expected to wait for images."""
+    return min(max_pre_pull_time(policy), _PRE_PULL_ESTIMATE)
 
 
 def deadline(claim: Claim) -> datetime | None:

@@ -173,5 +173,11 @@ def record_attempt_end(state: ClaimState | None, now: datetime) -> Changes:
     if state is ClaimState.FAILED:
         changes[names.FAILED_AT] = format_timestamp(now)
     return changes | dict.fromkeys(
-        (names.STARTED_AT, names.SURGE_CLAIM, names.FROZEN_ATTEMPT, names.WAITED_ATTEMPT)
+        (
+            names.STARTED_AT,
+            names.SURGE_CLAIM,
+            names.FROZEN_ATTEMPT,
+            names.WAITED_ATTEMPT,
+            names.PRE_PULL,
+        )
     )

@@ -8,18 +8,19 @@ from dataclasses import fields
 from datetime import datetime
 
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.objects import Policy, Pool
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
 from hooks.rotation.state.lanes import lanes_of
 
 
-def to_annotation(record: Move | Failures | DriftProbe) -> str:
+def to_annotation(record: Move | Failures | DriftProbe | PullRecord) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))
 
 
 def _to_json(value: object) -> object:
-    if isinstance(value, Move | Failures | DriftProbe):
+    if isinstance(value, Move | Failures | DriftProbe | PullRecord):
         members = ((field, getattr(value, field.name)) for field in fields(value))
         return {field.name: _to_json(part) for field, part in members if part != field.default}
     if isinstance(value, Workload | Revision):

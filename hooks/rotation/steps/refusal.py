@@ -104,6 +104,7 @@ def _end_rotation(view: View) -> Decision:
         writes=(Rotation(view, claim).claim_precondition(), *unprotect(view)),
         annotations=with_lane_keys(pool, ended),
         placeholder=None,
+        pre_pull_pod=None,
     )
 
 

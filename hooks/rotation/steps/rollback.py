@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
@@ -13,7 +14,8 @@ from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_no
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
-from hooks.rotation.model.objects import ClaimState, Malformed, Mode, StartBlocker
+from hooks.rotation.model.images import PullProblem
+from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Mode, StartBlocker
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
@@ -22,6 +24,7 @@ from hooks.rotation.reports import events
 from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, attempt_event, started_event
 from hooks.rotation.reports.slow_surge import advise_on_rejection
 from hooks.rotation.state.annotations import Changes, clear_rotation, record_attempt_end
+from hooks.rotation.state.records import to_annotation
 from hooks.rotation.steps.placeholder import placeholder_creation_deadline, placeholder_rejection
 from hooks.rotation.steps.protect import record_freeze, record_successor, unprotect
 from hooks.rotation.steps.wait import candidate_selected_line
@@ -70,7 +73,8 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     """
     claim = rotation.claim
     timeout_reason = Reason.FROZEN if _was_frozen(rotation) else Reason.ROTATION_FAILED
-    reason = rotation.abort_reason if rotation.aborted else rotation.cancellation or timeout_reason
+    failure = timeout_reason if rotation.failed_pull is None else Reason.PRE_PULL_FAILED
+    reason = rotation.abort_reason if rotation.aborted else rotation.cancellation or failure
     # The first sync only removes the placeholder Pod. A later sync deletes unused new nodes, removes
     # `do-not-disrupt` and the cordon from the Nodes, and records the failure.
     if rotation.view.kept_placeholder is not None or (
@@ -98,6 +102,18 @@ def roll_back(rotation: GovernedRotation) -> Decision:
         return _postpone_attempt(rotation, reason, text)
     if reason in _CANCELLATIONS:
         return _postpone_attempt(rotation, reason, _CANCELLATIONS[reason], needs_successor=False)
+    cleanup = unused_node_deletions(rotation.view.obs, claim, rotation.policy)
+    if rotation.failed_pull is not None and not rotation.aborted:
+        text = _explain_failed_pull(rotation.failed_pull.detail)
+        return _fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
+    return _end_overdue_or_aborted(rotation, reason, cleanup)
+
+
+def _end_overdue_or_aborted(
+    rotation: GovernedRotation, reason: Reason, cleanup: tuple[Write, ...]
+) -> Decision:
+    """Return the changes that postpone the attempt if only its delete had to wait, and else fail it."""
+    claim = rotation.claim
     wait = _reason_to_wait(rotation) if claim.surge_claim and not rotation.aborted else None
     if wait is not None:
         text = f"{_POSTPONED}. {wait.detail}"
@@ -107,13 +123,7 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     if not rotation.aborted and claim.waited_attempt and claim.waited_attempt == claim.started_at:
         return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
     text = _ABORTS[reason] if rotation.aborted else _explain_timeout(rotation)
-    return _fail_attempt(
-        rotation,
-        Step.ROLL_BACK,
-        reason,
-        text,
-        unused_node_deletions(rotation.view.obs, claim, rotation.policy),
-    )
+    return _fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
 
 
 def abort_fallback(rotation: GovernedRotation) -> Decision:
@@ -156,7 +166,7 @@ def rest(rotation: GovernedRotation) -> Decision:
     failed_at = claim.failed_at
     # Advance the NodePool's `last-failure-at` to the time of the failure, and never move it back, so that
     # the policy's failurePause always applies.
-    if isinstance(failed_at, datetime) and not isinstance(last, Malformed):
+    if isinstance(failed_at, datetime) and not isinstance(last, Malformed) and _pauses_pool(claim):
         # A failed-at in the future must not block every rotation in the NodePool.
         past = min(failed_at, rotation.now)
         latest = past if last is None else max(past, last)
@@ -194,7 +204,11 @@ def _fail_attempt(
     }
     if not _failed_for_capacity(rotation):
         changes[names.OTHER_FAILURES] = str(min(claim.other_failures + 1, retry_count))
-    failed_at = {names.LAST_FAILURE_AT: format_timestamp(rotation.now)}
+    failed_pull = rotation.failed_pull
+    if failed_pull is not None:
+        changes[names.PRE_PULL] = to_annotation(replace(failed_pull, pulled=()))
+    pauses = _pauses_pool(replace(claim, pre_pull=failed_pull))
+    failed_at = {names.LAST_FAILURE_AT: format_timestamp(rotation.now)} if pauses else {}
     return Decision(
         step,
         reason,
@@ -208,6 +222,19 @@ def _fail_attempt(
         ),
         annotations=clear_rotation(rotation.pool) | failed_at,
         reports=(_failure_line(rotation, event, text, retry_count, rotation.now),),
+    )
+
+
+def _pauses_pool(claim: Claim) -> bool:
+    """Return whether the NodeClaim's failed attempt starts the NodePool's ``failurePause``."""
+    # An image that the registry refuses says nothing about the NodePool's other nodes.
+    return claim.pre_pull is None or claim.pre_pull.problem is not PullProblem.FAILED
+
+
+def _explain_failed_pull(detail: str) -> str:
+    return (
+        f"{events.with_period(detail)} No Pod was evicted, and noderotation will try again later"
+        " (spec.prePull.failurePolicy: Fail)"
     )
 
 
@@ -302,10 +329,9 @@ def _was_frozen(rotation: GovernedRotation) -> bool:
 def _failed_for_capacity(rotation: GovernedRotation) -> bool:
     """Return whether the rotation attempt failed because no Node was available for the placeholder Pod."""
     # Capacity was not the cause if the user aborted the attempt, if the placeholder Pod got a Node, or if
-    # the Pod could not be created.
-    return not (
-        rotation.aborted or rotation.claim.surge_claim or _placeholder_never_created(rotation)
-    )
+    # the Pod could not be created. A pre-pull begins only after the placeholder Pod got a Node.
+    got_node = rotation.claim.surge_claim or rotation.failed_pull
+    return not (rotation.aborted or got_node or _placeholder_never_created(rotation))
 
 
 def _placeholder_never_created(rotation: GovernedRotation) -> bool:
@@ -338,10 +364,13 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
         return None
     # Another lane may have written last-failure-at. In that case, try the Event again for a while: its
     # fixed name prevents the failure from being counted twice.
-    in_doubt = rotation.policy.parallelism > 1 and rotation.now - failed_at <= EVENT_REPEAT_PERIOD
+    recent = rotation.now - failed_at <= EVENT_REPEAT_PERIOD
+    in_doubt = rotation.policy.parallelism > 1 and recent
     # After a crash before the Event, the NodePool's `last-failure-at` is missing or older than the
     # NodeClaim's `failed-at`.
-    if last is not None and last >= failed_at and not in_doubt:
+    reported = last is not None and last >= failed_at and not in_doubt
+    # A failure that starts no pause leaves no trace on the NodePool, so it is always in doubt for a while.
+    if reported if _pauses_pool(claim) else not recent:
         return None
     count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
     if count < 1:
@@ -351,5 +380,7 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
         "The attempt was rolled back, and noderotation will try again later. Check the"
         " NodeClaim's earlier Events for the cause"
     )
+    if claim.pre_pull is not None:
+        why = _explain_failed_pull(claim.pre_pull.detail)
     announce = events.failed_event(rotation.view, claim, count, why)
     return announce, _failure_line(rotation, announce, why, count, failed_at)

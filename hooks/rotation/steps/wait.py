@@ -40,6 +40,7 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_on
 from hooks.rotation.steps.placeholder import desired_placeholder, placeholder_creation_deadline
+from hooks.rotation.steps.pre_pull import PullProgress, advance_pre_pull
 from hooks.rotation.steps.protect import (
     protect,
     protect_successor,
@@ -66,6 +67,8 @@ def await_successor(rotation: GovernedRotation) -> Decision:
     placeholder = desired_placeholder(rotation, settled=not writes and not view.strays.writes)
     if placeholder.refused:
         return view.stop(placeholder.reason)
+    has_host = placeholder.placeholder is not None and rejection is None
+    pull = advance_pre_pull(rotation, settled=not writes) if has_host else PullProgress()
     reason, detail = placeholder.reason, placeholder.detail
     if view.frozen and rotation.placeholder_is_running:
         # The placeholder Pod is running, so only the freeze blocks the drain.
@@ -77,6 +80,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         _after_timeout(rotation, started_at),
         placeholder_creation_deadline(rotation),
         frozen_until,
+        pull.ends_at,
         now + _poll_delay(rotation, reason, started_at) if detail else None,
         warning_starts_at(rotation, reason, started_at),
     )
@@ -90,8 +94,9 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         reason,
         detail,
         claim=claim.name,
-        writes=writes,
+        writes=writes + pull.writes,
         placeholder=placeholder.placeholder,
+        pre_pull_pod=pull.pod,
         resync_after=SHORT_RESYNC_DELAY
         if creation_pending
         else delay_until_next_sync(now, *resync_times),
@@ -272,5 +277,5 @@ def _report_start(
 
 
 def _after_timeout(rotation: GovernedRotation, started_at: datetime) -> datetime:
-    # An attempt times out only when it is strictly older than readyTimeout, so add one second.
-    return add_clamped(started_at, rotation.policy.ready_timeout + timedelta(seconds=1))
+    # An attempt times out only when it is strictly older than its limit, so add one second.
+    return add_clamped(started_at, rotation.time_limit + timedelta(seconds=1))

@@ -106,11 +106,16 @@ class PlaceholderContext:
 
 
 def placeholder_name_for(claim_name: str) -> str:
-    """Return the name of the placeholder Pod that reserves a replacement node for the given old NodeClaim.
+    """Return the name of the placeholder Pod that reserves a new node for the given old NodeClaim."""
+    return pod_name_for(names.PLACEHOLDER_PREFIX, claim_name)
+
+
+def pod_name_for(prefix: str, claim_name: str) -> str:
+    """Return a Pod name that consists of ``prefix`` and a NodeClaim's name.
 
     A name longer than the 253 characters allowed for a DNS subdomain is truncated and ends in a hash.
     """
-    name = names.PLACEHOLDER_PREFIX + claim_name
+    name = prefix + claim_name
     if len(name) <= _MAX_NAME_LENGTH:
         return name
     # A label in a DNS name must not begin or end with a hyphen, so strip trailing dots and hyphens
@@ -214,11 +219,11 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
                 names.SURGE_FOR: claim.name,
             },
         },
-        "spec": _spec(
+        "spec": pod_spec(
             pool,
             affinity,
             placeholder_tolerations(pool, node, moving_pods),
-            _container(image, requests),
+            pause_container(image, requests),
         ),
     }
     return Placeholder(
@@ -305,9 +310,10 @@ def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Ite
     )
 
 
-def _spec(
+def pod_spec(
     pool: Pool, affinity: Manifest, pod_tolerations: Sequence[Toleration], container: Manifest
 ) -> Manifest:
+    """Return the spec of an idle Pod in the NodePool that meets the Pod Security level ``restricted``."""
     tolerations = [_toleration(toleration) for toleration in pod_tolerations]
     # Do not set preemptionPolicy or priority. Admission copies them from the PriorityClass, and rejects
     # a Pod that specifies different values.
@@ -330,9 +336,10 @@ def _spec(
     }
 
 
-def _container(image: str, requests: Resources) -> Manifest:
+def pause_container(image: str, requests: Resources) -> Manifest:
+    """Return the container of an idle Pod, with the fields that admission policies often require."""
     return {
-        "name": "pause",
+        "name": names.PAUSE_CONTAINER,
         "image": image,
         "resources": _resources(requests),
         # Common admission policies require a probe. `/pause -v` prints a version and exits. In another

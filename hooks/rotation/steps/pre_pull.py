@@ -1,0 +1,228 @@
+"""Runs the pre-pull while a surge waits: creates the pre-pull Pod, reads its status and records the result.
+
+The Pod exists only while it pulls. Its result is stored on the old NodeClaim, where the delete guard reads
+it. A Pod is never changed: images that it lacks are pulled by the next Pod of the same name.
+"""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks import names
+from hooks.rotation.checks.hazards import HAZARD_REASONS
+from hooks.rotation.checks.pre_pull import current_pull, is_pull_over, missing_images
+from hooks.rotation.context import GovernedRotation, kept_pre_pull_pod
+from hooks.rotation.model.decision import Manifest
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.images import PrePull, PullProblem, PullRecord, PullStatus
+from hooks.rotation.model.objects import Node, Pod
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import Write
+from hooks.rotation.policy.schedule import (
+    PLACEHOLDER_CREATION_TIMEOUT,
+    SYNC_MARGIN,
+    deadline,
+    expected_drain_time,
+    is_overdue,
+)
+from hooks.rotation.reports import pre_pull as reports
+from hooks.rotation.state.records import to_annotation
+from hooks.rotation.successor.images import images_to_pull
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
+from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod, images_in, pre_pull_name_for
+from hooks.rotation.successor.taints import placeholder_tolerations
+
+_SUCCESSOR_ACCEPTED: Final = frozenset(
+    {Reason.PRE_PULLING, Reason.WORKLOAD_BUSY, Reason.AWAITING_CANARY, *HAZARD_REASONS}
+)
+"""The reasons for waiting that are not about the successor. The pre-pull uses the time of such a wait."""
+_PULLED: Final = frozenset(
+    {"Running", "CreateContainerError", "RunContainerError", "CrashLoopBackOff"}
+)
+"""The container states that the kubelet reaches only after it has pulled every mounted image volume.
+
+A runtime that cannot mount image volumes, such as containerd 1.6, ends in ``CreateContainerError``.
+"""
+_REFUSAL: Final = re.compile(
+    r"not ?found|manifest unknown|name unknown|unauthorized|denied|forbidden|no basic auth"
+    r"|authentication required|no match for platform",
+    re.IGNORECASE,
+)
+"""The words with which a registry refuses an image. Any other error may pass, and is retried."""
+_RETRY_TIME: Final = timedelta(minutes=1)
+"""How long even a refused image is retried. The kubelet tries three times within a minute."""
+
+
+@dataclass(frozen=True, slots=True)
+class PullProgress:
+    """What one sync does for the pre-pull."""
+
+    pod: Manifest | None = None
+    """The pre-pull Pod to create or keep, or None if there should be none."""
+    writes: tuple[Write, ...] = ()
+    ends_at: datetime | None = None
+    """When the pre-pull times out."""
+
+
+def advance_pre_pull(rotation: GovernedRotation, *, settled: bool) -> PullProgress:
+    """Return the pre-pull Pod to list in the hook response, and the writes that record its progress.
+
+    ``settled`` means that the successor is accepted, protected and recorded.
+    """
+    settings, host = rotation.policy.pre_pull, rotation.host
+    if settings is None or host is None:
+        return PullProgress()
+    objection = rotation.objection
+    accepted = settled and objection is not None and objection.reason in _SUCCESSOR_ACCEPTED
+    # The request may predate the last sync's patch, which would make this sync create the Pod again.
+    claim = rotation.reader.claim(rotation.claim.name) if accepted else None
+    attempt = rotation.started_at
+    if claim is None or attempt is None:
+        return PullProgress(kept_pre_pull_pod(rotation.view.obs))
+    return _Pull(rotation, settings, host, current_pull(claim)).advance(attempt)
+
+
+class _Pull:
+    """The pre-pull of one rotation onto its accepted successor, as read from the API server."""
+
+    def __init__(
+        self, rotation: GovernedRotation, settings: PrePull, host: Node, stored: PullRecord | None
+    ) -> None:
+        self._rotation = rotation
+        self._settings = settings
+        self._host = host
+        self._stored = stored
+        self._now = rotation.now.replace(microsecond=0)
+        self._pods = rotation.reader.pods_on(rotation.claim.node_name)
+        self._images = images_to_pull(self._pods, settings)
+
+    def advance(self, attempt: datetime) -> PullProgress:
+        """Return the next step of the pre-pull for the attempt that started at ``attempt``."""
+        rotation = self._rotation
+        if is_pull_over(self._images, self._stored, self._host.name):
+            return PullProgress()
+        record, manifest = self._next_state(self._open_record(attempt))
+        writes: tuple[Write, ...] = ()
+        if record != self._stored:
+            events = reports.pull_events(rotation, self._images, record, first=self._stored is None)
+            # The Events come first, because a sync that finds the record does not report it again.
+            patch = rotation.patch({names.PRE_PULL: to_annotation(record)})
+            writes = (rotation.claim_precondition(), *events, patch) if events else (patch,)
+        elif record.requested is not None:
+            # Like the patch, this verifies that the rotation still exists before a Pod is created for it.
+            writes = (rotation.claim_precondition(),)
+        return PullProgress(manifest, writes, self._ends_at(record))
+
+    def _open_record(self, attempt: datetime) -> PullRecord:
+        """Return the stored record, or a new one if the successor or the set of images has changed."""
+        stored, host = self._stored, self._host.name
+        if stored is None:
+            return PullRecord(attempt, host, self._now)
+        if stored.node == host and not stored.complete:
+            return stored
+        # After readyTimeout the timeout does not start again, so that the attempt has an end.
+        late = is_overdue(self._rotation.policy, attempt, self._now)
+        pulled = stored.pulled if stored.node == host else ()
+        return PullRecord(attempt, host, stored.started if late else self._now, pulled=pulled)
+
+    def _ends_at(self, record: PullRecord) -> datetime:
+        timeout = add_clamped(record.started, self._settings.timeout)
+        claim = self._rotation.claim
+        expiry = deadline(claim)
+        if self._settings.required or expiry is None:
+            return timeout
+        # An optional pull must leave time to drain the node before it expires.
+        drain = expected_drain_time(self._rotation.policy, claim.termination_grace_period)
+        return min(timeout, add_clamped(expiry, -drain - SYNC_MARGIN))
+
+    def _next_state(self, record: PullRecord) -> tuple[PullRecord, Manifest | None]:
+        """Return the record that follows from the pre-pull Pod's status, and the Pod to list."""
+        pod = self._rotation.reader.placeholder(pre_pull_name_for(self._rotation.claim.name))
+        usable = pod is not None and not pod.deleting and pod.node_name == self._host.name
+        status = pod.pull_status if pod is not None and usable else None
+        if pod is not None:
+            record = replace(record, requested=None)
+        if status is not None and status.reason in _PULLED:
+            pulled = {*record.pulled, *images_in(status)} & self._images.wanted.keys()
+            record = replace(record, pulled=tuple(sorted(pulled)))
+        missing = missing_images(self._images, record)
+        if not missing:
+            return replace(record, requested=None, complete=True), None
+        # A Pod is replaced once it has done its work, or if it may be failing for an image that has left.
+        if status is not None and images_in(status) and self._is_outdated(status, record):
+            status = None
+        problem = self._problem(record, pod, status)
+        if problem is not None:
+            return replace(record, requested=None, problem=problem[0], detail=problem[1]), None
+        if pod is None:
+            return replace(record, requested=record.requested or self._now), self._build(record)
+        return record, None if status is None else kept_pre_pull_pod(self._rotation.view.obs)
+
+    def _is_outdated(self, status: PullStatus, record: PullRecord) -> bool:
+        needed = images_in(status).keys() <= missing_images(self._images, record).keys()
+        return not needed and (status.reason in _PULLED or status.reason in reports.PULL_ERRORS)
+
+    def _problem(
+        self, record: PullRecord, pod: Pod | None, status: PullStatus | None
+    ) -> tuple[PullProblem, str] | None:
+        """Return why the pre-pull ends without all images and a description, or None if it continues."""
+        found = self._creation_problem(record)
+        if pod is not None and status is not None:
+            found = self._pod_problem(record, pod, status)
+        ends_at = self._ends_at(record)
+        if found is None and self._now >= ends_at:
+            early = ends_at < add_clamped(record.started, self._settings.timeout)
+            missing = missing_images(self._images, record)
+            return PullProblem.TIMED_OUT, reports.timed_out(
+                self._settings, missing, status, early=early
+            )
+        return found
+
+    def _pod_problem(
+        self, record: PullRecord, pod: Pod, status: PullStatus
+    ) -> tuple[PullProblem, str] | None:
+        if not images_in(status):
+            return PullProblem.UNAVAILABLE, reports.VOLUMES_DROPPED
+        if pod.phase in FINISHED_PHASES:
+            return PullProblem.FAILED, reports.pod_stopped(pod.name, status)
+        if status.reason == "CreateContainerConfigError":
+            return PullProblem.UNAVAILABLE, reports.kubelet_cannot_mount(status)
+        created = pod.created if isinstance(pod.created, datetime) else record.started
+        # The image's own name must not be mistaken for the registry's answer.
+        answer = re.sub(r'"[^"\s]*"|\S*/\S*', "", status.message)
+        refused = status.reason in reports.PULL_ERRORS and _REFUSAL.search(answer)
+        if refused and self._now - created >= _RETRY_TIME:
+            return PullProblem.FAILED, reports.pull_failed(self._images.wanted, status)
+        return None
+
+    def _creation_problem(self, record: PullRecord) -> tuple[PullProblem, str] | None:
+        rotation, since = self._rotation, record.requested
+        if since is None or self._now - since <= PLACEHOLDER_CREATION_TIMEOUT:
+            return None
+        rejection = ""
+        with suppress(ReadError):
+            rejection = rotation.reader.briefly().placeholder_rejection(rotation.pool.uid, since)
+        if names.PLACEHOLDER_PREFIX in rejection:
+            rejection = ""
+        # Without a rejection, Metacontroller may only have been down. `Fail` does not give up for that.
+        if self._settings.required and not rejection:
+            return None
+        return PullProblem.UNAVAILABLE, reports.not_created(rejection)
+
+    def _build(self, record: PullRecord) -> Manifest:
+        rotation = self._rotation
+        return build_pre_pull_pod(
+            rotation.view.obs,
+            rotation.claim.name,
+            self._host.name,
+            missing_images(self._images, record),
+            secrets=self._settings.secrets,
+            tolerations=placeholder_tolerations(
+                rotation.pool, self._host, reschedulable_pods(self._pods)
+            ),
+        )
