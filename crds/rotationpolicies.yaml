@@ -257,6 +257,12 @@ spec:
                     The default is false.
                   type: boolean
                   default: false
+                rotateAhead:
+                  description: >-
+                    If true, noderotation rotates some nodes before they are due when the later maintenance
+                    windows cannot fit all nodes before they expire. It rotates as few nodes as possible, as
+                    late as possible, with a margin for failed attempts. The default is false.
+                  type: boolean
                 rotateDrifted:
                   description: >-
                     If true, noderotation also rotates NodeClaims that have Karpenter's Drifted condition.

@@ -65,10 +65,18 @@ def build_report(
         for node in forecast.lives
         if node.cause and node.cause.code in SHORT_OF_TIME
     }
+    # Without tested remedies, only the finding about a burst says whether rotateAhead would help.
+    untested = {
+        (Code.THROUGHPUT_BURST_SHORTFALL, each.pool.name)
+        for each in forecast.pools
+        if not each.remedies_tested
+    }
     findings = [
         row
         for row in check_result.rows
-        if row.finding.code not in _THROUGHPUT_CODES or row.pool not in overloaded_pools
+        if row.finding.code not in _THROUGHPUT_CODES
+        or row.pool not in overloaded_pools
+        or (row.finding.code, row.pool) in untested
     ]
     findings += _safety_findings(forecast)
     planned_pools = {pool_plan.pool.name for pool_plan in forecast.pools}

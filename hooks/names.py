@@ -126,6 +126,12 @@ DRIFT_PROBE: Final = PREFIX + "drift-probe"
 REGISTERED_SINCE: Final = PREFIX + "registered-since"
 """The time at which NodeRegistrationHealthy turned False (RFC 3339), if a newer node has registered."""
 
+AHEAD_UNTIL: Final = PREFIX + "ahead-until"
+"""The deadline (RFC 3339) of the last node that was at risk when an early rotation started.
+
+``rotateAhead`` keeps its margin for the nodes that expire by then. No step removes this annotation.
+"""
+
 ACTIVE_ROTATION_KEYS: Final = (
     ACTIVE_ROTATION,
     ACTIVE_ROTATION_UID,

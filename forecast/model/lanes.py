@@ -12,7 +12,9 @@ from typing import TypeAlias
 
 from forecast.model.simulated_node import SimulatedNode
 from forecast.model.verification import PendingVerification
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.policy.schedule import expected_rotation_time
 from hooks.rotation.state.lanes import idle_lane_sort_key, in_lane, lanes_of
 from hooks.rotation.state.workloads import reserved_until
 
@@ -71,6 +73,18 @@ class SimulatedLanes:
                 idle_lane_sort_key(lane.last_rotation_at),
             ),
         )
+
+    def expected_free_times(self, now: datetime) -> list[datetime]:
+        """Return when the controller expects each lane to be free, going by the policy's estimates."""
+        policy = self._policy
+        ends = {number: lane.last_rotation_at for number, lane in self._pool_by_lane.items()}
+        for node, number in self.in_progress.items():
+            expected = expected_rotation_time(policy, node.claim.termination_grace_period)
+            ends[number] = max(add_clamped(node.attempts[-1].start, expected), now)
+        return [
+            add_clamped(end, policy.cooldown_after) if isinstance(end, datetime) else now
+            for end in map(ends.get, self._usable_numbers)
+        ]
 
     def reservations(self, now: datetime) -> Iterator[SimulatedReservation]:
         """Yield the workloads, such as Deployments, whose Pods a new rotation must not move yet.

@@ -34,6 +34,8 @@ class PoolPlan:
     windows: Sequence[WindowDemand]
     obstacles: Sequence[Obstacle]
     remedies: Sequence[Remedy]
+    remedies_tested: bool = True
+    """False if no policy change was tested, for example because the forecast is too large."""
 
     @property
     def halt(self) -> Failures | None:
@@ -107,6 +109,7 @@ def build_plan(
                 else list(demand_per_window(state.obs, policy, all_nodes, assumed)),
                 obstacles=list(find_obstacles(fleet, policy, existing, single_replica_pods, until)),
                 remedies=remedies_by_pool.get(pool.name, ()),
+                remedies_tested=pool.name in remedies_by_pool,
             )
         )
     nodes = _sort_by_rotation_time([node for pool_plan in pools for node in pool_plan.lives], until)

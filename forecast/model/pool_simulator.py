@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from bisect import insort
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import date, datetime, timedelta
 from functools import partial
@@ -17,6 +17,7 @@ from typing import Final
 
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
+from forecast.model.ahead import AheadPredictor
 from forecast.model.attempts import TICK, AttemptPredictor
 from forecast.model.event_queue import EventQueue
 from forecast.model.hazards import LastChances
@@ -26,6 +27,7 @@ from forecast.model.simulated_node import Assumptions, Attempt, Cause, Simulated
 from forecast.model.start_checks import (
     CAPACITY_MODELS,
     CLAIM_CHECKS,
+    EARLY_CLAIM_CHECKS,
     HEALTH_MODELS,
     OTHER_SIZE_FIRST,
     POOL_CHECKS,
@@ -40,6 +42,7 @@ from hooks.rotation.checks.hazards import FORCIBLE_REASONS, HAZARD_REASONS, bloc
 from hooks.rotation.checks.start import claim_blocker, pool_blocker
 from hooks.rotation.model.objects import ClaimState, Mode, Observation, Policy, Pool, StartBlocker
 from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.policy.ahead import is_ahead, is_too_late
 from hooks.rotation.policy.due import (
     due_at,
     is_due,
@@ -103,6 +106,7 @@ class PoolSimulator:
         self._attempts = AttemptPredictor(obs, policy, assumed)
         self._canaries = CanaryPredictor(obs, policy, evidence)
         self._last_chances = LastChances(policy)
+        self._ahead = AheadPredictor(obs.pool, policy, self.lanes) if policy.rotate_ahead else None
         self._cancelled: set[SimulatedNode] = set()
         self._schedules: dict[date, Schedule] = {}
         self._queue = RotationQueue(obs.now)
@@ -137,6 +141,9 @@ class PoolSimulator:
     def _add_node(self, node: SimulatedNode, ready_at: datetime) -> None:
         """Add a node to the simulation, and schedule the events that lead to its rotation or expiry."""
         self.lives.append(node)
+        if self._ahead is not None:
+            self._ahead.add(node)
+            self.schedule_sync(max(ready_at, self._events.now))
         # The first check whether the node is due for rotation happens when the node becomes Ready.
         self._events.schedule_at(ready_at, partial(self._enqueue_when_due, node))
         if node.deadline is not None:
@@ -231,7 +238,7 @@ class PoolSimulator:
             self.waiting_for_workload,
             None,
         )
-        while self._queue and blocker is None:
+        while blocker is None and self._has_candidates():
             self.waiting_for_workload = None
             lane = self.lanes.free(now)
             blocker = self._all_lanes_busy_blocker() if lane is None else self._start_next(lane)
@@ -246,6 +253,33 @@ class PoolSimulator:
         if blocker is not None:
             self.schedule_sync(blocker.until)
             self.schedule_sync(next_schedule_boundary(self._policy, now))
+
+    def _has_candidates(self) -> bool:
+        """Return whether any node is queued, after updating which nodes are queued for an early rotation."""
+        now = self._events.now
+        if self._ahead is None or (lane := self.lanes.free(now)) is None:
+            return bool(self._queue)
+        blocker = pool_blocker(self._situation(lane), POOL_CHECKS)
+        if blocker is not None:
+            self.schedule_sync(blocker.until)
+            return bool(self._queue)
+        due = self._ahead.due_nodes(lane, self._schedule(), now)
+        self.schedule_sync(self._ahead.plan.next_change(now))
+        queued = {node for node in self._queue if node.trigger == "Ahead"}
+        for node in queued.difference(due):
+            self._queue.leave(node)
+            node.trigger, node.due = "Due", None
+            self._enqueue_when_due(node)
+        for node in due:
+            if node not in queued and self._is_early(node, self._pool, now):
+                node.trigger, node.due = "Ahead", node.due or now
+                self._queue.enter(node, now)
+        return bool(self._queue)
+
+    def _is_early(self, node: SimulatedNode, lane: Pool, start: datetime) -> bool:
+        return self._ahead is not None and is_ahead(
+            self._policy, lane, node.claim, self._schedule(), start
+        )
 
     def _situation(self, lane: Pool) -> Situation:
         return Situation(self._events.now, lane, self._policy, self._obs.suspended, None)
@@ -354,14 +388,15 @@ class PoolSimulator:
         """
         too_large: SimulatedNode | None = None
         skipped: StartBlocker | None = None
-        for node in self._queue:
+        for node in self._queue.in_order(self._policy, sync.now):
             if node.fallback_skip_cause and sync.mode(node) is Mode.FALLBACK:
                 continue
             wait = modelled_blocker(sync, node, WORKLOAD_MODELS)
             busy = wait is not None and wait.reason is Reason.WORKLOAD_BUSY
             if busy and self.waiting_for_workload is not None:
                 continue
-            blocker = claim_blocker(situation, node.claim, CLAIM_CHECKS)
+            checks = EARLY_CLAIM_CHECKS if node.trigger == "Ahead" else CLAIM_CHECKS
+            blocker = claim_blocker(situation, node.claim, checks)
             if blocker is not None and blocker.skip is SkipReason.TOO_YOUNG:
                 # The node was due because of an exclusion, which is over.
                 # The node is not due any more, so it leaves the queue.
@@ -393,6 +428,8 @@ class PoolSimulator:
         """Continue simulating a rotation that is already in progress when the forecast starts."""
         lane, node.due = rotation.lane, rotation.start
         node.trigger = "Requested" if is_requested(lane, node.claim) else "Due"
+        if self._is_early(node, lane, rotation.start):
+            node.trigger = "Ahead"
         node.load = replace(node.load, workloads=node.load.workloads | lane.workloads)
         is_draining = rotation.deleted is not None and lane.mode is Mode.SURGE
         node.replaced = is_draining or rotation.successor is not None
@@ -410,6 +447,14 @@ class PoolSimulator:
         self._queue.leave(node)
         self.lanes.in_progress[node] = lane.lane
         node.attempts.append(attempt)
+        if self._ahead is not None:
+            self._ahead.record_start(node, attempt.start)
+        if node.trigger == "Ahead":
+            claim = replace(node.claim, drifted=False)
+            due = due_at(self._policy, self._pool, claim, self._schedule(), attempt.start)
+            node.given_up = (
+                min(filter(None, (due, node.deadline)), default=attempt.start) - attempt.start
+            )
         if attempt.deleted is not None or attempt.end == node.deadline:
             self._add_successor(node)
         if attempt.end is not None:
@@ -472,6 +517,12 @@ class RotationQueue:
 
     def __len__(self) -> int:
         return len(self._lives)
+
+    def in_order(self, policy: Policy, now: datetime) -> Iterable[SimulatedNode]:
+        """Return the nodes in the order in which a sync at ``now`` considers them."""
+        if not policy.rotate_ahead:
+            return self._lives
+        return sorted(self._lives, key=lambda node: is_too_late(policy, node.claim, now))
 
     def enter(self, node: SimulatedNode, now: datetime) -> None:
         """Add a node to the queue, or update the node's position if it is already queued."""

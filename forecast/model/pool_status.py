@@ -6,8 +6,8 @@ cluster snapshot.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from forecast.model import causes
@@ -20,6 +20,7 @@ from hooks.rotation.context import View
 from hooks.rotation.model.durations import add_clamped, elapsed
 from hooks.rotation.model.objects import Policy, Pool
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.ahead import NOTHING_AHEAD
 from hooks.rotation.policy.due import next_schedule_boundary
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import open_occurrence
@@ -41,6 +42,8 @@ class RotationProgress:
 
     None means that there is no known limit.
     """
+    early: bool = False
+    """Whether the rotation started before the node was due, because of ``rotateAhead``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +70,8 @@ class PoolStatusReport:
     None means that there is no such node, or that the forecast does not reach that time.
     """
     safety: SafetyStatus
+    ahead: Mapping[str, datetime]
+    """When the planned early rotations are expected to start, by NodeClaim name."""
 
     @property
     def phase(self) -> Phase:
@@ -86,7 +91,11 @@ def pool_status_of(
     lane = lanes_to_sync(obs)[-1]
     decision, governed = decide(lane, fleet), View(lane, fleet).governed
     policy = None if governed is None else governed.policy
-    rotations = [_rotation_status(active, policy, now) for active in active_rotations_of(obs)]
+    early = {node.claim.name for node in nodes if node.trigger == "Ahead"}
+    rotations = [
+        replace(_rotation_status(active, policy, now), early=active.claim.name in early)
+        for active in active_rotations_of(obs)
+    ]
     change_times: list[datetime | None] = [
         add_clamped(now, rotation.bound - rotation.elapsed)
         for rotation in rotations
@@ -94,9 +103,15 @@ def pool_status_of(
     ]
     remaining = [node for node in nodes if not node.generation and node.due and node.due <= now]
     eligible: set[str] = set()
-    safety = SafetyStatus()
+    safety, ahead = SafetyStatus(), NOTHING_AHEAD
     if governed is not None:
-        due, _, change_time = rotation_queue(obs, governed.situation)
+        opted_out = {
+            n.claim.name for n in nodes if n.skip_cause and n.skip_cause.code == causes.OPTED_OUT
+        }
+        claims = tuple(claim for claim in obs.claims if claim.name not in opted_out)
+        situation = replace(governed.situation, claims=claims)
+        due, _, change_time = rotation_queue(obs, situation)
+        ahead = situation.ahead
         eligible = {claim.name for claim in due} - {
             rotation.rotation.claim.name for rotation in rotations
         }
@@ -148,6 +163,7 @@ def pool_status_of(
         missing=len(remaining) - len(ends),
         done=max(filter(None, ends), default=None) if all(ends) else None,
         safety=safety,
+        ahead=ahead.starts,
     )
 
 

@@ -20,6 +20,8 @@ from hooks.rotation.model.objects import Policy, Window
 from hooks.rotation.model.reasons import Reason
 
 SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
+_DUE_TOO_LATE: Final = SHORT_OF_TIME | {causes.DUE_TOO_LATE, Reason.EXCLUDED, Reason.FROZEN}
+"""The causes that an earlier start can remove."""
 MAX_REMEDY_SEARCH_SIZE: Final = 2000
 """The size above which no policy changes are tested, because each test repeats the simulation.
 
@@ -28,6 +30,7 @@ The size is the number of simulated nodes multiplied by the number of NodePools 
 _MINUTES_PER_DAY: Final = 24 * 60
 _MAX_SUGGESTED_PARALLELISM: Final = 10
 """The highest ``surge.parallelism`` that is suggested."""
+_ROTATE_AHEAD: Final = "set rotateAhead to true"
 _SHORT_COOLDOWN: Final = timedelta(minutes=2)
 
 
@@ -44,6 +47,8 @@ class Remedy:
     before: int
     # The same number with the change applied.
     after: int
+    # The codes of the causes that the two numbers count.
+    codes: frozenset[str] = SHORT_OF_TIME
 
 
 def find_remedies(
@@ -55,18 +60,18 @@ def find_remedies(
 
     ``results`` holds the simulated nodes of each NodePool under the current policies.
     """
-    short_of_time = [
-        state for state in initial_states if _count_short_of_time(results[state.obs.pool.name])
-    ]
+    late = [s for s in initial_states if _count(results[s.obs.pool.name], _DUE_TOO_LATE)]
+    short_of_time = [s for s in late if _count(results[s.obs.pool.name], SHORT_OF_TIME)]
     # Each change is tested with another simulation, so suggest nothing if the forecast is too large.
-    if len(short_of_time) * sum(map(len, results.values())) > MAX_REMEDY_SEARCH_SIZE:
+    most = MAX_REMEDY_SEARCH_SIZE // max(sum(map(len, results.values())), 1)
+    if len(short_of_time) > most:
         return {}
     return {
         # The most effective change comes first.
         state.obs.pool.name: sorted(
             _try_changes(state, initial_states, results, assumed), key=lambda remedy: remedy.after
         )
-        for state in short_of_time
+        for state in (late if len(late) <= most else short_of_time)
     }
 
 
@@ -83,6 +88,10 @@ def _try_changes(
     """
     name, policy = target.obs.pool.name, target.governance.policy
     for change, changed_policy in () if policy is None else _policy_changes(policy):
+        codes = SHORT_OF_TIME if change != _ROTATE_AHEAD else _DUE_TOO_LATE
+        before = _count(results[name], codes)
+        if not before:
+            continue
         changed = [
             replace(other_state, governance=replace(other_state.governance, policy=changed_policy))
             if other_state.governance.policy is policy
@@ -91,16 +100,13 @@ def _try_changes(
         ]
         with suppress(ForecastTooLarge):
             new_results = simulate(changed, target.obs.now, assumed)
-            before, after = (
-                _count_short_of_time(results[name]),
-                _count_short_of_time(new_results[name]),
-            )
+            after = _count(new_results[name], codes)
             # A change must help the cluster as a whole. Drop the change if it increases the number of other
             # nodes that are not rotated in time.
             if after < before and _count_late(new_results) <= _count_late(results) - (
                 before - after
             ):
-                yield Remedy(change, before, after)
+                yield Remedy(change, before, after, codes)
 
 
 def _policy_changes(policy: Policy) -> Iterator[tuple[str, Policy]]:
@@ -108,6 +114,8 @@ def _policy_changes(policy: Policy) -> Iterator[tuple[str, Policy]]:
 
     Each item is a description for the user and a copy of the policy with that one change.
     """
+    if not policy.rotate_ahead:
+        yield _ROTATE_AHEAD, replace(policy, rotate_ahead=True)
     if not policy.recreate and policy.parallelism < _MAX_SUGGESTED_PARALLELISM:
         lanes = min(2 * policy.parallelism, _MAX_SUGGESTED_PARALLELISM)
         yield f"set surge.parallelism to {lanes}", replace(policy, parallelism=lanes)
@@ -140,12 +148,12 @@ def _double_length(window: Window) -> Window:
     return replace(window, end=(window.end + length) % _MINUTES_PER_DAY or _MINUTES_PER_DAY)
 
 
-def _count_short_of_time(nodes: Iterable[SimulatedNode]) -> int:
-    """Count the nodes that are rotated too late because the maintenance windows are too short or rare.
+def _count(nodes: Iterable[SimulatedNode], codes: frozenset[str]) -> int:
+    """Count the nodes that are not rotated in time for one of the causes ``codes``.
 
     Such a node expires, or has to be drained before its replacement exists.
     """
-    return sum(node.cause is not None and node.cause.code in SHORT_OF_TIME for node in nodes)
+    return sum(node.cause is not None and node.cause.code in codes for node in nodes)
 
 
 def _count_late(results: Mapping[str, list[SimulatedNode]]) -> int:

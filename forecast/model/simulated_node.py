@@ -139,7 +139,9 @@ class SimulatedNode:
     fallback_skip_cause: Cause | None = None
     """The reason, if any, why the node is skipped once it is too late to provision a successor first."""
     due: datetime | None = None
-    trigger: Literal["Due", "Requested", "Drifted"] = "Due"
+    trigger: Literal["Due", "Requested", "Drifted", "Ahead"] = "Due"
+    given_up: timedelta = ZERO
+    """How long before becoming due the node's last rotation attempt starts, under ``rotateAhead``."""
     attempts: list[Attempt] = field(default_factory=list)
     replaced: bool = False
     """Whether a replacement for this node already exists in the simulation."""
@@ -151,6 +153,11 @@ class SimulatedNode:
     def rotation(self) -> Attempt | None:
         """The attempt that successfully rotates this node, or None if no attempt succeeds."""
         return self.attempts[-1] if self.attempts and self.attempts[-1].deleted else None
+
+    @property
+    def is_rotated_early(self) -> bool:
+        """Whether the node is rotated before it is due, so that other nodes do not expire."""
+        return self.trigger == "Ahead" and self.rotation is not None
 
     @property
     def has_unmovable_pods(self) -> bool:

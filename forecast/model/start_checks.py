@@ -264,6 +264,8 @@ def _models(checks: Iterable[start.StartCheck]) -> tuple[Model, ...]:
 # The checks of a NodePool or a NodeClaim run at every simulated moment.
 POOL_CHECKS: Final = _unchanged(start.POOL_CHECKS)
 CLAIM_CHECKS: Final = _unchanged(start.CLAIM_CHECKS)
+EARLY_CLAIM_CHECKS: Final = tuple(c for c in CLAIM_CHECKS if c.run is not start.claim_is_due)
+"""The checks of a NodeClaim that :mod:`forecast.model.ahead` has made due."""
 # The checks that read the cluster run once, against the snapshot. A node that they block stays blocked.
 _CandidateCheck: TypeAlias = (
     start.NodeCheck | start.WorkloadCheck | start.HealthCheck | start.CapacityCheck

@@ -26,11 +26,12 @@ def plan_json(report: Report) -> JsonObject:
     """Return the JSON object that ``noderotation plan --output json`` prints."""
     plan = report.plan
     rotations = [
-        _attempt_fields(life, life.rotation) | _reason_fields(life)
+        _attempt_fields(life, life.rotation) | _reason_fields(life) | _cost_fields([life])
         for life in plan.lives
         if life.rotation
     ]
     missed = [_node_fields(life) | _reason_fields(life) for life in plan.lives if life.missed]
+    early = [life for life in plan.lives if life.is_rotated_early]
     failed = [_attempt_fields(life, attempt) for life in plan.lives for attempt in life.failures]
     return {
         "at": _format_timestamp(plan.now),
@@ -39,6 +40,8 @@ def plan_json(report: Report) -> JsonObject:
             "rotations": len(rotations),
             "missed": len(missed),
             "fallbacks": sum(words.fate(life) == words.FALLBACK for life in plan.lives),
+            **({"rotatedAhead": len(early)} if early else {}),
+            **_cost_fields(early),
         },
         "rotations": rotations,
         "missed": missed,
@@ -71,6 +74,11 @@ def plan_json(report: Report) -> JsonObject:
         ],
         "notes": list(report.notes),
     }
+
+
+def _cost_fields(lives: Sequence[SimulatedNode]) -> JsonObject:
+    spans = [life.given_up // timedelta(seconds=1) for life in lives if life.is_rotated_early]
+    return {"lifetimeGivenUpSeconds": sum(spans)} if spans else {}
 
 
 def _node_fields(life: SimulatedNode) -> JsonObject:
@@ -164,6 +172,7 @@ def status_json(
                 "willExpire": status.missing,
                 "doneAt": _format_timestamp(status.done),
                 **_safety_fields(status),
+                **_ahead_fields(status),
             }
             for status in pools
         ],
@@ -182,6 +191,20 @@ def _rotation_fields(rotation: RotationProgress) -> JsonObject:
         "boundSeconds": None if rotation.bound is None else rotation.bound // second,
         "successor": None if flight.successor is None else flight.successor.name,
         "canary": flight.is_canary,
+    }
+
+
+def _ahead_fields(status: PoolStatusReport) -> JsonObject:
+    if status.policy is None or not status.policy.rotate_ahead:
+        return {}
+    starts = {
+        each.rotation.claim.name: each.rotation.start for each in status.rotations if each.early
+    }
+    return {
+        "ahead": [
+            {"nodeClaim": name, "start": _format_timestamp(start)}
+            for name, start in {**starts, **status.ahead}.items()
+        ]
     }
 
 

@@ -58,6 +58,7 @@ def plan_text(report: Report) -> str:
         ]
         + [f"note: {note}" for note in report.notes]
     )
+    blocks.append(list(filter(None, [words.cost_of_rotating_ahead(plan)])))
     # The summary comes last, because the end of the output is what the user sees first in a terminal.
     blocks.append([f"{words.sums(plan)}.", f"{words.verdict(plan)}."])
     return "\n\n".join("\n".join(map(words.printable, block)) for block in blocks if block)
@@ -226,6 +227,7 @@ def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Ite
     yield from map(words.underway, pool.rotations)
     if pool.reason in _REASON_EXPLANATIONS:
         yield _REASON_EXPLANATIONS[pool.reason]
+    yield from words.ahead_lines(pool)
     yield from words.safety_lines(pool, now)
     skipped = pool.safety.skipped
     is_repeated = pool.reason is Reason.HALTED or (skipped and pool.reason in HAZARD_REASONS)

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Final
 
 from forecast.model import causes
 from forecast.model.plan import Plan, PoolPlan
-from forecast.model.remedies import SHORT_OF_TIME
-from forecast.model.simulated_node import Assumptions, SimulatedNode
+from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.objects import Mode, Policy
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.ahead import AHEAD_EXPLANATION
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import name_workloads
@@ -40,6 +40,7 @@ _TRIGGER_PHRASES: Final = {
     "Due": "rotated",
     "Requested": "rotated on request",
     "Drifted": "rotated because of drift",
+    "Ahead": "rotated",
 }
 _IDLE_DESCRIPTIONS: Final = {
     Reason.OUTSIDE_WINDOW: "the maintenance window is closed",
@@ -103,17 +104,19 @@ class Trouble:
 def troubles(pool: PoolPlan) -> list[Trouble]:
     """Return the problems in a NodePool's forecast, such as nodes that will expire, most serious first."""
     groups: dict[tuple[str, str], Trouble] = {}
-    tried = [
+    tried = {
         f"If you {remedy.change}, the number of nodes that miss their rotation will be "
-        f"{remedy.after} instead of {remedy.before}."
+        f"{remedy.after} instead of {remedy.before}.": remedy.codes
         for remedy in pool.remedies
-    ]
+    }
     # Nodes that will expire come first, then nodes that will be drained before a new node exists.
     for life in worst_first(pool.lives):
         if life.cause is not None:
             code = life.cause.code
             key = (fate(life), causes.meaning(code))
-            group = Trouble(*key, causes.advice(code), tried if code in SHORT_OF_TIME else ())
+            group = Trouble(
+                *key, causes.advice(code), [text for text in tried if code in tried[text]]
+            )
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
     # Other warnings come last.
     for obstacle in pool.obstacles:
@@ -154,9 +157,17 @@ def reason(life: SimulatedNode) -> str:
                 return f"not rotated, because {causes.meaning(hazards[0].hazard.reason)}"
             return "due for rotation, but not rotated before the plan ends"
         return "not yet due for rotation" if life.deadline else "the node never expires"
+    return _describe_rotation(life, rotation)
+
+
+def _describe_rotation(life: SimulatedNode, rotation: Attempt) -> str:
     parts = [_TRIGGER_PHRASES[life.trigger]]
     if life.deadline is not None and life.deadline > rotation.start:
         parts[0] += f" {roughly(life.deadline - rotation.start)} before its expiry"
+    if life.is_rotated_early:
+        parts.append(
+            f"{roughly(life.given_up)} before it is due, so that other nodes do not expire"
+        )
     if life.failures:
         parts.append(f"after {counted(len(life.failures), 'failed attempt')}")
     if rotation.canary:
@@ -211,6 +222,32 @@ def sums(plan: Plan) -> str:
         f" for {format_human_duration(plan.assumed.span)} from {plan.now:%a %Y-%m-%d %H:%M} UTC, and"
         f" contains {counted(len(plan.lives) - fates[EXPIRED] - fates[STAYS], 'rotation')}{fallback_note}"
     )
+
+
+def cost_of_rotating_ahead(plan: Plan) -> str:
+    """Return a sentence with the node lifetime that early rotations give up, or "" if there are none."""
+    spans = [life.given_up for life in plan.lives if life.is_rotated_early]
+    if not spans:
+        return ""
+    return (
+        f"Because of rotateAhead, the plan has {counted(len(spans), 'early rotation')}, up to"
+        f" {roughly(max(spans))} before a node is due. In total, this gives up"
+        f" {roughly(sum(spans, timedelta()))} of node lifetime."
+    )
+
+
+def ahead_lines(pool: PoolStatusReport) -> Iterator[str]:
+    """Yield a line for each early rotation in progress, and one line for those that are planned."""
+    for rotation in pool.rotations:
+        if rotation.early:
+            yield f"NodeClaim {rotation.rotation.claim.name} is rotated early. {AHEAD_EXPLANATION}"
+    if pool.ahead:
+        name, start = min(pool.ahead.items(), key=lambda item: item[1])
+        yield (
+            f"{counted(len(pool.ahead), 'node')} will be rotated early, because the later maintenance"
+            " windows cannot fit all nodes before they expire (rotateAhead). The first is NodeClaim"
+            f" {name}, at {local(start, UTC)}."
+        )
 
 
 def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:

@@ -245,6 +245,7 @@ def pool_from(shape: PoolShape) -> Pool:
         failures=_valid_record(Failures, annotations.get("failures")),
         drift_probe=_valid_record(DriftProbe, annotations.get("drift_probe")),
         registered_since=registered_since,
+        ahead_until=parse_timestamp(annotations.get("ahead_until")),
         invalid_records=tuple(_invalid_records(every_annotation)),
         annotation_bytes=sum(len(key) + len(str(text)) for key, text in every_annotation.items()),
         template_hash=annotations.get("template_hash", ""),

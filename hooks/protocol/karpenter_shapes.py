@@ -158,6 +158,7 @@ class PoolAnnotations(TypedDict, total=False):
     last_verified: Annotated[str, Field(alias=names.LAST_VERIFIED)]
     failures: Annotated[str, Field(alias=names.VERIFICATION_FAILED)]
     drift_probe: Annotated[str, Field(alias=names.DRIFT_PROBE)]
+    ahead_until: Annotated[str, Field(alias=names.AHEAD_UNTIL)]
     registered_since: Annotated[str, Field(alias=names.REGISTERED_SINCE)]
     template_hash: Annotated[str, Field(alias=names.NODEPOOL_HASH_ANNOTATION)]
 

@@ -195,6 +195,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         parallelism=1 if recreate else surge.parallelism or 1,
         recreate=recreate,
         rotate_drifted=bool(spec.rotate_drifted),
+        rotate_ahead=bool(spec.rotate_ahead),
         safety=_safety(spec.safety or SafetySpec()),
         pre_pull=_pre_pull(spec.pre_pull) if spec.pre_pull.enabled else None,
     )

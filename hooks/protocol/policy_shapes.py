@@ -275,6 +275,7 @@ class PolicySpec(PolicyModel):
     suspend: bool = False
     dry_run: bool = Field(default=False, alias="dryRun")
     rotate_drifted: bool | None = Field(default=None, alias="rotateDrifted")
+    rotate_ahead: bool | None = Field(default=None, alias="rotateAhead")
     strategy: Literal["Surge", "Recreate"] | None = None
     surge: Surge = Surge()
     safety: SafetySpec | None = None

@@ -173,6 +173,7 @@ class Governed:
             self.policy,
             obs.suspended,
             still_draining(obs.claims, other_rotating_claims(obs.pool)),
+            obs.claims,
         )
 
     @lazy
@@ -387,6 +388,7 @@ class GovernedRotation(Rotation):
             successor=self.successor,
             still_drains=situation.still_drains,
             policies=self.view.obs.policies,
+            soon_ahead=situation.soon_ahead,
         )
 
     @lazy

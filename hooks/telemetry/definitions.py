@@ -96,6 +96,10 @@ CANARY: Final = _gauge(
     "canary_active",
     "1 while a single rotation is testing a new node image or NodePool template.",
 )
+ROTATE_AHEAD_NODES: Final = _gauge(
+    "rotate_ahead_nodes",
+    "Number of NodeClaims that noderotation plans to rotate before they are due.",
+)
 DRIFT_LOOP: Final = _gauge(
     "drift_loop",
     "1 after noderotation has found that Karpenter marks new nodes as Drifted right after creation.",
@@ -210,6 +214,7 @@ POOL_GAUGES: Final = (
     VERIFICATIONS_OVERDUE,
     CANARY,
     DRIFT_LOOP,
+    ROTATE_AHEAD_NODES,
     HEALTH_UNKNOWN,
 )
 """The gauges that are recomputed in every sync of a NodePool."""

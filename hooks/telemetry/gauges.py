@@ -46,6 +46,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.VERIFICATIONS_OVERDUE: figures.verifications_overdue,
         definitions.CANARY: figures.canary,
         definitions.DRIFT_LOOP: figures.drift_loop,
+        definitions.ROTATE_AHEAD_NODES: figures.ahead,
         definitions.HEALTH_UNKNOWN: figures.health_unknown,
     }
 

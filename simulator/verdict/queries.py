@@ -39,6 +39,7 @@ STAYS_ON_THE_POOL = frozenset(
         VERIFICATION_FAILED,
         f"{PREFIX}drift-probe",
         f"{PREFIX}registered-since",
+        f"{PREFIX}ahead-until",
     }
 )
 """The annotations that outlast a rotation: those that a user wrote, and those that later checks need.

@@ -128,6 +128,25 @@ def test_the_rotation_after_a_canary_waits_for_the_soak() -> None:
     assert rotations[1].start - rotations[0].start > 8 * MINUTE
 
 
+@pytest.mark.parametrize(("ahead", "missed"), [(True, 0), (False, 2)])
+def test_nodes_that_expire_together_are_saved_by_rotating_ahead(
+    *, ahead: bool, missed: int
+) -> None:
+    with EmbeddedStage("w") as stage:
+        world = World(stage, "w0", Shape(stateful=0, stateless=4, lifetime="50m", grace="1m"))
+        world.create()
+        world.live_for("720h")
+        world.register_after("1m")
+        surge = {"cooldownAfter": "5m", "provisioningEstimate": "64s", "drainEstimate": "6s"}
+        stage.api.apply_objects(policy(world.name, surge=surge, rotateAhead=ahead))
+        made = compare(stage, [world], replace(ASSUMED, span=55 * MINUTE))
+        notes = [event.get("note") or event["message"] for event in stage.api.find("Event")]
+    early = [life for life in made.lives if life.is_rotated_early]
+    assert sum(life.missed for life in made.lives) == missed
+    assert bool(early) is ahead
+    assert sum("(rotateAhead)" in note for note in notes) == len(early)
+
+
 def compare(stage: EmbeddedStage, worlds: list[World], assumed: Assumptions) -> Plan:
     """Make a plan, let the cluster run for as long, assert that the two agree, and return the plan."""
     made, today = foresee(stage, assumed), {c for world in worlds for c in world.claims()}

@@ -212,6 +212,7 @@ def test_a_whole_pool() -> None:
             names.FOR_DRIFT: "api-1",
             names.SUCCESSOR_SIZE: "a-size",
             names.REGISTERED_SINCE: "2026-11-29T20:00:00Z",
+            names.AHEAD_UNTIL: "2026-11-29T20:00:00Z",
             names.NODEPOOL_HASH_ANNOTATION: "42",
         },
         spec={
@@ -255,6 +256,7 @@ def test_a_whole_pool() -> None:
         for_drift="api-1",
         successor_size="a-size",
         registered_since=AT,
+        ahead_until=AT,
         template_hash="42",
         leftovers=frozenset(names.ACTIVE_ROTATION_KEYS),
         expire_after=timedelta(days=14),

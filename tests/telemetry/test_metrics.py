@@ -55,6 +55,7 @@ WHOLE = PoolGauges(
     health_unknown=True,
     halt=HALT,
     drift_loop=True,
+    ahead=6,
 )
 
 
@@ -150,6 +151,7 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_verifications_overdue": 2,
         "noderotation_canary_active": 1,
         "noderotation_drift_loop": 1,
+        "noderotation_rotate_ahead_nodes": 6,
         "noderotation_health_unknown": 1,
     }
     assert tuple(gauge_values_of(WHOLE)) == definitions.POOL_GAUGES

@@ -8,6 +8,7 @@ from datetime import datetime
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_move
 from hooks.rotation.checks.hazards import is_last_chance
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import (
     Claim,
     Mode,
@@ -20,11 +21,13 @@ from hooks.rotation.model.objects import (
 )
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.records import Move
+from hooks.rotation.policy.ahead import Ahead, ahead_of
 from hooks.rotation.policy.due import is_due_only_to_drift
 from hooks.rotation.policy.schedule import (
     Schedule,
     compute_schedule,
 )
+from hooks.rotation.policy.windows import DAY
 from hooks.rotation.state.lanes import (
     other_rotating_claims,
 )
@@ -50,6 +53,23 @@ class Situation:
     policy: Policy
     suspended: bool
     still_drains: str | None
+    # The NodePool's NodeClaims. Only the plan for `rotateAhead` needs them.
+    claims: tuple[Claim, ...] = ()
+
+    @lazy
+    def ahead(self) -> Ahead:
+        """The plan for rotating NodeClaims before they are due. It is empty without ``rotateAhead``."""
+        return ahead_of(self.policy, self.pool, self.claims, self.schedule, self.now)
+
+    def is_due_early(self, claim: Claim) -> bool:
+        """Return whether the plan for ``rotateAhead`` lets the rotation of ``claim`` start or be retried."""
+        # The plan leaves out the NodeClaim that this lane has already selected.
+        return claim.name == self.pool.anchor or self.ahead.is_due(claim.name, self.now)
+
+    @lazy
+    def soon_ahead(self) -> frozenset[str]:
+        """The names of the NodeClaims that will be rotated early within a day, or by the next window."""
+        return self.ahead.starting_by(add_clamped(self.now, max(DAY, self.schedule.period)))
 
     @lazy
     def schedule(self) -> Schedule:

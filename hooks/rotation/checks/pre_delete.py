@@ -14,6 +14,7 @@ To add a check:
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -149,7 +150,7 @@ def _check_successor_node(
             f"The drain waits until Karpenter marks the replacement node {host.name} as Initialized"
         )
         return Objection(Reason.HOST_NOT_INITIALIZED, detail)
-    if is_successor_due(write.policy, pool, owner, claim, write.now):
+    if is_successor_due(write.policy, pool, owner, claim, write.now, write.soon_ahead):
         detail = f"Node {host.name} cannot be the replacement node, because it is itself due for rotation"
         return Objection(Reason.HOST_DUE, detail, AvoidReason.DUE)
     if not write.policy.safety.enforce:
@@ -222,17 +223,24 @@ def created_during_attempt(other: Claim, candidate: Claim) -> bool:
 
 
 def is_successor_due(
-    policy: Policy, pool: Pool, host: Claim, candidate: Claim, now: datetime
+    policy: Policy,
+    pool: Pool,
+    host: Claim,
+    candidate: Claim,
+    now: datetime,
+    soon_ahead: Container[str],
 ) -> bool:
     """Return whether the new node is itself due for rotation, so that Pods moved there would move again.
 
-    ``host`` is the new node's NodeClaim, and ``candidate`` is the old node's NodeClaim.
+    ``host`` is the new node's NodeClaim, and ``candidate`` is the old node's NodeClaim. The NodeClaims
+    named in ``soon_ahead`` are about to be rotated early, and count as due.
     """
     # A NodeClaim created since the attempt started never counts as due. Otherwise no new node might ever be
     # accepted.
     if created_during_attempt(host, candidate) or host.created == candidate.started_at:
         return False
-    return is_due(policy, pool, host, compute_schedule(policy, pool, now), now)
+    schedule = compute_schedule(policy, pool, now)
+    return host.name in soon_ahead or is_due(policy, pool, host, schedule, now)
 
 
 def read_claim_of_node(reader: Reader, host: Node, successor: str | None) -> Claim | None:

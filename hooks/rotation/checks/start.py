@@ -343,7 +343,9 @@ def claim_is_ready(_: Situation, claim: Claim) -> StartBlocker | None:
 def claim_is_due(situation: Situation, claim: Claim) -> StartBlocker | None:
     """Return a blocker if the NodeClaim does not need to be rotated yet, else None."""
     # A NodeClaim usually needs rotating because of its age. `is_due` lists the other causes.
-    due = is_due(situation.policy, situation.pool, claim, situation.schedule, situation.now)
+    due = is_due(situation.policy, situation.pool, claim, situation.schedule, situation.now) or (
+        situation.policy.rotate_ahead and situation.is_due_early(claim)
+    )
     return None if due else _SKIP[SkipReason.TOO_YOUNG]
 
 

@@ -29,6 +29,7 @@ POOL_KEYS: Final = (
     names.VERIFICATION_FAILED,
     names.DRIFT_PROBE,
     names.REGISTERED_SINCE,
+    names.AHEAD_UNTIL,
     *names.LANE_KEYS,
 )
 """The annotations that noderotation writes on NodePools."""

@@ -128,6 +128,8 @@ class PoolGauges:
     halt: Failures | None = None
     """The failures that have halted the NodePool, or None if the NodePool is not halted."""
     drift_loop: bool = False
+    ahead: int = 0
+    """The number of NodeClaims that are planned to be rotated before they are due."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -412,6 +412,7 @@ class Pool:
     """The ``verification-failed`` annotation."""
     drift_probe: DriftProbe | None = None
     registered_since: ParsedTime = None
+    ahead_until: ParsedTime = None
     invalid_records: tuple[tuple[str, str], ...] = ()
     """The key and value of each JSON annotation, in any lane, that cannot be parsed."""
     annotation_bytes: int = field(default=0, compare=False)

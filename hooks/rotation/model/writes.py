@@ -116,6 +116,8 @@ class DeleteRotatedClaim:
     still_drains: str | None = None
     # Needed to compute how long other NodePools pause after their rotations.
     policies: tuple[Policy | InvalidPolicy, ...] = ()
+    # The names of the NodeClaims that are about to be rotated early, and so cannot be the successor.
+    soon_ahead: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

@@ -65,6 +65,11 @@ class Backlog:
         """
         return earliest_starts(self.capacity, self.demands, too_late_last=self.policy.rotate_ahead)
 
+    @lazy
+    def missed(self) -> list[Demand]:
+        """The entries of ``at_stake`` that expire without a rotation if none starts early."""
+        return [each for each in self.at_stake if each.name not in self.turns]
+
 
 def backlog_of(
     policy: Policy, pool: Pool, claims: Iterable[Claim], schedule: Schedule, now: datetime
@@ -105,28 +110,32 @@ def demand_of(
     )
     # A NodeClaim is due only after, and not exactly at, the time that its age gives.
     due = NEVER if due is None else due if due <= now else add_clamped(due, SECOND)
-    retry = retry_time(policy, claim) or now
-    surge = expected_rotation_time(policy, ZERO)
-    lane_time = (
-        expected_rotation_time(policy, claim.termination_grace_period) + policy.cooldown_after
-    )
+    failed = claim.state is ClaimState.FAILED
+    retry = _after(claim.failed_at, backoff(policy, claim.retry_count)) if failed else None
+    lane_time = expected_rotation_time(policy, claim.termination_grace_period)
+    lane_time += policy.cooldown_after
     if policy.recreate:
         # The new node is provisioned during the drain.
+        surge = expected_rotation_time(policy, ZERO)
         lane_time = max(lane_time - surge, surge)
     return Demand(
         claim.name,
-        add_clamped(expiry, -SECOND - (ZERO if policy.recreate else surge)),
+        add_clamped(expiry, -_time_to_delete(policy)),
         max(lane_time, SECOND),
-        max(due, retry),
+        max(due, retry or now),
         expiry,
-        retry if claim.drifted and rotates_for_drift(policy, pool) else NEVER,
+        (retry or now) if claim.drifted and rotates_for_drift(policy, pool) else NEVER,
+        retry,
     )
 
 
-def retry_time(policy: Policy, claim: Claim) -> datetime | None:
-    """Return when the backoff after the NodeClaim's failed attempt ends, or None if no attempt has failed."""
-    failed = claim.state is ClaimState.FAILED
-    return _after(claim.failed_at, backoff(policy, claim.retry_count)) if failed else None
+def latest_start(policy: Policy, claim: Claim) -> datetime:
+    """Return the last start at which a rotation is expected to delete the NodeClaim before it expires."""
+    return add_clamped(deadline(claim) or NEVER, -_time_to_delete(policy))
+
+
+def _time_to_delete(policy: Policy) -> timedelta:
+    return SECOND + (ZERO if policy.recreate else expected_rotation_time(policy, ZERO))
 
 
 def _after(since: object, span: timedelta) -> datetime | None:

@@ -44,6 +44,8 @@ class Demand(NamedTuple):
     expiry: datetime = NEVER
     drift_due: datetime = NEVER
     """The time from which drift lets the rotation start, after all nodes that are due for another reason."""
+    retry: datetime | None = None
+    """When the backoff after a failed attempt ends. Not even an early rotation starts before then."""
     workloads: frozenset[str] = frozenset()
     """The workloads on the node, if known. Only :func:`latest_starts` keeps their nodes apart."""
 

@@ -9,45 +9,31 @@ that concern a single node.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
 from datetime import datetime
-from heapq import heapreplace
 from typing import Final
 
 from hooks.rotation.model.codes import Code, Finding, warning
 from hooks.rotation.model.durations import (
     ZERO,
-    add_clamped,
     format_human_duration,
     format_timestamp,
 )
 from hooks.rotation.model.objects import Claim, Policy, Pool
-from hooks.rotation.policy.chances import MIN_OPEN_TIME, usable_windows
-from hooks.rotation.policy.due import order_key
+from hooks.rotation.policy.ahead import count_rescued
+from hooks.rotation.policy.backlog import Backlog, backlog_of
+from hooks.rotation.policy.capacity import NEVER, Demand
 from hooks.rotation.policy.schedule import (
     Schedule,
-    deadline,
-    lead_time,
-    max_rotation_time,
     multiply_duration,
 )
-from hooks.rotation.policy.windows import DAY, HORIZON
+from hooks.rotation.policy.windows import DAY, Occurrence
 
 _MAX_NODES: Final = 10**6
 """A cap on the node count taken from a NodePool's status, which can hold any number.
 
 No real cluster has this many nodes.
 """
-
-
-@dataclass(frozen=True, slots=True)
-class _ClaimTimes:
-    """Three times of one NodeClaim: its expiry, when it becomes due, and the latest start of its rotation."""
-
-    expiry: datetime
-    due: datetime
-    latest_start: datetime
 
 
 def throughput_findings(
@@ -58,7 +44,8 @@ def throughput_findings(
     Call this only if the settings of the NodePool and its policy have no fatal error.
     """
     yield from _check_average_rate(pool, claims, schedule)
-    yield from _check_burst(policy, claims, schedule, now)
+    if claims:
+        yield from _check_burst(backlog_of(policy, pool, claims, schedule, now), schedule)
     yield from _check_window_gap(schedule)
 
 
@@ -86,75 +73,72 @@ def _check_average_rate(
         )
 
 
-def _check_burst(
-    policy: Policy, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
-) -> Iterator[Finding]:
+def _check_burst(backlog: Backlog, schedule: Schedule) -> Iterator[Finding]:
     """Yield a warning if so many NodeClaims expire close together that some cannot be rotated in time."""
-    claim_times = _upcoming_claim_times(policy, claims, schedule, now)
-    if schedule.continuous:
-        yield from _check_burst_always_open(claim_times, schedule, now)
-        return
-    timeline = usable_windows(policy, now, add_clamped(now, HORIZON))
-    # Group the NodeClaims by the last maintenance window in which their rotation can start. Then compare
-    # each group with the number of rotations that fit in the group's windows.
-    groups = Counter(timeline.count_usable_by(entry.latest_start) for entry in claim_times)
+    policy, capacity, missed = backlog.policy, backlog.capacity, backlog.missed
+    rescued = count_rescued(backlog)
+    if policy.rotate_ahead:
+        missed, rescued = missed[: len(missed) - rescued], 0
     window_count = policy.chances if schedule.chances is None else schedule.chances
-    # Whether a group is too large depends on all of its windows. How many of its NodeClaims will be
-    # late depends only on the windows that remain.
-    starts_left = {
-        last: min(window_count, max(0, last - timeline.count_ended_by(now))) * schedule.capacity
-        for last, size in groups.items()
-        if size > window_count * schedule.capacity
-    }
-    late = {last: groups[last] - starts for last, starts in starts_left.items()}
-    if not late:
-        return
-    last = max(late, key=lambda last: (late[last], -last))
-    count = sum(late.values())
-    if not starts_left[last]:
+    # Other findings cover the single node that has no window between becoming due and expiring.
+    crowded = [each for each in missed if (capacity.first_open(each.due) or NEVER) <= each.latest]
+    advice = f" Set rotateAhead to true, which saves {rescued} of them." if rescued else ""
+    if crowded and schedule.continuous:
         text = (
-            f"{groups[last]} NodeClaims have no usable maintenance window left before they expire. In "
-            f"total, {count} will expire without a rotation. Add a window before they expire."
+            f"{len(missed)} of {len(backlog.at_stake)} NodeClaims will expire without a rotation, because "
+            "they need rotation at nearly the same time and only one rotation can start every "
+            f"{format_human_duration(schedule.start_interval / schedule.lanes)}.{advice}"
+        )
+        text += (
+            " Shorten cooldownAfter, or raise surge.parallelism."
+            if policy.rotate_ahead
+            else " Set a lower ageThreshold, shorten cooldownAfter, or rotate some nodes earlier with "
+            "`noderotation rotate`."
+        )
+    elif crowded:
+        text = _describe_full_windows(backlog, schedule, crowded, len(missed), advice)
+    elif rescued:
+        text = (
+            f"{len(missed)} NodeClaim(s) will expire without a rotation, because no maintenance window "
+            f"is open between the time they become due and their expiry.{advice}"
+        )
+    elif len(missed) > window_count * schedule.capacity:
+        text = (
+            f"{len(missed)} NodeClaims have no usable maintenance window left before they expire. In "
+            f"total, {len(missed)} will expire without a rotation. Add a window before they expire."
         )
     else:
-        opens = format_timestamp(timeline.usable_from[last - 1] - MIN_OPEN_TIME)
-        text = (
-            f"{groups[last]} NodeClaims must be rotated by the end of the maintenance window that "
-            f"opens at {opens}. Only {starts_left[last]} rotations can start by then, because "
-            f"each window has time for {schedule.capacity}. In total, {count} of these NodeClaims "
-            "will expire without a rotation. "
-            f"{_capacity_advice(schedule, -(-groups[last] // window_count))}. "
-            "You can also rotate some nodes earlier with `noderotation rotate`."
-        )
+        return
     yield warning(Code.THROUGHPUT_BURST_SHORTFALL, text)
 
 
-def _check_burst_always_open(
-    claim_times: list[_ClaimTimes], schedule: Schedule, now: datetime
-) -> Iterator[Finding]:
-    """Yield a warning if NodeClaims would expire while they wait for other rotations to finish.
+def _describe_full_windows(
+    backlog: Backlog, schedule: Schedule, crowded: Sequence[Demand], missed: int, advice: str
+) -> str:
+    """Describe the maintenance window that is the last one for most of the ``crowded`` NodeClaims."""
 
-    This check is for a policy whose maintenance windows never close.
-    """
-    # Simulate the rotations in order, running as many at once as the policy allows. Comparing with the
-    # number of rotations that fit in a day would miss the problem, because under such a policy each
-    # rotation can wait only minutes.
-    lane_free_at, late = [now] * schedule.lanes, 0
-    for entry in claim_times:
-        start = max(lane_free_at[0], entry.due)
-        if add_clamped(start, schedule.expected_rotation_time) > entry.expiry:
-            late += 1
-        else:
-            heapreplace(lane_free_at, add_clamped(start, schedule.start_interval))
-    if late:
-        yield warning(
-            Code.THROUGHPUT_BURST_SHORTFALL,
-            f"{late} of {len(claim_times)} NodeClaims will expire without a rotation, because "
-            "they need rotation at nearly the same time and only one rotation can start every "
-            f"{format_human_duration(schedule.start_interval / schedule.lanes)}. Set a lower "
-            "ageThreshold, shorten cooldownAfter, or rotate some nodes earlier with "
-            "`noderotation rotate`.",
-        )
+    def last_window(demand: Demand) -> Occurrence | None:
+        slot = backlog.capacity.last_open(demand.latest)
+        return slot and slot.period
+
+    policy = backlog.policy
+    window, late = Counter(filter(None, map(last_window, crowded))).most_common(1)[0]
+    size = sum(last_window(each) == window for each in backlog.at_stake)
+    fitting = -(-(window.end - window.start) // schedule.start_interval) * schedule.lanes
+    window_count = policy.chances if schedule.chances is None else schedule.chances
+    needed = max(-(-size // window_count), fitting + 1)
+    # With ageThreshold: auto, more windows make nodes due later, so that even more of them may expire.
+    more_windows = policy.rotate_ahead or policy.age_threshold is not None
+    text = (
+        f"{size} NodeClaims must be rotated by the end of the maintenance window that "
+        f"opens at {format_timestamp(window.start)}. Only {size - late} of these rotations can "
+        f"start by then, and that window has time for {fitting}. In total, {missed} NodeClaims "
+        f"will expire without a rotation.{advice} "
+        f"{_capacity_advice(schedule, needed, more_windows=more_windows)}."
+    )
+    if not policy.rotate_ahead:
+        text += " You can also rotate some nodes earlier with `noderotation rotate`."
+    return text
 
 
 def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
@@ -172,36 +156,15 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
     )
 
 
-def _upcoming_claim_times(
-    policy: Policy, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
-) -> list[_ClaimTimes]:
-    """Return when each NodeClaim becomes due for rotation, must start rotating at the latest, and expires.
-
-    The list is sorted by expiry, and includes only NodeClaims whose latest start is in the next 54 weeks.
-    """
-    claim_times = []
-    for claim in sorted(claims, key=order_key):
-        expiry, lead = deadline(claim), lead_time(policy, schedule, claim)
-        if claim.deleting or expiry is None or lead is None:
-            continue
-        latest_start = add_clamped(
-            expiry, -max_rotation_time(policy, claim.termination_grace_period)
-        )
-        # Omit a NodeClaim whose latest start has already passed or is more than 54 weeks away.
-        if now < latest_start <= add_clamped(now, HORIZON):
-            claim_times.append(_ClaimTimes(expiry, add_clamped(expiry, -lead), latest_start))
-    return claim_times
-
-
-def _capacity_advice(schedule: Schedule, starts: int) -> str:
+def _capacity_advice(schedule: Schedule, starts: int, *, more_windows: bool = True) -> str:
     """Return advice on which settings to change so that ``starts`` rotations fit in one window."""
     if schedule.continuous:
         return "Raise expireAfter, or shorten cooldownAfter"
     min_length = multiply_duration((starts - 1) // schedule.lanes, schedule.start_interval)
     if min_length >= DAY:
         # A single maintenanceWindows entry cannot be longer than a day, so do not suggest that.
-        return "Add windows, or shorten cooldownAfter"
+        return f"{'Add windows' if more_windows else 'Raise surge.parallelism'}, or shorten cooldownAfter"
     return (
-        f"Make each window longer than {format_human_duration(min_length)}, add windows, or shorten "
-        "cooldownAfter"
+        f"Make each window longer than {format_human_duration(min_length)}, "
+        f"{'add windows, ' if more_windows else ''}or shorten cooldownAfter"
     )

@@ -31,6 +31,7 @@ from hooks.rotation.model.objects import Claim, Mode, ParsedTime, Pod, Pool
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
+from hooks.rotation.reports.ahead import why_early
 from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
 from hooks.rotation.successor.scheduling_warnings import Risk
 
@@ -251,7 +252,7 @@ def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
     # The name includes the start time, so each attempt gets its own Event.
     name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_timestamp(at))
     note = f"Started to rotate NodeClaim {claim.name} (Node {claim.node_name or 'unknown'})."
-    return pool_event(view.pool, name, names.ROTATION_STARTED, note, view.now)
+    return pool_event(view.pool, name, names.ROTATION_STARTED, note + why_early(view, at), view.now)
 
 
 def deleted_without_successor_event(view: View) -> EmitEvent:
@@ -266,7 +267,7 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
         note = (
             f"Deleted NodeClaim {pool.anchor} without waiting for a replacement node, because the "
             "policy's strategy is Recreate."
-        )
+        ) + why_early(view, view.now)
         return pool_event(pool, name, names.ROTATION_STARTED, note, view.now)
     # With any other strategy, the node was about to expire, so the Event is a warning.
     return EmitEvent(

@@ -121,4 +121,5 @@ def _add_policy_figures(
         canary=canary_of(obs.pool) is not None,
         halt=halt_of(obs.pool, policy),
         drift_loop=policy.rotate_drifted and has_drift_loop(obs.pool),
+        ahead=len(governed.situation.ahead.starts),
     )

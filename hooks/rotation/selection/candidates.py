@@ -9,7 +9,8 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.start import claim_blocker
 from hooks.rotation.model.objects import Claim, Observation, StartBlocker
 from hooks.rotation.model.reasons import SkipReason
-from hooks.rotation.policy.due import due_at, is_due, is_due_only_to_drift, order_key
+from hooks.rotation.policy.due import due_at, is_due, order_key
+from hooks.rotation.selection.ahead import priority_of
 
 
 def is_eligible(obs: Observation, situation: Situation, claim: Claim) -> bool:
@@ -45,7 +46,8 @@ def rotation_queue(
             times.append(until)
     # The NodeClaim that expires first comes first. NodeClaims that need rotating only because they have
     # drifted come after all others.
-    queue.sort(key=lambda c: (is_due_only_to_drift(policy, pool, c, schedule, now), order_key(c)))
+    queue.sort(key=lambda c: (priority_of(situation, c), order_key(c)))
+    times += filter(None, [situation.ahead.next_change(now)])
     return queue, skipped, min(times, default=None)
 
 
@@ -57,7 +59,7 @@ def _blocker(obs: Observation, situation: Situation, claim: Claim) -> StartBlock
 
 
 def near_deadline_hosts(obs: Observation, situation: Situation, candidate: str) -> tuple[str, ...]:
-    """Return the hostnames of the NodePool's other nodes that are also due for rotation.
+    """Return the hostnames of the NodePool's other nodes that are due, or about to be rotated early.
 
     ``candidate`` names the NodeClaim being rotated. The caller avoids the returned nodes when it reserves
     capacity for the Pods of ``candidate``.
@@ -68,6 +70,9 @@ def near_deadline_hosts(obs: Observation, situation: Situation, candidate: str) 
         for claim in obs.claims
         if claim.name != candidate
         and claim.node_name
-        and is_due(situation.policy, obs.pool, claim, situation.schedule, obs.now)
+        and (
+            claim.name in situation.soon_ahead
+            or is_due(situation.policy, obs.pool, claim, situation.schedule, obs.now)
+        )
     )
     return tuple(claim.hostname or claim.node_name for claim in sorted(due, key=order_key))

@@ -25,8 +25,10 @@ from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, SkipCounts
 from hooks.rotation.model.objects import Claim, NodeCheckResult, Observation, StartBlocker
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
 from hooks.rotation.policy.due import mode_for
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
+from hooks.rotation.selection.ahead import with_reserves, without_opted_out_nodes
 from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.state.workloads import find_overlapping_reservation
 
@@ -60,6 +62,8 @@ class Selection:
     """Whether the search stopped early, because this sync could not read all Nodes that need rotating."""
     awaited: tuple[Claim, frozenset[str]] | None = None
     """The NodeClaim that waits for another NodePool's rotation, and the workloads on its Node, or None."""
+    ahead: Ahead = NOTHING_AHEAD
+    """The plan for early rotations that the search followed."""
 
 
 def select(
@@ -73,10 +77,11 @@ def select(
     The result's ``claim`` is None if no NodeClaim was found. A NodeClaim is not considered if ``ignore``
     returns True for it.
     """
+    situation = without_opted_out_nodes(situation, reader)
     queue, census, next_change = rotation_queue(obs, situation)
     search = _Search(obs, situation, reader)
-    found, blocked = Selection(next_change=next_change), []
-    for claim in (claim for claim in queue if not ignore(claim)):
+    found, blocked = Selection(next_change=next_change), list[tuple[Claim, StartBlocker]]()
+    for claim in (claim for claim in with_reserves(situation, queue, blocked) if not ignore(claim)):
         examined = search.examine(claim)
         if examined is None:
             found = Selection(next_change=obs.now + SHORT_RESYNC_DELAY, partial=True)
@@ -115,6 +120,7 @@ def select(
         examined=remembered,
         blocked=tuple(blocked),
         awaited=search.awaited,
+        ahead=situation.ahead,
     )
 
 

@@ -18,7 +18,11 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import Claim, ClaimState, Mode, StartBlocker
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.policy.due import has_drift_loop, mode_for, next_schedule_boundary
+from hooks.rotation.policy.due import (
+    has_drift_loop,
+    mode_for,
+    next_schedule_boundary,
+)
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind
 from hooks.rotation.policy.schedule import deadline
@@ -33,6 +37,7 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.state.lanes import active_lanes_of
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import WorkloadReservation, awaited_annotation_for
+from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.drift import record_drift_start
 from hooks.rotation.steps.protect import unprotect
 
@@ -158,7 +163,10 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
 
 def _record_circumstances(view: View, candidate: Candidate, selection: Selection) -> Changes:
     """Return the annotations that record what the rotation moves, why it starts, and what node it needs."""
-    changes = record_drift_start(view, candidate.claim) if candidate.only_drifted else {}
+    early = starts_early(candidate, selection.ahead)
+    for_drift = candidate.only_drifted and not early
+    changes = record_drift_start(view, candidate.claim) if for_drift else {}
+    changes |= record_nodes_at_risk(selection.ahead) if early else {}
     if candidate.move is not None:
         changes[names.MOVING] = to_annotation(candidate.move)
     # The delete guard can work out a node's own last chance, but not one that the queue causes.

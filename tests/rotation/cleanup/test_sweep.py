@@ -126,6 +126,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "verification-failed",
             "drift-probe",
             "registered-since",
+            "ahead-until",
         )
     }
     assert set(CLAIM_KEYS) == {

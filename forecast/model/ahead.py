@@ -1,0 +1,87 @@
+"""Decide which simulated nodes are rotated before they are due, with the controller's own calculation."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from datetime import date, datetime, timedelta
+from typing import Final
+
+from forecast.model import causes
+from forecast.model.lanes import SimulatedLanes
+from forecast.model.simulated_node import SimulatedNode
+from hooks.rotation.checks.hazards import blocking_hazard
+from hooks.rotation.model.objects import Claim, Exclusion, Policy, Pool
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.ahead import NOTHING_AHEAD, plan_ahead, turns_with
+from hooks.rotation.policy.backlog import Backlog, demand_of
+from hooks.rotation.policy.capacity import Demand
+from hooks.rotation.policy.due import OrderKey, active_exclusion, order_key
+from hooks.rotation.policy.schedule import Schedule
+
+_NEVER_ROTATED: Final = frozenset({causes.OPTED_OUT, causes.NOT_READY, Reason.MALFORMED_STATE})
+"""The causes for which the controller knows that a node needs no time in a window."""
+_LARGE_POOL: Final = 200
+_MAX_PLAN_AGE: Final = timedelta(hours=6)
+"""How long the plan of a large NodePool is reused while every rotation starts as planned, to save time."""
+
+
+class AheadPredictor:
+    """Tracks the plan for the early rotations of one simulated NodePool that has ``rotateAhead``."""
+
+    def __init__(self, pool: Pool, policy: Policy, lanes: SimulatedLanes) -> None:
+        self.plan = NOTHING_AHEAD
+        self._policy, self._lanes, self._until = policy, lanes, pool.ahead_until
+        self._nodes: dict[str, SimulatedNode] = {}
+        self._demands: dict[str, tuple[Claim, OrderKey, Demand]] = {}
+        self._demands_of: tuple[date, Exclusion | None] | None = None
+        self._turns: dict[str, datetime] = {}
+        self._reusable_until: datetime | None = None
+
+    def add(self, node: SimulatedNode) -> None:
+        """Include a node in all further plans, unless it will never be rotated."""
+        if node.skip_cause is None or node.skip_cause.code not in _NEVER_ROTATED:
+            self._nodes[node.claim.name] = node
+
+    def due_nodes(self, lane: Pool, schedule: Schedule, now: datetime) -> list[SimulatedNode]:
+        """Update the plan, and return the nodes that may be rotated early now."""
+        if self._reusable_until is None or self._reusable_until <= now:
+            self._replan(replace(lane, ahead_until=self._until), schedule, now)
+        due = self._waiting(name for name, at in self.plan.times.items() if at <= now)
+        reserves = iter(self._waiting(self.plan.reserves))
+        # The loop also visits the nodes that it appends, because those may be skipped too.
+        for node in due:
+            if blocking_hazard(node.load.hazards_at(now), self._policy.safety, last_chance=False):
+                due += filter(None, [next(reserves, None)])
+        return [node for node in due if node.skip_cause is None]
+
+    def record_start(self, node: SimulatedNode, now: datetime) -> None:
+        """Record that an attempt to rotate the node has started."""
+        records = node.trigger == "Ahead" and self.plan.until is not None
+        self._until = self.plan.until if records else self._until
+        if records or node.rotation is None or self._turns.get(node.claim.name) != now:
+            self._reusable_until = None
+
+    def _waiting(self, names: Iterable[str]) -> list[SimulatedNode]:
+        nodes = (self._nodes[name] for name in names)
+        return [node for node in nodes if node.turn is None and node not in self._lanes.in_progress]
+
+    def _replan(self, pool: Pool, schedule: Schedule, now: datetime) -> None:
+        policy = self._policy
+        self._nodes = {name: node for name, node in self._nodes.items() if node.turn is None}
+        # A due time depends on the present only through the date and the exclusions.
+        present = (now.date(), active_exclusion(policy, now))
+        known, self._demands = self._demands if present == self._demands_of else {}, {}
+        self._demands_of = present
+        for claim in (node.claim for node in self._waiting(self._nodes)):
+            entry = known.get(claim.name)
+            if entry is None or entry[0] is not claim:
+                entry = (claim, order_key(claim), demand_of(policy, pool, claim, schedule, now))
+            self._demands[claim.name] = entry
+        demands = [entry[2] for entry in sorted(self._demands.values(), key=lambda entry: entry[1])]
+        backlog = Backlog(policy, pool, now, demands, self._lanes.expected_free_times(now))
+        self.plan, self._reusable_until = plan_ahead(backlog), None
+        if len(demands) > _LARGE_POOL:
+            times = self.plan.times
+            self._turns = turns_with(backlog, times) if times else backlog.turns
+            self._reusable_until = now + _MAX_PLAN_AGE

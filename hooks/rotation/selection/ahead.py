@@ -1,0 +1,65 @@
+"""Applies the plan for ``rotateAhead`` to the search for the next NodeClaim to rotate."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from hooks import names
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.hazards import HAZARD_REASONS
+from hooks.rotation.model.objects import Claim, Selector, StartBlocker
+from hooks.rotation.model.reader import LIST_LIMIT, Reader
+from hooks.rotation.policy.ahead import is_too_late
+from hooks.rotation.policy.capacity import Priority
+from hooks.rotation.policy.due import is_due_only_to_drift
+
+
+def priority_of(situation: Situation, claim: Claim) -> Priority:
+    """Return the group of the queue in which a due NodeClaim waits."""
+    policy, now = situation.policy, situation.now
+    if is_too_late(policy, claim, now):
+        return Priority.TOO_LATE
+    drifted = is_due_only_to_drift(policy, situation.pool, claim, situation.schedule, now)
+    return (
+        Priority.DRIFTED
+        if drifted and not situation.ahead.is_due(claim.name, now)
+        else Priority.NORMAL
+    )
+
+
+def without_opted_out_nodes(situation: Situation, reader: Reader) -> Situation:
+    """Return the situation without the NodeClaims whose Nodes have opted out, which need no window.
+
+    The sync request does not contain the Nodes. They are listed only if an early rotation would start now.
+    """
+    if all(at > situation.now for at in situation.ahead.times.values()):
+        return situation
+    nodes = reader.some_nodes(Selector(((names.NODEPOOL_LABEL, situation.pool.name),)), LIST_LIMIT)
+    opted_out = {node.name for node in nodes if node.opted_out}
+    claims = tuple(claim for claim in situation.claims if claim.node_name not in opted_out)
+    return replace(situation, claims=claims) if opted_out else situation
+
+
+def with_reserves(
+    situation: Situation, queue: Sequence[Claim], blocked: Sequence[tuple[Claim, StartBlocker]]
+) -> Iterator[Claim]:
+    """Yield the queue, and then one more NodeClaim for each early one that is skipped for its Pods' sake.
+
+    The caller appends to ``blocked`` while it iterates. A skipped node will need a later window, so another
+    node has to leave that window.
+    """
+    yield from queue
+    ahead, now = situation.ahead, situation.now
+    by_name = {claim.name: claim for claim in situation.claims} if ahead.reserves else {}
+    reserves = (by_name[name] for name in ahead.reserves if by_name[name] not in queue)
+    used: set[str] = set()
+    for claim, blocker in blocked:
+        if blocker.reason in HAZARD_REASONS and (
+            claim.name in used or ahead.is_due(claim.name, now)
+        ):
+            reserve = next(reserves, None)
+            if reserve is None:
+                return
+            used.add(reserve.name)
+            yield reserve

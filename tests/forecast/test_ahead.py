@@ -1,0 +1,224 @@
+"""What ``rotateAhead`` does to small NodePools, in the commands and in the decisions of a sync."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from forecast.model.fleet import Fleet
+from forecast.snapshot import parse_snapshot
+from hooks import names
+from hooks.cli.documents import Document
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.pre_delete import is_successor_due
+from hooks.rotation.context import View
+from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.durations import parse_duration
+from hooks.rotation.model.objects import Observation
+from hooks.rotation.reconcile import decide
+from hooks.rotation.reports.events import started_event
+from hooks.rotation.selection.candidates import near_deadline_hosts
+from tests.forecast.dumps import (
+    KEPT,
+    NOW,
+    Object,
+    at,
+    budget,
+    node,
+    ours,
+    planned,
+    pod,
+    policy,
+    pool,
+    run,
+    starts,
+)
+
+AHEAD = policy(rotateAhead=True)
+"""Three rotations fit into each night, and two with the margin."""
+
+
+def burst(size: int, left: str = "140h") -> list[Object]:
+    """Nodes that are due in the nights of the 6th and the 7th."""
+    return [node(name, left) for name in "abcdefghijkl"[:size]]
+
+
+def observe(after: str, *objects: Object) -> tuple[Observation, Fleet]:
+    items = [item for each in objects for item in each.get("items", [each])]
+    fleet = parse_snapshot([Document("dump", item) for item in items]).fleet
+    return fleet.observation(fleet.pools()[0], NOW + parse_duration(after)), fleet
+
+
+def sync(after: str, *objects: Object) -> Decision:
+    return decide(*observe(after, *objects))
+
+
+def situation_of(obs: Observation, fleet: Fleet) -> Situation:
+    governed = View(obs, fleet).governed
+    assert governed is not None
+    return governed.situation
+
+
+def week(*objects: Object, flags: str = "") -> Any:
+    return planned(*objects, flags=f"--for 7d {flags}")
+
+
+def early(plan: Any) -> str:
+    return "".join(each["nodeClaim"] for each in plan["rotations"] if each["reason"] == "Ahead")
+
+
+def test_a_burst_starts_as_late_as_the_margin_allows_and_the_plan_shows_the_cost() -> None:
+    plan = week(AHEAD, pool(), *burst(7))
+    assert (
+        starts(plan)
+        == "a 4 02:09, b 5 02:00, c 5 02:25, d 6 02:00, e 6 02:25, f 6 02:50, g 7 02:00"
+    )
+    assert (early(plan), plan["missed"], plan["summary"]["rotatedAhead"]) == ("abc", [], 3)
+    # The nodes become due on the 5th at 18:43.
+    costs = [each["lifetimeGivenUpSeconds"] // 3600 for each in plan["rotations"][:3]]
+    assert (costs, plan["summary"]["lifetimeGivenUpSeconds"] // 3600) == ([40, 16, 16], 73)
+    text = run("plan --for 7d", AHEAD, pool(), *burst(7)).stdout
+    assert "1d16h before it is due, so that other nodes do not expire" in text
+    assert "3 early rotations, up to 1d16h before a node is due" in text
+
+
+def test_nothing_goes_early_if_the_nodes_just_fit() -> None:
+    assert week(AHEAD, pool(), *burst(6)) == week(policy(), pool(), *burst(6))
+
+
+def test_a_shortage_does_not_bring_an_unrelated_earlier_burst_forward() -> None:
+    later = [node(f"z{n}", "330h") for n in range(7)]
+    plan = planned(AHEAD, pool(life="900h"), *burst(6), *later, flags="--for 14d")
+    assert (early(plan), plan["missed"]) == ("z0z1z2", [])
+
+
+@pytest.mark.parametrize("flags", ["--drain 1m", "--drain 20m", "--failure-rate 0.2 --seed 1"])
+def test_other_durations_and_failures_lose_no_node(flags: str) -> None:
+    assert week(AHEAD, pool(), *burst(8), flags=flags)["missed"] == []
+
+
+def test_check_and_plan_recommend_the_setting_only_where_it_saves_a_node() -> None:
+    assert (
+        "Set rotateAhead to true, which saves 2 of them"
+        in run("check", policy(), pool(), *burst(8)).stdout
+    )
+    remedy = week(policy(), pool(), *burst(8))["remedies"][0]
+    assert (remedy["change"], remedy["lateBefore"], remedy["lateAfter"]) == (
+        "set rotateAhead to true",
+        2,
+        0,
+    )
+    assert "BurstShortfall" not in run("check", AHEAD, pool(), *burst(8)).stdout
+    for command in ("check", "plan"):
+        text = run(command, policy(), pool(), *burst(8, "20h")).stdout
+        assert "will expire" in text
+        assert "rotateAhead" not in text
+
+
+def test_check_counts_what_expires_in_spite_of_the_setting() -> None:
+    world = (AHEAD, pool(), *burst(12, "68h"))
+    assert len(week(*world)["missed"]) == 3
+    assert "In total, 3 NodeClaims will expire" in run("check", *world).stdout
+
+
+def test_a_node_that_never_becomes_due_is_saved() -> None:
+    world = (pool(), node("a", "100h", life="120h"))
+    assert "saves 1 of them" in run("check", policy(ageThreshold="200h"), *world).stdout
+    assert week(policy(ageThreshold="200h"), *world)["remedies"][0]["lateAfter"] == 0
+    assert starts(week(policy(ageThreshold="200h", rotateAhead=True), *world)) == "a 6 02:09"
+
+
+def test_no_node_goes_early_if_its_successor_would_need_the_same_window() -> None:
+    # A successor from the first night would expire on the 7th at 22:00, like the nodes themselves.
+    nodes = [node(f"n{n}", "139h", life="140h") for n in range(20)]
+    assert starts(week(AHEAD, pool(life="140h"), *nodes)).startswith("n0 3 02:00")
+
+
+def test_the_sync_waits_for_the_moment_at_which_the_first_node_is_due() -> None:
+    waiting = sync("50h9m30s", AHEAD, pool(), *burst(7))
+    assert (waiting.step, waiting.figures.ahead) == (Step.IDLE, 3)
+    assert waiting.resync_after is not None
+    assert timedelta(seconds=29) <= waiting.resync_after <= timedelta(seconds=31)
+    started = sync("50h10m", AHEAD, pool(), *burst(7))
+    assert (started.claim, started.annotations[names.AHEAD_UNTIL]) == ("a", at("140h"))
+
+
+def test_the_margin_is_kept_once_a_node_was_at_risk() -> None:
+    assert sync("74h", AHEAD, pool(), *burst(6)).step is Step.IDLE
+    started = sync("74h", AHEAD, pool(marks=ours(ahead_until=at("140h"))), *burst(6))
+    assert (started.step, names.AHEAD_UNTIL in started.annotations) == (Step.START, False)
+    for value in (at("100h"), "soon"):
+        assert sync("74h", AHEAD, pool(marks=ours(ahead_until=value)), *burst(6)).step is Step.IDLE
+
+
+def test_a_node_that_has_opted_out_needs_no_window() -> None:
+    world = (AHEAD, pool(), *burst(6), node("g", "141h", marks=KEPT))
+    assert sync("74h", *world).step is Step.IDLE
+    assert early(week(*world)) == ""
+
+
+def test_the_next_node_takes_the_place_of_one_that_is_skipped() -> None:
+    world = (AHEAD, pool(), *burst(7), pod("db", "a"), pod("db", "b"), budget("db"))
+    assert sync("50h10m", *world).claim == "c"
+    assert starts(week(*world)).startswith("c 4 02:09")
+    everywhere = (pod("db", name) for name in "cdefg")
+    assert sync("50h10m", *world, *everywhere).step is Step.IDLE
+
+
+def test_a_node_that_is_too_late_lets_the_others_go_first() -> None:
+    nodes = (node("a", "2h3m"), node("b", "20h"))
+    assert [sync("2h", each, pool(), *nodes).claim for each in (policy(), AHEAD)] == ["a", "b"]
+
+
+def test_a_drifted_node_that_goes_early_does_not_depend_on_its_drift() -> None:
+    obs, fleet = observe("50h10m", policy(rotateAhead=True, rotateDrifted=True), pool(), *burst(7))
+    claims = tuple(replace(claim, drifted=claim.name == "a") for claim in obs.claims)
+    started = decide(replace(obs, claims=claims), fleet)
+    assert (started.claim, started.annotations.get(names.FOR_DRIFT)) == ("a", None)
+
+
+def test_an_early_rotation_is_retried_and_explained() -> None:
+    failed = node("a", "140h", marks=ours(state="failed", failed_at=at("50h"), retry_count="1"))
+    world = (AHEAD, pool(marks=ours(active_rotation="a")), failed, *burst(3)[1:])
+    assert sync("74h", *world).step is Step.RETRY
+    view = View(*observe("74h", *world))
+    assert view.claim is not None
+    assert "not due yet" in started_event(view, view.claim, view.now).note
+    assert "not due yet" not in started_event(view, view.claim, NOW + timedelta(hours=98)).note
+
+
+def test_a_node_that_is_about_to_go_early_is_no_successor() -> None:
+    obs, fleet = observe("50h20m", AHEAD, pool(marks=ours(active_rotation="a")), *burst(8))
+    situation = situation_of(obs, fleet)
+    assert near_deadline_hosts(obs, situation, "a") == ("b", "c")
+    refused = [
+        host.name
+        for host in obs.claims[1:]
+        if is_successor_due(
+            situation.policy, obs.pool, host, obs.claims[0], obs.now, situation.soon_ahead
+        )
+    ]
+    assert refused == ["b", "c"]
+
+
+def test_the_status_names_the_early_rotations() -> None:
+    world = (AHEAD, pool(), *burst(7))
+    text = " ".join(run("status", *world).stdout.split())
+    assert "3 nodes will be rotated early" in text
+    assert "The first is NodeClaim a, at Wed 2026-11-04 02:09 UTC." in text
+    marks = ours(state="pending", started_at=at("-1m"))
+    world = (AHEAD, pool(marks=ours(active_rotation="a")), node("a", "140h", marks=marks))
+    assert "NodeClaim a is rotated early." in run("status", *world).stdout
+    status = json.loads(run("status --output json", *world).stdout)["pools"][0]
+    assert status["ahead"] == [{"nodeClaim": "a", "start": at("-1m")}]
+
+
+def test_a_value_that_is_no_boolean_is_refused() -> None:
+    result = run("check", policy(rotateAhead="often"), pool())
+    assert result.exit_code == 1
+    assert "spec.rotateAhead" in result.output
+    assert "often" in result.output
