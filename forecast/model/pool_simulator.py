@@ -362,7 +362,11 @@ class PoolSimulator:
         """Return the most urgent of the ``skipped`` nodes that must be rotated in spite of its Pods."""
         if not self._policy.safety.rotate_on_last_chance:
             return None
-        forcible = [(node, why.reason) for node, why in skipped if why.reason in FORCIBLE_REASONS]
+        forcible = [
+            (node, why.reason)
+            for node, why in skipped
+            if why.reason in FORCIBLE_REASONS and node.trigger != "Ahead"
+        ]
         is_last_lane = len(self.lanes.in_progress) + 1 >= self._policy.parallelism
         rival = selected.claim if isinstance(selected, SimulatedNode) and is_last_lane else None
         begins = self._last_chances.of(forcible, sync.now, rival)

@@ -165,8 +165,12 @@ def test_the_next_node_takes_the_place_of_one_that_is_skipped() -> None:
     world = (AHEAD, pool(), *burst(7), pod("db", "a"), pod("db", "b"), budget("db"))
     assert sync("50h10m", *world).claim == "c"
     assert starts(week(*world)).startswith("c 4 02:09")
-    everywhere = (pod("db", name) for name in "cdefg")
-    assert sync("50h10m", *world, *everywhere).step is Step.IDLE
+
+
+def test_no_harmful_drain_is_forced_before_the_node_is_due() -> None:
+    world = (AHEAD, pool(), *burst(7), *(pod("db", name) for name in "abcdefg"), budget("db"))
+    assert sync("50h10m", *world).step is Step.IDLE
+    assert starts(week(*world)).startswith("a 6 02:00")
 
 
 def test_a_node_that_is_too_late_lets_the_others_go_first() -> None:
@@ -175,7 +179,7 @@ def test_a_node_that_is_too_late_lets_the_others_go_first() -> None:
 
 
 def test_a_drifted_node_that_goes_early_does_not_depend_on_its_drift() -> None:
-    obs, fleet = observe("50h10m", policy(rotateAhead=True, rotateDrifted=True), pool(), *burst(7))
+    obs, fleet = observe("50h10m", AHEAD, pool(), *burst(7))
     claims = tuple(replace(claim, drifted=claim.name == "a") for claim in obs.claims)
     started = decide(replace(obs, claims=claims), fleet)
     assert (started.claim, started.annotations.get(names.FOR_DRIFT)) == ("a", None)

@@ -12,7 +12,7 @@ from hooks.rotation.model.objects import Claim, Selector, StartBlocker
 from hooks.rotation.model.reader import LIST_LIMIT, Reader
 from hooks.rotation.policy.ahead import is_too_late
 from hooks.rotation.policy.capacity import Priority
-from hooks.rotation.policy.due import is_due_only_to_drift
+from hooks.rotation.policy.due import is_due, is_due_only_to_drift
 
 
 def priority_of(situation: Situation, claim: Claim) -> Priority:
@@ -25,6 +25,14 @@ def priority_of(situation: Situation, claim: Claim) -> Priority:
         Priority.DRIFTED
         if drifted and not situation.ahead.is_due(claim.name, now)
         else Priority.NORMAL
+    )
+
+
+def waits_before_it_is_due(situation: Situation, claim: Claim) -> bool:
+    """Return whether a queued NodeClaim is not due yet. Other nodes' deadlines never force its drain."""
+    policy = situation.policy
+    return policy.rotate_ahead and not is_due(
+        policy, situation.pool, claim, situation.schedule, situation.now
     )
 
 

@@ -28,7 +28,11 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
 from hooks.rotation.policy.due import mode_for
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
-from hooks.rotation.selection.ahead import with_reserves, without_opted_out_nodes
+from hooks.rotation.selection.ahead import (
+    waits_before_it_is_due,
+    with_reserves,
+    without_opted_out_nodes,
+)
 from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.state.workloads import find_overlapping_reservation
 
@@ -168,7 +172,9 @@ class _Search:
                 evictable=blocker.reason in EVICTABLE_REASONS,
             )
             for claim, blocker in blocked
-            if blocker.reason in FORCIBLE_REASONS and policy.safety.rotate_on_last_chance
+            if blocker.reason in FORCIBLE_REASONS
+            and policy.safety.rotate_on_last_chance
+            and not waits_before_it_is_due(self._situation, claim)
         ]
         is_last_lane = len(self._situation.claims_of_other_lanes) + 1 >= policy.parallelism
         rival = selected if is_last_lane else None

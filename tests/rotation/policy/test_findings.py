@@ -589,11 +589,11 @@ def test_forty_claims_of_one_creation_time() -> None:
         "warning",
         "ThroughputBurstShortfall",
         # Born on 28 November 22:00Z, last start on 18 December 20:43Z; that Friday 17:00Z the
-        # window of Saturday in Tokyo opens.
+        # window of Saturday in Tokyo opens. They are due 17 minutes before an earlier window closes.
         "40 NodeClaims must be rotated by the end of the maintenance window that opens at "
-        "2026-12-18T17:00:00Z. Only 20 rotations can start by then, because each window has time "
-        "for 10. In total, 20 of these NodeClaims will expire without a rotation. Make each window longer "
-        "than 7h55m, add windows, or shorten cooldownAfter. You can also rotate some nodes "
+        "2026-12-18T17:00:00Z. Only 21 of these rotations can start by then, and that window has "
+        "time for 10. In total, 19 NodeClaims will expire without a rotation. Make each window longer "
+        "than 7h55m, or shorten cooldownAfter. You can also rotate some nodes "
         "earlier with `noderotation rotate`.",
     )
     assert codes(WEEKLY, LONG_LIVED, batch) == [
@@ -606,10 +606,11 @@ def test_forty_claims_of_one_creation_time() -> None:
 @pytest.mark.parametrize(
     ("batches", "is_told"),
     [
-        pytest.param(claims(20), False, id="as many as fit"),
-        pytest.param(claims(21), True, id="one more"),
+        # Two whole windows, and one start in the last minutes of the window before them.
+        pytest.param(claims(21), False, id="as many as fit"),
+        pytest.param(claims(22), True, id="one more"),
         pytest.param(claims(20) + claims(20, age=span(5)), False, id="two batches apart"),
-        pytest.param(claims(11) + claims(10, age=span(1, hours=1)), True, id="same chances"),
+        pytest.param(claims(13) + claims(12, age=span(1, hours=1)), True, id="same chances"),
         pytest.param(claims(30, age=span(14)), False, id="too late for any of them anyway"),
         pytest.param(claims(30, deleting_since=NOW), False, id="going already"),
         pytest.param(claims(30, expire_after=None), False, id="no deadline"),
@@ -618,7 +619,8 @@ def test_forty_claims_of_one_creation_time() -> None:
     ],
 )
 def test_burst(batches: tuple[Claim, ...], *, is_told: bool) -> None:
-    assert ("ThroughputBurstShortfall" in codes(nodes=batches)) == is_told
+    nodes = tuple(replace(claim, name=f"c-{n}") for n, claim in enumerate(batches))
+    assert ("ThroughputBurstShortfall" in codes(nodes=nodes)) == is_told
 
 
 def test_a_burst_with_fewer_windows_left_than_k() -> None:
@@ -628,9 +630,9 @@ def test_a_burst_with_fewer_windows_left_than_k() -> None:
         "warning",
         "ThroughputBurstShortfall",
         "21 NodeClaims must be rotated by the end of the maintenance window that opens at "
-        "2026-12-01T17:00:00Z. Only 10 rotations can start by then, because each window has time "
-        "for 10. In total, 11 of these NodeClaims will expire without a rotation. Make each window longer "
-        "than 4h10m, add windows, or shorten cooldownAfter. You can also rotate some nodes "
+        "2026-12-01T17:00:00Z. Only 10 of these rotations can start by then, and that window has "
+        "time for 10. In total, 11 NodeClaims will expire without a rotation. Make each window longer "
+        "than 4h10m, or shorten cooldownAfter. You can also rotate some nodes "
         "earlier with `noderotation rotate`.",
     )
 
@@ -651,16 +653,16 @@ def test_a_burst_without_any_window_left(now: str) -> None:
 
 
 def test_burst_with_an_explicit_age_counts_the_windows_that_it_leaves() -> None:
-    # G = floor((14d - 1d - 1h17m) / 4d) = 3 windows, 30 starts.
+    # Three windows are guaranteed, but these nodes have four: on 1, 4, 8 and 11 December.
     policy = replace(WORKED, age_threshold=span(1))
-    assert "ThroughputBurstShortfall" not in codes(policy, nodes=claims(30))
-    assert "ThroughputBurstShortfall" in codes(policy, nodes=claims(31))
+    assert "ThroughputBurstShortfall" not in codes(policy, nodes=claims(40))
+    assert "ThroughputBurstShortfall" in codes(policy, nodes=claims(41))
 
 
-def test_burst_without_an_expire_after_in_the_template_counts_k_windows() -> None:
+def test_burst_without_an_expire_after_in_the_template_uses_that_of_the_claims() -> None:
     pool = replace(POOL, expire_after=None)
-    assert codes(pool=pool, nodes=claims(20)) == []
-    assert codes(pool=pool, nodes=claims(21)) == ["ThroughputBurstShortfall"]
+    assert codes(pool=pool, nodes=claims(21)) == []
+    assert codes(pool=pool, nodes=claims(22)) == ["ThroughputBurstShortfall"]
 
 
 def test_burst_in_a_union_that_never_closes() -> None:
@@ -672,7 +674,8 @@ def test_burst_in_a_union_that_never_closes() -> None:
             "warning",
             "ThroughputBurstShortfall",
             "7 of 10 NodeClaims will expire without a rotation, because they need rotation at "
-            "nearly the same time and only one rotation can start every 25m. Set a lower "
+            "nearly the same time and only one rotation can start every 25m. "
+            "Set rotateAhead to true, which saves 7 of them. Set a lower "
             "ageThreshold, shorten cooldownAfter, or rotate some nodes earlier with "
             "`noderotation rotate`.",
         ),
