@@ -396,6 +396,7 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             "RetryBackoffShort",
             "DrainEstimateAboveTGP",
             "ProvisioningEstimateAboveReadyTimeout",
+            "PrePullIneffective",
             "ThroughputBelowArrival",
             "ThroughputBurstShortfall",
             "RotationSpansNextWindow",

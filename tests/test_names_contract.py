@@ -73,7 +73,9 @@ def exported(metrics: Metrics) -> set[str]:
 def test_the_hook_server_that_has_seen_one_of_everything_exports_what_names_says() -> None:
     metrics = Metrics()
     metrics.add(RolloutMetrics())
-    metrics.set_pool_gauges("api", PoolGauges(period=timedelta(days=1), halt=HALT), Reason.HALTED)
+    metrics.set_pool_gauges(
+        "api", PoolGauges(period=timedelta(days=1), halt=HALT, pre_pull=True), Reason.HALTED
+    )
     metrics.count("api", Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED), frozenset())
     metrics.observe_hook_call(names.SYNC_NODEPOOL, 200, 0.01, 10)
     metrics.count_api_call("get", "nodes", "ok")

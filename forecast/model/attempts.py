@@ -15,10 +15,15 @@ from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.guards import cancellation
 from hooks.rotation.checks.hazards import blocking_hazard, is_last_chance
+from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Mode, Observation, Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.policy.schedule import (
+    duration_or_none,
+    expected_pre_pull_time,
+    latest_optional_wait,
+)
 
 TICK: Final = timedelta(seconds=1)
 """The smallest step of simulated time.
@@ -62,7 +67,8 @@ class AttemptPredictor:
 
     def _continue(self, node: SimulatedNode, rotation: ActiveRotation) -> Attempt:
         aborted = rotation.lane.abort == rotation.claim.name and not rotation.claim.deleting
-        if aborted or self.is_cancelled(rotation):
+        failed = not rotation.claim.deleting and fatal_pull(self._policy, rotation.claim)
+        if aborted or failed or self.is_cancelled(rotation):
             return Attempt(rotation.lane.mode, rotation.start, None, self._forecast_start)
         if rotation.deleted is not None:
             return self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
@@ -71,7 +77,25 @@ class AttemptPredictor:
         hazards = node.load.hazards_at(now)
         last_chance = bool(hazards) and is_last_chance(policy, rotation.lane, rotation.claim, now)
         blocked = blocking_hazard(hazards, policy.safety, last_chance=last_chance) is not None
-        return self._simulate_surge(node, rotation.start, fails=node.has_unmovable_pods or blocked)
+        fails, pull = node.has_unmovable_pods or blocked, current_pull(rotation.claim)
+        if pull is None or fails:
+            return self._simulate_surge(node, rotation.start, fails=fails)
+        # The new node is Ready, so readyTimeout no longer applies.
+        pulled = now if pull.complete or pull.problem else self._pulled_at(node, pull.started)
+        deleted = max(pulled, now, self._freeze_end)
+        return self._simulate_drain(node, Mode.SURGE, rotation.start, deleted)
+
+    def _pulled_at(self, node: SimulatedNode, ready_at: datetime) -> datetime:
+        """Return when the pre-pull onto a node that is Ready at ``ready_at`` ends, if there is one."""
+        if self._policy.pre_pull is None:
+            return ready_at
+        end = ready_at + expected_pre_pull_time(self._policy)
+        latest = (
+            None
+            if self._policy.pre_pull.required
+            else latest_optional_wait(self._policy, node.claim)
+        )
+        return end if latest is None else max(min(end, latest), ready_at)
 
     def _simulate_surge(self, node: SimulatedNode, start: datetime, *, fails: bool) -> Attempt:
         """Predict the outcome of a rotation attempt that provisions the new node first.
@@ -85,8 +109,11 @@ class AttemptPredictor:
         timeout_at = min(timeout_at, node.deadline or timeout_at)
         if fails or ready_at >= timeout_at:
             return Attempt(Mode.SURGE, start, None, max(timeout_at, self._forecast_start))
-        # The drain begins once the new node is Ready.
-        return self._simulate_drain(node, Mode.SURGE, start, ready_at)
+        # The drain begins once the new node is Ready and has the images.
+        pulled_at = self._pulled_at(node, ready_at)
+        if node.deadline is not None and pulled_at >= node.deadline:
+            return Attempt(Mode.SURGE, start, None, node.deadline)
+        return self._simulate_drain(node, Mode.SURGE, start, pulled_at)
 
     def _simulate_drain(
         self, node: SimulatedNode, mode: Mode, start: datetime, deleted: datetime

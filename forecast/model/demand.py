@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from hooks.rotation.model.objects import Observation, Policy
 from hooks.rotation.policy.chances import time_outside_exclusions
+from hooks.rotation.policy.schedule import expected_pre_pull_time
 from hooks.rotation.policy.windows import occurrences, split_long_occurrences
 
 
@@ -35,7 +36,7 @@ def demand_per_window(
     due_times = sorted(node.due for node in due_nodes if node.due)
     leave_times = sorted(node.turn for node in due_nodes if node.turn)
     starts = sorted(node.rotation.start for node in due_nodes if node.rotation)
-    surge = assumed.surge_time(policy)
+    surge = assumed.surge_time(policy) + expected_pre_pull_time(policy)
     drain = assumed.drain_time(policy, pool.termination_grace_period)
     drain_and_cooldown = drain + policy.cooldown_after
     start_interval = max(

@@ -68,13 +68,15 @@ class Fleet:
         """Return the objects that Metacontroller would send to the sync hook for this NodePool."""
         claims = {claim.name: claim for claim in self.claims_of(pool.name)}
         nodes = (self.nodes.get(claim.node_name) for claim in claims.values())
+        own_pods = [pod for pod in self.placeholders.values() if pod.surge_for in claims]
         return Observation(
             now=now,
             pool=pool,
             policies=self.policies,
             claims=tuple(claims.values()),
             nodes=tuple(node for node in nodes if node is not None and node.marked),
-            placeholders=tuple(p for p in self.placeholders.values() if p.surge_for in claims),
+            placeholders=tuple(pod for pod in own_pods if pod.pull_status is None),
+            pre_pull_pods=tuple(pod for pod in own_pods if pod.pull_status is not None),
             suspended=self.suspended,
         )
 

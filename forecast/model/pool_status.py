@@ -13,16 +13,17 @@ from datetime import datetime, timedelta
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
 from forecast.model.fleet import Fleet
+from forecast.model.pre_pull_status import PrePullStatus, pre_pull_status_of
 from forecast.model.safety_status import SafetyStatus, safety_status_of
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
-from hooks.rotation.model.durations import add_clamped, elapsed
-from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.durations import ZERO, add_clamped, elapsed
+from hooks.rotation.model.objects import ClaimState, Policy, Pool
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD
 from hooks.rotation.policy.due import next_schedule_boundary
-from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.policy.schedule import duration_or_none, max_pre_pull_time
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.status import Phase
@@ -40,10 +41,11 @@ class RotationProgress:
     bound: timedelta | None
     """The time limit of the phase: ``readyTimeout`` for a surge, ``terminationGracePeriod`` for a drain.
 
-    None means that there is no known limit.
+    None means that there is no known limit. A pre-pull adds its timeout to the limit of a surge.
     """
     early: bool = False
     """Whether the rotation started before the node was due, because of ``rotateAhead``."""
+    pre_pull: PrePullStatus | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +95,7 @@ def pool_status_of(
     policy = None if governed is None else governed.policy
     early = {node.claim.name for node in nodes if node.trigger == "Ahead"}
     rotations = [
-        replace(_rotation_status(active, policy, now), early=active.claim.name in early)
+        replace(_rotation_status(fleet, active, policy, now), early=active.claim.name in early)
         for active in active_rotations_of(obs)
     ]
     change_times: list[datetime | None] = [
@@ -143,6 +145,12 @@ def pool_status_of(
         for due_node in remaining
         if due_node.skip_cause and not due_node.claim.deleting
     ]
+    blocker_messages += [
+        f"The last attempt to rotate NodeClaim {claim.name} failed in the pre-pull. "
+        + causes.with_period(claim.pre_pull.detail)
+        for claim in obs.claims
+        if claim.pre_pull is not None and claim.state is ClaimState.FAILED
+    ]
     ends = [node.rotation.end if node.rotation else None for node in remaining if not node.missed]
     return PoolStatusReport(
         pool=pool.name,
@@ -168,10 +176,15 @@ def pool_status_of(
 
 
 def _rotation_status(
-    active: ActiveRotation, policy: Policy | None, now: datetime
+    fleet: Fleet, active: ActiveRotation, policy: Policy | None, now: datetime
 ) -> RotationProgress:
+    pull = pre_pull_status_of(fleet, policy, active.claim)
     if active.deleted is None:
-        bound = None if policy is None else policy.ready_timeout
-        return RotationProgress(active, Phase.SURGING, elapsed(active.start, now), bound)
+        bound = policy and policy.ready_timeout + (max_pre_pull_time(policy) if pull else ZERO)
+        return RotationProgress(
+            active, Phase.SURGING, elapsed(active.start, now), bound, pre_pull=pull
+        )
     grace = duration_or_none(active.claim.termination_grace_period)
-    return RotationProgress(active, Phase.DRAINING, elapsed(active.deleted, now), grace)
+    return RotationProgress(
+        active, Phase.DRAINING, elapsed(active.deleted, now), grace, pre_pull=pull
+    )

@@ -10,7 +10,12 @@ from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.objects import Claim, Mode, ParsedDuration, Policy, Resources
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.schedule import duration_or_none, expected_rotation_time
+from hooks.rotation.policy.schedule import (
+    duration_or_none,
+    expected_drain_time,
+    expected_pre_pull_time,
+    expected_rotation_time,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,9 +34,9 @@ class Assumptions:
 
     def surge_time(self, policy: Policy) -> timedelta:
         """Return the assumed time from the start of a rotation until the new node is Ready."""
-        return (
-            expected_rotation_time(policy, ZERO) if self.provisioning is None else self.provisioning
-        )
+        if self.provisioning is not None:
+            return self.provisioning
+        return expected_rotation_time(policy, ZERO) - expected_pre_pull_time(policy)
 
     def drain_time(self, policy: Policy, grace: ParsedDuration) -> timedelta:
         """Return the assumed time to drain and remove a node whose Pods can all be evicted.
@@ -39,7 +44,7 @@ class Assumptions:
         The result is capped at ``grace``, the node's ``terminationGracePeriod``.
         """
         if self.drain is None:
-            return expected_rotation_time(policy, grace) - expected_rotation_time(policy, ZERO)
+            return expected_drain_time(policy, grace)
         limit = duration_or_none(grace)
         return self.drain if limit is None else min(self.drain, limit)
 

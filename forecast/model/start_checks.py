@@ -25,7 +25,11 @@ from hooks.rotation.model.objects import Mode, Policy, Pool, StartBlocker
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.chances import chances_between
 from hooks.rotation.policy.due import mode_for
-from hooks.rotation.policy.schedule import DEFAULT_PROVISIONING_ESTIMATE, max_rotation_time
+from hooks.rotation.policy.schedule import (
+    DEFAULT_PROVISIONING_ESTIMATE,
+    max_pre_pull_time,
+    max_rotation_time,
+)
 from hooks.rotation.policy.windows import HORIZON
 from hooks.rotation.successor.nodepool_limits import exceeded_limits
 from hooks.rotation.successor.pod_requests import sum_resources
@@ -198,9 +202,8 @@ def _fallback_from(policy: Policy, node: SimulatedNode) -> datetime | None:
     # After this time, too little time is left to wait for a new node.
     if not policy.fallback or node.deadline is None:
         return None
-    return add_clamped(
-        node.deadline, TICK - max_rotation_time(policy, node.claim.termination_grace_period)
-    )
+    longest = max_rotation_time(policy, node.claim.termination_grace_period)
+    return add_clamped(node.deadline, TICK - longest + max_pre_pull_time(policy))
 
 
 _UNCHANGED: Final = Unchanged()

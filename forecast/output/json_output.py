@@ -18,6 +18,7 @@ from hooks.rotation.state.halt import describe_halt
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport, RotationProgress
+    from forecast.model.pre_pull_status import PrePullStatus
 
 JsonObject: TypeAlias = dict[str, object]
 
@@ -191,6 +192,18 @@ def _rotation_fields(rotation: RotationProgress) -> JsonObject:
         "boundSeconds": None if rotation.bound is None else rotation.bound // second,
         "successor": None if flight.successor is None else flight.successor.name,
         "canary": flight.is_canary,
+        **({} if rotation.pre_pull is None else {"prePull": _pre_pull_fields(rotation.pre_pull)}),
+    }
+
+
+def _pre_pull_fields(status: PrePullStatus) -> JsonObject:
+    return {
+        "state": status.state,
+        "node": status.node,
+        "pulled": status.pulled,
+        "missing": status.missing,
+        "timeoutAt": _format_timestamp(status.timeout_at),
+        "message": status.detail or None,
     }
 
 

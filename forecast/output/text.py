@@ -224,7 +224,10 @@ def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Ite
     if show_policy and pool.policy is not None:
         state = "A window is open now." if pool.window_open else "No window is open now."
         yield f"{words.schedule_of(pool.policy)} {state}"
-    yield from map(words.underway, pool.rotations)
+    for each in pool.rotations:
+        yield words.underway(each)
+        if each.pre_pull is not None:
+            yield words.pre_pull(each.rotation.claim.name, each.pre_pull, now)
     if pool.reason in _REASON_EXPLANATIONS:
         yield _REASON_EXPLANATIONS[pool.reason]
     yield from words.ahead_lines(pool)

@@ -15,12 +15,14 @@ from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.objects import Mode, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import AHEAD_EXPLANATION
+from hooks.rotation.policy.schedule import expected_pre_pull_time, max_pre_pull_time
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import name_workloads
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport, RotationProgress
+    from forecast.model.pre_pull_status import PrePullStatus
     from forecast.model.safety_status import SkippedNode
     from forecast.model.verification import PendingVerification
 
@@ -265,7 +267,32 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
         f"{format_human_duration(policy.cooldown_after)} after each rotation. The plan assumes"
         f" {format_human_duration(assumed.surge_time(policy))} to provision a node and"
         f" {format_human_duration(drain)} to drain a node."
+        + _pre_pull_assumption(policy)
         + (failure_note if assumed.failure_rate else "")
+    )
+
+
+def _pre_pull_assumption(policy: Policy) -> str:
+    usual, longest = expected_pre_pull_time(policy), max_pre_pull_time(policy)
+    if not longest:
+        return ""
+    return (
+        f" Before each drain, the pre-pull is assumed to take {format_human_duration(usual)}, and may"
+        f" take up to {format_human_duration(longest)}."
+    )
+
+
+def pre_pull(claim: str, status: PrePullStatus, now: datetime) -> str:
+    """Describe the pre-pull of the rotation of the NodeClaim ``claim``."""
+    subject = f"The pre-pull for NodeClaim {claim}"
+    if status.detail:
+        return f"{subject} has ended early. {causes.with_period(status.detail)}"
+    if not status.missing:
+        return f"{subject} has pulled {counted(status.pulled, 'image')} onto Node {status.node}."
+    left = roughly(max(status.timeout_at - now, timedelta(0)))
+    return (
+        f"{subject} is pulling {counted(status.missing, 'image')} onto Node {status.node}, and times"
+        f" out in {left}."
     )
 
 
@@ -309,6 +336,8 @@ def underway(rotation: RotationProgress) -> str:
     )
     if flight.deleted is not None:
         activity = "has been draining"
+    elif rotation.pre_pull is not None:
+        activity = "has been waiting for its replacement node and its images"
     elif flight.lane.mode is Mode.SURGE:
         activity = "has been waiting for its replacement node"
     else:

@@ -24,16 +24,30 @@ from hooks.doctor.installation import MAX_OBJECTS, Installation
 from hooks.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
 from hooks.doctor.workloads import find
 from hooks.lazy import lazy
-from hooks.protocol.core import parse_node
+from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Claim, ClaimState, Mode, Node, Pod, Policy, Pool, Selector
+from hooks.rotation.model.objects import (
+    Claim,
+    ClaimState,
+    Mode,
+    Node,
+    Observation,
+    Pod,
+    Policy,
+    Pool,
+    Selector,
+)
 from hooks.rotation.model.reader import pods_with_volumes
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.state.annotations import record_rotation_start
 from hooks.rotation.state.node_marks import protect_change
+from hooks.rotation.successor.images import WantedImage, images_to_pull
 from hooks.rotation.successor.placeholder import PlaceholderContext, build_placeholder
+from hooks.rotation.successor.pod_requests import reschedulable_pods
+from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod
+from hooks.rotation.successor.taints import placeholder_tolerations
 
 SAMPLE_SIZE: Final = 20
 """The number of NodeClaims to read from each NodePool. The check uses the largest of them."""
@@ -59,6 +73,7 @@ def check_dry_runs(installation: Installation, wanted: Sequence[str]) -> Iterato
         yield from run("nodeclaim-patch", trial.patch_nodeclaim, name)
         yield from run("node-patch", trial.patch_node, name)
         yield from run("placeholder", trial.create_placeholder, name)
+        yield from run("pre-pull", trial.create_pre_pull_pod, name)
         yield from run("nodeclaim-delete", trial.delete_nodeclaim, name)
 
 
@@ -244,6 +259,50 @@ class _Trial:
         )
         what = f"the placeholder Pod for the Node {sample.node.name}"
         fix = _placeholder_fix(str(result.error), settings.namespace, user)
+        if isinstance(result.error, NotFound):
+            return failed(f"The cluster refuses {what}.", fix, str(result.error))
+        return _judge(result, what, fix)
+
+    def create_pre_pull_pod(self) -> Outcome | None:
+        """Try to create the pre-pull Pod for a node's images, if the policy enables the pre-pull."""
+        pre_pull = self._policy.pre_pull
+        if pre_pull is None or self._policy.recreate or self._pool.static:
+            return None
+        user = self.shared.impersonate(self.installation.metacontroller_user)
+        client, sample = self.installation.client, self._sample
+        settings = self.installation.placeholder_settings
+        pods = client.reader(settings.namespace).pods_on(sample.node.name)
+        stand_in = {"example": WantedImage(settings.placeholder_image, "IfNotPresent", Pod(""))}
+        manifest = build_pre_pull_pod(
+            Observation(
+                datetime.now(UTC),
+                self._pool,
+                namespace=settings.namespace,
+                image=settings.placeholder_image,
+                placeholder_labels=settings.placeholder_labels,
+                placeholder_annotations=settings.placeholder_annotations,
+            ),
+            sample.claim.name,
+            sample.node.name,
+            images_to_pull(pods, pre_pull).wanted or stand_in,
+            secrets=pre_pull.secrets,
+            tolerations=placeholder_tolerations(self._pool, sample.node, reschedulable_pods(pods)),
+        )
+        path = PODS.collection_path(settings.namespace)
+        result = client.create(path, _as_attachment(manifest, self._pool), as_user=user)
+        what = f"the pre-pull Pod for the Node {sample.node.name}"
+        if result.error is None:
+            status = parse_api_object(parse_pod, what, result.body).pull_status
+            if status is None or not status.volumes:
+                return failed(
+                    f"The cluster removes the image volumes from {what}, so no image is pulled.",
+                    "Enable the ImageVolume feature gate, or set spec.prePull.enabled to false.",
+                )
+        fix = (
+            f"Allow Pods with image volumes, spec.nodeName and no requests in the namespace "
+            f"{settings.namespace}, in the policy, LimitRange or quota that the refusal names. "
+            "Pod Security allows image volumes from Kubernetes 1.33."
+        )
         if isinstance(result.error, NotFound):
             return failed(f"The cluster refuses {what}.", fix, str(result.error))
         return _judge(result, what, fix)

@@ -143,6 +143,12 @@ LAST_CHANCE_DRAINS: Final = Metric(
     ("nodepool",),
     "Number of nodes drained despite a risk to a Pod, because they would otherwise have expired.",
 )
+PRE_PULLS: Final = Metric(
+    "noderotation_pre_pull_total",
+    "counter",
+    ("nodepool", "outcome"),
+    "Number of pre-pull results that an Event reported, by outcome: success, failure or unavailable.",
+)
 DURATION: Final = Metric(
     "noderotation_duration_seconds",
     "histogram",
@@ -226,6 +232,7 @@ HOOK_SERVER_METRICS: Final = (
     FALLBACKS,
     FAILED_VERIFICATIONS,
     LAST_CHANCE_DRAINS,
+    PRE_PULLS,
     DURATION,
     HOOK_DURATION,
     HOOK_BYTES,

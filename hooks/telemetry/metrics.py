@@ -42,6 +42,11 @@ BYTE_BOUNDS: Final = tuple(1024.0 * 4**step for step in range(9))
 """The histogram buckets for the size of a hook request, from 1 KiB to 64 MiB."""
 _REMEMBERED_LAST_CHANCES: Final = 100
 """How many NodeClaims of a NodePool are remembered as counted. This is more than can rotate at once."""
+_PRE_PULL_OUTCOMES: Final = {
+    names.PRE_PULL_COMPLETED: SUCCESS,
+    names.PRE_PULL_FAILED: FAILURE,
+    names.PRE_PULL_UNAVAILABLE: "unavailable",
+}
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
 
 
@@ -59,6 +64,7 @@ class _PoolMetrics:
     fallbacks: int = 0
     failed_verifications: int = 0
     last_chances: int = 0
+    pre_pulls: Counter[str] = field(default_factory=Counter)
     last_chance_uids: deque[str] = field(
         default_factory=lambda: deque(maxlen=_REMEMBERED_LAST_CHANCES)
     )
@@ -73,6 +79,8 @@ class _PoolMetrics:
             self.completed[event.outcome] += 1
         if event.reason == names.VERIFICATION_HAS_FAILED:
             self.failed_verifications += 1
+        if event.reason in _PRE_PULL_OUTCOMES:
+            self.pre_pulls[_PRE_PULL_OUTCOMES[event.reason]] += 1
         for phase, duration in event.durations:
             self.durations[phase].observe(duration.total_seconds())
 
@@ -253,6 +261,13 @@ def _rotation_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
     yield counter_of(
         definitions.LAST_CHANCE_DRAINS, {(name,): pool.last_chances for name, pool in pools.items()}
     )
+    pre_pulls: dict[Labels, int] = {
+        (name, outcome): pool.pre_pulls[outcome]
+        for name, pool in pools.items()
+        if pool.figures.pre_pull or pool.pre_pulls
+        for outcome in _PRE_PULL_OUTCOMES.values()
+    }
+    yield counter_of(definitions.PRE_PULLS, pre_pulls)
     durations: dict[Labels, Distribution] = {
         (name, phase): distribution
         for name, pool in pools.items()

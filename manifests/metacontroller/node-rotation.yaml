@@ -17,8 +17,8 @@ spec:
     - apiVersion: karpenter.sh/v1
       resource: nodepools
   attachments:
-    # The only attachments are placeholder Pods. Metacontroller never updates them, because most Pod fields
-    # are immutable. To replace a failed placeholder Pod, the hook omits the Pod from one response.
+    # The attachments are placeholder Pods and pre-pull Pods. Metacontroller never updates them, because most
+    # Pod fields are immutable. To replace such a Pod, the hook omits the Pod from one response.
     - apiVersion: v1
       resource: pods
       updateStrategy:

@@ -13,7 +13,14 @@ from fractions import Fraction
 
 from simulator.verdict.case import Case
 from simulator.verdict.history import Object
-from simulator.verdict.queries import SURGE_FOR, is_leaving, label, node_of, placeholders
+from simulator.verdict.queries import (
+    SURGE_FOR,
+    annotation,
+    is_leaving,
+    label,
+    node_of,
+    placeholders,
+)
 
 FINISHED = ("Succeeded", "Failed")
 COMES_ANEW = ("DaemonSet", "Node")
@@ -76,7 +83,8 @@ def _wanted(there: Iterable[Object], claim: Object) -> Mapping[str, Fraction]:
 
 def has_to_leave(pod: Object) -> bool:
     """Return whether the Pod needs another node when its Node is drained."""
-    return not is_leaving(pod) and label(pod, SURGE_FOR) is None and _owner(pod) not in COMES_ANEW
+    is_own = label(pod, SURGE_FOR) or annotation(pod, SURGE_FOR)
+    return not is_leaving(pod) and not is_own and _owner(pod) not in COMES_ANEW
 
 
 def _owner(pod: Object) -> str:

@@ -45,7 +45,10 @@ def can_be_last_chance(world: World, pool: str, claim: Object, now: datetime) ->
 
 def _is_tight(spec: Object, deadlines: list[datetime], drain: timedelta, now: datetime) -> bool:
     """Return whether the windows are too short for the rotations up to one of the sorted deadlines."""
-    rotation = timedelta(seconds=seconds_of(spec, "surge.readyTimeout")) + drain + _SYNC_MARGIN
+    pulling = seconds_of(spec, "prePull.timeout") if spec.get("prePull", {}).get("enabled") else 0
+    rotation = (
+        timedelta(seconds=seconds_of(spec, "surge.readyTimeout") + pulling) + drain + _SYNC_MARGIN
+    )
     pause = max(seconds_of(spec, "surge.cooldownAfter"), seconds_of(spec, "safety.recoveryTimeout"))
     turn = rotation + timedelta(seconds=pause)
     at, open_time = now, timedelta()

@@ -13,6 +13,7 @@ from simulator.verdict.times import parse_duration
 
 _DEFAULTS = {
     "surge.readyTimeout": "15m",
+    "prePull.timeout": "10m",
     "surge.cooldownAfter": "10m",
     "safety.recoveryTimeout": "15m",
     "safety.canarySoak": "5m",

@@ -16,6 +16,8 @@ POOL_LABEL = "karpenter.sh/nodepool"
 PREFIX = "noderotation.io/"
 ANCHOR = f"{PREFIX}active-rotation"
 MODE = f"{PREFIX}rotation-mode"
+PRE_PULL = "noderotation-prepull-"
+"""The beginning of a pre-pull Pod's name."""
 SURGE_FOR = f"{PREFIX}surge-for"
 CORDONED = f"{PREFIX}cordoned"
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
@@ -126,7 +128,7 @@ def placeholders(world: World, claim: str | None = None) -> Iterator[Object]:
     """Return the placeholder Pods of one NodeClaim or of all NodeClaims, including terminating Pods."""
     wanted = f"noderotation-surge-{claim}"
     for (_, name), pod in world["Pod"].items():
-        if (claim is None or name == wanted) and (
+        if (name == wanted or (claim is None and not name.startswith(PRE_PULL))) and (
             annotation(pod, SURGE_FOR) or label(pod, SURGE_FOR)
         ):
             yield pod
@@ -241,11 +243,8 @@ def other_remains(world: World, pool: str) -> list[str]:
         for claim in of_pool(world, "NodeClaim", pool)
         for mark in _marks_of(claim)
     ]
-    pods = placeholders(world)
-    named = f"noderotation-surge-{pool}-"
-    return found + [
-        f"Pod {p['metadata']['name']}" for p in pods if p["metadata"]["name"].startswith(named)
-    ]
+    own = (f"noderotation-surge-{pool}-", f"{PRE_PULL}{pool}-")
+    return found + [f"Pod {name}" for _, name in world["Pod"] if name.startswith(own)]
 
 
 def _marks_of(thing: Object) -> list[str]:

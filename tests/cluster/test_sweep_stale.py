@@ -247,3 +247,14 @@ def test_what_is_gone_by_then_is_no_failure(cluster: StandIn, connection: Connec
 
     cluster.rules.append(vanish)
     assert sweep_stale(connection, NAMESPACE, NOW) == SweepResult()
+
+
+def test_only_the_pre_pull_pod_of_an_ended_rotation_is_deleted(
+    cluster: StandIn, connection: Connection
+) -> None:
+    for name in ("api-1", "old-1"):
+        pod = placeholder(name, name=f"noderotation-prepull-{name}")
+        del pod["metadata"]["labels"]
+        cluster.put(PODS, pod)
+    changes = sweep_stale(connection, NAMESPACE, NOW).changes
+    assert [one.name for one in changes if "prepull" in one.name] == ["noderotation-prepull-old-1"]

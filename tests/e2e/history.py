@@ -204,7 +204,10 @@ def is_of(name: str, change: Change) -> bool:
     if change.kind in {"Pod", "Node", "NodeClaim"}:
         labels = metadata.get("labels", {})
         of = labels.get("karpenter.sh/nodepool") or labels.get("pool")
-        return (of or change.name.removeprefix("noderotation-surge-")).startswith(name)
+        claim = change.name.removeprefix("noderotation-surge-").removeprefix(
+            "noderotation-prepull-"
+        )
+        return (of or claim).startswith(name)
     if change.kind == "Event":
         about: str = change.object["involvedObject"].get("name", "")
         return about.startswith(name)

@@ -276,6 +276,19 @@ def test_a_cordoned_node_proves_nothing_and_recreate_needs_no_node_patch(
         assert "node-patch" not in doctor.run()[1]
 
 
+def test_the_pre_pull_pod_is_tried_if_the_policy_enables_it(
+    plane: ControlPlane, doctor: Doctor
+) -> None:
+    assert "pre-pull" not in doctor.run()[1]
+    has_images = "has(object.spec.volumes) && object.spec.volumes.exists(v, has(v.image))"
+    with present(plane, policy(POOL, suspend=True, prePull={"enabled": True})):
+        doctor.until("passed", "pre-pull")
+        with present(plane, *denial("no-image-volumes", "pods", "CREATE", has_images)):
+            results = doctor.until("failed", "pre-pull")
+    assert "no-image-volumes says no" in results["pre-pull"]["refusal"]
+    assert results["placeholder"]["status"] == "passed"
+
+
 def test_a_limit_range_that_rejects_the_placeholder_is_named(
     plane: ControlPlane, doctor: Doctor
 ) -> None:

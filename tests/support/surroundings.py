@@ -33,13 +33,15 @@ class Surroundings:
         """Whether the Pods that a drain has moved become Ready."""
         self.born_drifted = False
         """Whether a new NodeClaim is Drifted from its creation."""
+        self.pull_state: Json | None = {"running": {}}
+        """The state that a pre-pull Pod's container reaches, or None if the pull never ends."""
         self.born = 0
 
     def act(self) -> None:
         """One round."""
         rules: tuple[Callable[[], bool], ...] = (
             self._bury, self._run, self._bind, self._bring, self._finish, self._move,
-            self._start,
+            self._start, self._pull,
         )  # fmt: skip
         for rule in reversed(rules) if self.at_once else rules:
             if rule() and not self.at_once:
@@ -57,9 +59,23 @@ class Surroundings:
         del self.cluster.objects[POD][PREFIX + pod["metadata"]["name"]]
         return True
 
+    def _pull(self) -> bool:
+        statuses = [{"name": "pause", "state": self.pull_state}]
+        pod = self._placeholder(
+            lambda p: _pulls(p) and p["status"].get("containerStatuses") != statuses
+        )
+        if pod is None or self.pull_state is None:
+            return False
+        phase = "Running" if "running" in self.pull_state else "Pending"
+        pod["status"] |= {"phase": phase, "containerStatuses": statuses}
+        self.cluster.touch(pod)
+        return True
+
     def _run(self) -> bool:
         pod = self._placeholder(
-            lambda p: "nodeName" in p["spec"] and p["status"]["phase"] == "Pending"
+            lambda p: (
+                "nodeName" in p["spec"] and p["status"]["phase"] == "Pending" and not _pulls(p)
+            )
         )
         if pod is None:
             return False
@@ -195,6 +211,10 @@ def vanish(cluster: Stage, name: str) -> None:
     pods = cluster.objects[POD]
     for key in [n for n, p in pods.items() if p["spec"].get("nodeName") == where]:
         del pods[key]
+
+
+def _pulls(pod: Json) -> bool:
+    return str(pod["metadata"]["name"]).startswith(names.PRE_PULL_PREFIX)
 
 
 def _of_daemon(pod: Json) -> bool:

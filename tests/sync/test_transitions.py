@@ -38,6 +38,10 @@ AMONG_WRITES = {
     "WorkloadNotRecovered",
     "RotationResumed",
     "WriteRefused",
+    "PrePullCompleted",
+    "PrePullFailed",
+    "PrePullSkipped",
+    "PrePullUnavailable",
 }
 """Reasons of the Events that have their place among the writes; others are told after them."""
 

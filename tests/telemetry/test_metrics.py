@@ -55,6 +55,7 @@ WHOLE = PoolGauges(
     health_unknown=True,
     halt=HALT,
     drift_loop=True,
+    pre_pull=True,
     ahead=6,
 )
 

@@ -46,6 +46,7 @@ class Code(StrEnum):
     RETRY_BACKOFF_SHORT = "RetryBackoffShort"
     DRAIN_ESTIMATE_ABOVE_TGP = "DrainEstimateAboveTGP"
     PROVISIONING_ESTIMATE_ABOVE_READY_TIMEOUT = "ProvisioningEstimateAboveReadyTimeout"
+    PRE_PULL_INEFFECTIVE = "PrePullIneffective"
     THROUGHPUT_BELOW_ARRIVAL = "ThroughputBelowArrival"
     THROUGHPUT_BURST_SHORTFALL = "ThroughputBurstShortfall"
     ROTATION_SPANS_NEXT_WINDOW = "RotationSpansNextWindow"

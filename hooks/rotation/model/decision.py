@@ -130,6 +130,8 @@ class PoolGauges:
     drift_loop: bool = False
     ahead: int = 0
     """The number of NodeClaims that are planned to be rotated before they are due."""
+    pre_pull: bool = False
+    """Whether the policy enables the pre-pull, so that its counter is exported."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -112,6 +112,19 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
             f"({format_human_duration(policy.ready_timeout)}), so rotations are expected to time "
             "out before the new node is Ready. Raise readyTimeout, or lower provisioningEstimate.",
         )
+    if policy.pre_pull is not None and policy.recreate:
+        yield warning(
+            Code.PRE_PULL_INEFFECTIVE,
+            "prePull has no effect with strategy: Recreate, because no new node exists before the "
+            "drain. Set prePull.enabled to false, or use strategy: Surge.",
+        )
+    elif policy.pre_pull is not None and policy.pre_pull.required and policy.fallback:
+        yield warning(
+            Code.PRE_PULL_INEFFECTIVE,
+            "prePull has failurePolicy: Fail, but surge.forcefulFallback drains a node that is about "
+            "to expire without pulling any image. To never evict a Pod whose image cannot be "
+            "pulled, set surge.forcefulFallback.enabled to false.",
+        )
     if names.ZONE_LABEL not in policy.required:
         yield warning(
             Code.ZONE_NOT_REPLICATED,

@@ -164,6 +164,12 @@ def deadline(claim: Claim) -> datetime | None:
     return None if lifetime is None else add_clamped(claim.created, lifetime)
 
 
+def latest_optional_wait(policy: Policy, claim: Claim) -> datetime | None:
+    """Return until when the delete can wait and still leave time for the drain, or None for no limit."""
+    expiry, drain = deadline(claim), expected_drain_time(policy, claim.termination_grace_period)
+    return None if expiry is None else add_clamped(expiry, -drain - SYNC_MARGIN)
+
+
 def lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
     """Return how long before its expiry the NodeClaim becomes due for rotation.
 

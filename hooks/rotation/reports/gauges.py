@@ -120,6 +120,7 @@ def _add_policy_figures(
         ),
         canary=canary_of(obs.pool) is not None,
         halt=halt_of(obs.pool, policy),
+        pre_pull=policy.pre_pull is not None,
         drift_loop=policy.rotate_drifted and has_drift_loop(obs.pool),
         ahead=len(governed.situation.ahead.starts),
     )

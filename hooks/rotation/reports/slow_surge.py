@@ -106,7 +106,8 @@ def report_surge_wait(
             f"make Karpenter provision that node, cannot be scheduled.{quote} Check that Pod's "
             "Events and Karpenter's log to see why no node is provisioned"
         )
-    elif detail or why is Reason.FROZEN:
+    # A failed pre-pull has its own Event, and only an outdated request still waits after it.
+    elif (detail and why is not Reason.PRE_PULL_FAILED) or why is Reason.FROZEN:
         detail = detail or f"The rotation is paused by the NodePool's {names.FREEZE} annotation"
         line = LogLine(
             "surge held", (("detail", detail),), change_key=f"{detail} {warning}", warning=warning

@@ -25,10 +25,8 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write
 from hooks.rotation.policy.schedule import (
     PLACEHOLDER_CREATION_TIMEOUT,
-    SYNC_MARGIN,
-    deadline,
-    expected_drain_time,
     is_overdue,
+    latest_optional_wait,
 )
 from hooks.rotation.reports import pre_pull as reports
 from hooks.rotation.state.records import to_annotation
@@ -132,13 +130,8 @@ class _Pull:
 
     def _ends_at(self, record: PullRecord) -> datetime:
         timeout = add_clamped(record.started, self._settings.timeout)
-        claim = self._rotation.claim
-        expiry = deadline(claim)
-        if self._settings.required or expiry is None:
-            return timeout
-        # An optional pull must leave time to drain the node before it expires.
-        drain = expected_drain_time(self._rotation.policy, claim.termination_grace_period)
-        return min(timeout, add_clamped(expiry, -drain - SYNC_MARGIN))
+        latest = latest_optional_wait(self._rotation.policy, self._rotation.claim)
+        return timeout if self._settings.required or latest is None else min(timeout, latest)
 
     def _next_state(self, record: PullRecord) -> tuple[PullRecord, Manifest | None]:
         """Return the record that follows from the pre-pull Pod's status, and the Pod to list."""

@@ -15,9 +15,17 @@ from typing import TYPE_CHECKING, ClassVar, Final
 from typing_extensions import override
 
 from simulator.cluster.apiclient import Resource
+from simulator.cluster.controllers.images import PULL_TIME, NodeImages, failed_pulls
 from simulator.cluster.controllers.leveltriggered import LevelTriggeredController, varied
 from simulator.cluster.controllers.podfacts import is_ready, phase_of
-from simulator.cluster.controllers.podstatus import created, ready, running, succeeded
+from simulator.cluster.controllers.podstatus import (
+    cannot_pull,
+    created,
+    is_pull_failing,
+    ready,
+    running,
+    succeeded,
+)
 from simulator.cluster.durations import nanoseconds
 from simulator.cluster.objects import (
     annotations_of,
@@ -61,6 +69,7 @@ class Kubelets(LevelTriggeredController):
         super().__init__(store, clock)
         self._pace = pace
         self._rng = rng
+        self._images = NodeImages()
         self._timers: dict[tuple[str, str], datetime] = {}
 
     @override
@@ -80,7 +89,7 @@ class Kubelets(LevelTriggeredController):
         self, pod: Obj, node: Obj, timers: dict[tuple[str, str], datetime], now: datetime
     ) -> None:
         stage = _stage(pod)
-        if stage is None:
+        if stage is None or (stage == "run" and is_pull_failing(pod) and failed_pulls(pod, node)):
             return
         key = (uid_of(pod), stage)
         due = self._timers.get(key)
@@ -108,7 +117,9 @@ class Kubelets(LevelTriggeredController):
         if stage == "ready":
             after = _ready_after(pod, node) or "0s"
             return None if after == _NEVER else _duration(after)
-        return self._varied(self._pace.pod_start) / 2
+        pulls = self._images.count_absent(pod, node) if stage == "run" else 0
+        pulling = pulls * _duration(annotations_of(node)[PULL_TIME]) if pulls else timedelta(0)
+        return self._varied(self._pace.pod_start) / 2 + pulling
 
     def _varied(self, span: timedelta) -> timedelta:
         return varied(span, self._pace.spread, self._rng)
@@ -119,10 +130,15 @@ class Kubelets(LevelTriggeredController):
             self.store.delete(*where, uid=uid_of(pod), grace_seconds=0)
             return
         waits = _ready_after(pod, node) is not None
+        failed = failed_pulls(pod, node) if stage == "run" else {}
+        if stage == "run":
+            self._images.pull(pod, node)
 
         def moved(it: Obj) -> None:
             if stage == "create":
                 created(it, node, now)
+            elif failed:
+                cannot_pull(it, failed)
             elif stage == "run":
                 running(it, now, is_ready=not waits)
             elif stage == "finish":

@@ -17,6 +17,7 @@ from simulator.cluster.store.identity import stamp
 if TYPE_CHECKING:
     from simulator.cluster.objects import Obj
 
+_BACK_OFF: Final = "ImagePullBackOff"
 _NO_ADDRESS: Final = "127.0.0.1"
 
 
@@ -39,6 +40,20 @@ def created(pod: Obj, node: Obj, now: datetime) -> None:
             for one in _containers(pod)
         ],
     )
+
+
+def cannot_pull(pod: Obj, images: dict[str, str]) -> None:
+    """Let the containers that ``images`` names wait for an image that the registry does not have."""
+    for one in pod["status"]["containerStatuses"]:
+        if image := images.get(one["name"]):
+            message = f'Back-off pulling image "{image}": ErrImagePull: {image}: not found'
+            one["state"] = {"waiting": {"reason": _BACK_OFF, "message": message}}
+
+
+def is_pull_failing(pod: Obj) -> bool:
+    """Return whether a container of the Pod reports a failed pull."""
+    states = (one.get("state") or {} for one in pod["status"].get("containerStatuses") or ())
+    return any(state.get("waiting", {}).get("reason") == _BACK_OFF for state in states)
 
 
 def running(pod: Obj, now: datetime, *, is_ready: bool) -> None:

@@ -77,6 +77,8 @@ PINNED = [
     "HostDue",
     "PodDoesNotFit",
     "DaemonSetNotReady",
+    "PrePulling",
+    "PrePullFailed",
     "HostLeaving",
     "HostUnschedulable",
     "HostOfAnotherPool",

@@ -9,6 +9,7 @@ from fractions import Fraction
 import pytest
 
 from hooks.rotation.model.codes import Code, Finding
+from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.objects import (
     Claim,
     Exclusion,
@@ -87,6 +88,7 @@ def test_the_codes_and_their_order_are_fixed() -> None:
         "RetryBackoffShort",
         "DrainEstimateAboveTGP",
         "ProvisioningEstimateAboveReadyTimeout",
+        "PrePullIneffective",
         "ThroughputBelowArrival",
         "ThroughputBurstShortfall",
         "RotationSpansNextWindow",
@@ -856,3 +858,31 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
 def test_short_lead(policy: Policy, claim: Claim, message: str | None) -> None:
     expected = None if message is None else Finding("warning", "ShortLead", message)
     assert short_lead(policy, compute_schedule(policy, POOL, NOW), claim) == expected
+
+
+@pytest.mark.parametrize(
+    ("policy", "warns"),
+    [
+        (replace(WORKED, pre_pull=PrePull(required=True)), False),
+        (replace(WORKED, pre_pull=PrePull(), fallback=True), False),
+        (replace(WORKED, pre_pull=PrePull(required=True), fallback=True), True),
+        (replace(WORKED, pre_pull=PrePull(), recreate=True), True),
+    ],
+)
+def test_a_pre_pull_that_cannot_protect_the_pods_gets_a_warning(
+    policy: Policy, *, warns: bool
+) -> None:
+    assert ("PrePullIneffective" in codes(policy)) is warns
+
+
+@pytest.mark.parametrize(("recreate", "longest", "expected"), [(False, 10, 2), (True, 0, 0)])
+def test_the_pre_pull_makes_a_surge_longer_and_its_nodes_due_earlier(
+    longest: int, expected: int, *, recreate: bool
+) -> None:
+    before, after = (
+        compute_schedule(replace(WORKED, pre_pull=each, recreate=recreate), POOL, NOW)
+        for each in (None, PrePull())
+    )
+    assert before.age_threshold is not None
+    assert after.age_threshold == before.age_threshold - span(minutes=longest)
+    assert after.expected_rotation_time == before.expected_rotation_time + span(minutes=expected)
