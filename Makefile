@@ -91,12 +91,15 @@ bench-webhook: $(VENV)/.wheel ## measure how long an eviction waits for the webh
 bench-share: $(VENV)/.wheel ## measure how much of a rotation's duration is due to noderotation (part of bench-plane)
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
-.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-metacontroller bench-scale bench-fleet soak-lanes soak-safety
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-jobs bench-metacontroller bench-scale bench-fleet soak-lanes soak-safety
 bench-scale: $(VENV)/.wheel ## compare what a rotation costs the hook server in clusters of 100 and of 1,000 nodes
 	$(RUN) pytest benchmarks/scale/test_scale.py -s $(ARGS)
 
 bench-lanes: $(VENV)/.wheel ## compare six parallel rotations with one rotation at a time, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
+
+bench-jobs: $(VENV)/.wheel ## count the Jobs that a rotation kills with and without spec.jobs, on a real control plane
+	$(RUN) pytest benchmarks/test_jobs.py -s $(ARGS)
 
 bench-metacontroller: $(VENV)/.wheel ## measure the memory of the real Metacontroller with 2,000 and 20,000 Pods (set METACONTROLLER)
 	$(RUN) pytest benchmarks/test_metacontroller.py -s $(ARGS)

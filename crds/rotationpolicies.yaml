@@ -426,6 +426,90 @@ spec:
                             expire such a node before its replacement is ready.
                           type: boolean
                           default: false
+                jobs:
+                  description: >-
+                    If set, a node is not rotated while it runs a Pod of a Job, unless the node is about to
+                    expire. Ahead of the rotation, noderotation closes such a node to new Pods with a
+                    NoSchedule taint, so that its Jobs come to an end.
+                  type: object
+                  properties:
+                    closeBefore:
+                      description: >-
+                        How long before its rotation a node is closed to new Pods. Choose a little more than
+                        the duration of your longest Job. The default is 1h.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
+                      x-kubernetes-validations:
+                        - rule: duration(self) >= duration('1us')
+                          message: closeBefore must be a duration greater than zero, such as 1h
+                    maxClosedNodes:
+                      description: >-
+                        The most nodes of one NodePool that are closed at once, as a number or as a
+                        percentage of the NodePool's nodes. A percentage is rounded down, but allows at least
+                        one node. The default is 10%.
+                      x-kubernetes-int-or-string: true
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: "type(self) == int ? self >= 1 : self.matches('^(100|[1-9][0-9]?)%$')"
+                          message: maxClosedNodes must be a number of nodes from 1, or a percentage from "1%" to "100%"
+                    podSelector:
+                      description: >-
+                        Selects further Pods that must finish before their node is rotated, such as CI
+                        runners or Spark executors. The selector applies in all namespaces, and never selects
+                        the Pod of a DaemonSet. By default noderotation waits only for the Pods of Jobs.
+                      type: object
+                      properties:
+                        matchLabels:
+                          description: >-
+                            The labels that a Pod must have in order to be selected.
+                          type: object
+                          maxProperties: 64
+                          additionalProperties:
+                            type: string
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                          x-kubernetes-validations:
+                            - rule: self.all(key, size(key) <= 317 && key.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                              message: every key in matchLabels must be a valid label key, such as example.com/team
+                        matchExpressions:
+                          description: >-
+                            The label requirements that a Pod must meet in order to be
+                            selected. All entries must match.
+                          type: array
+                          maxItems: 64
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: object
+                            required: [key, operator]
+                            properties:
+                              key:
+                                description: The key of the label that the requirement applies to.
+                                type: string
+                                maxLength: 317
+                                pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                              operator:
+                                description: >-
+                                  The operator that compares the label with the values. It is In, NotIn,
+                                  Exists or DoesNotExist.
+                                type: string
+                                enum: [In, NotIn, Exists, DoesNotExist]
+                              values:
+                                description: >-
+                                  The label values to compare with. The operators In and NotIn need at least
+                                  one value. For Exists and DoesNotExist, the list must be empty or omitted.
+                                type: array
+                                maxItems: 64
+                                x-kubernetes-list-type: atomic
+                                items:
+                                  type: string
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                            x-kubernetes-validations:
+                              - rule: (has(self.values) && size(self.values) > 0) == (self.operator in ['In', 'NotIn'])
+                                message: values must not be empty for the operators In and NotIn, and must be empty for Exists and DoesNotExist
+                                fieldPath: .values
+                                reason: FieldValueInvalid
                 safety:
                   description: >-
                     Configures the checks that protect workloads during rotations. All checks are on by

@@ -232,6 +232,12 @@ DO_NOT_DISRUPT_OWNED: Final = PREFIX + "do-not-disrupt-owned"
 CORDONED: Final = PREFIX + "cordoned"
 """``"true"`` if noderotation, rather than a user, cordoned the Node (set spec.unschedulable)."""
 
+# --- The marks of a Node that is closed to new Pods. Written and removed together, by direct API calls. ---
+CLOSED: Final = PREFIX + "closed"
+"""The key of the NoSchedule taint that closes a Node, and of the label that lets Metacontroller find it."""
+CLOSED_AT: Final = PREFIX + "closed-at"
+"""When noderotation closed the Node (RFC 3339)."""
+
 TRUE: Final = "true"
 
 # --- Labels that users set on their Pods. ---
@@ -358,6 +364,9 @@ PRE_PULL_COMPLETED: Final = "PrePullCompleted"
 PRE_PULL_FAILED: Final = "PrePullFailed"
 PRE_PULL_SKIPPED: Final = "PrePullSkipped"
 PRE_PULL_UNAVAILABLE: Final = "PrePullUnavailable"
+JOB_RUNNING: Final = "JobRunning"
+NODE_CLOSED: Final = "NodeClosed"
+NODE_REOPENED: Final = "NodeReopened"
 SURGE_CLAMPED: Final = "SurgeClamped"
 SURGE_CLAMP_REFUSED: Final = "SurgeClampRefused"
 SURGE_CLAMP_BAND_EXCEEDED: Final = "SurgeClampBandExceeded"
@@ -369,6 +378,9 @@ NORMAL_EVENTS: Final = frozenset(
         RENEWAL_COMPLETED,
         ROTATION_POSTPONED,
         ROTATION_RESUMED,
+        JOB_RUNNING,
+        NODE_CLOSED,
+        NODE_REOPENED,
         SURGE_CLAMPED,
         PRE_PULL_COMPLETED,
     }
@@ -437,6 +449,9 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             "DisruptionNotAllowed",
             "PodProtected",
             "WorkloadDegraded",
+            JOB_RUNNING,
+            NODE_CLOSED,
+            NODE_REOPENED,
             "DaemonSetNotReady",
             LAST_CHANCE_TAKEN,
         ),

@@ -119,6 +119,13 @@ EXPLANATIONS: Final = MappingProxyType(
                 "check the status of the workload and of its PodDisruptionBudget."
             ),
         ),
+        Reason.JOB_RUNNING: (
+            "the node's rotation waits for its Jobs to finish",
+            (
+                "In the RotationPolicy, raise jobs.maxClosedNodes or lower ageThreshold, so that the"
+                " node can be closed earlier."
+            ),
+        ),
         Reason.HALTED: (
             "the NodePool was halted after a rotation left workloads or the new node unhealthy",
             "Fix the node image or the NodePool's template, or run `noderotation resume POOL`.",

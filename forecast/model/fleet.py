@@ -74,9 +74,11 @@ class Fleet:
             pool=pool,
             policies=self.policies,
             claims=tuple(claims.values()),
-            nodes=tuple(node for node in nodes if node is not None and node.marked),
             placeholders=tuple(pod for pod in own_pods if pod.pull_status is None),
             pre_pull_pods=tuple(pod for pod in own_pods if pod.pull_status is not None),
+            nodes=tuple(
+                node for node in nodes if node is not None and (node.marked or node.closed)
+            ),
             suspended=self.suspended,
         )
 

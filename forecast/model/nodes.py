@@ -9,6 +9,7 @@ from typing import Final
 
 from forecast.model import causes
 from forecast.model.active_rotations import active_rotations_of
+from forecast.model.closing import job_waits, without_awaited_pods
 from forecast.model.fleet import Fleet
 from forecast.model.hazards import expected_hazards
 from forecast.model.simulated_node import Cause, NodeLoad, SimulatedNode
@@ -61,6 +62,8 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
     rotating = {rotation.claim.name for rotation in active_rotations_of(obs)}
     policy = resolve_governance(obs.policies, obs.pool.labels).policy or _DEFAULT_POLICY
     situation = Situation(obs.now, obs.pool, policy, obs.suspended, None)
+    waits = job_waits(snapshot, obs, policy)
+    snapshot = without_awaited_pods(snapshot, policy, waits)
     reservations, surging = Reservations(obs, snapshot), not policy.recreate
     nodes, moving = [], _workloads_in_motion(snapshot)
     for claim in obs.claims:
@@ -87,6 +90,7 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
                 describe_unevictable_pods(jobs, budgets, fleet.is_rolled, deadline(claim))
             ),
             has_ready_workloads=any(pod.controller_kind for pod in ready_pods_to_move(pods)),
+            job_wait=waits.get(claim.node_name),
         )
         skip_cause = _skip_cause(obs, claim, blocker, load)
         # The hook server clears an in-progress state that no active-rotation annotation refers to.

@@ -19,6 +19,7 @@ from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
 from forecast.model.ahead import AheadPredictor
 from forecast.model.attempts import TICK, AttemptPredictor
+from forecast.model.closing import ClosingPredictor
 from forecast.model.event_queue import EventQueue
 from forecast.model.hazards import LastChances
 from forecast.model.lanes import SimulatedLanes
@@ -105,6 +106,7 @@ class PoolSimulator:
         self._events, self._simulators = events, simulators
         self._attempts = AttemptPredictor(obs, policy, assumed)
         self._canaries = CanaryPredictor(obs, policy, evidence)
+        self._closing = None if policy.jobs is None else ClosingPredictor(obs, policy.jobs)
         self._last_chances = LastChances(policy)
         self._ahead = AheadPredictor(obs.pool, policy, self.lanes) if policy.rotate_ahead else None
         self._cancelled: set[SimulatedNode] = set()
@@ -415,7 +417,9 @@ class PoolSimulator:
                 self.waiting_for_workload = node
                 # Later nodes must leave the workloads of the first waiting node alone.
                 sync.reserved.update(node.load.workloads if sync.policy.parallelism > 1 else ())
-            elif hazard := modelled_blocker(sync, node, HEALTH_MODELS):
+            elif hazard := modelled_blocker(sync, node, HEALTH_MODELS) or (
+                self._closing and self._closing.blocker(node, sync.now)
+            ):
                 harmful.append((node, hazard))
                 self.schedule_sync(hazard.until)
             elif not node.load.exceeded_limits or sync.mode(node) is Mode.FALLBACK:
@@ -450,7 +454,7 @@ class PoolSimulator:
         self._events.count_towards_limit()
         self._queue.leave(node)
         self.lanes.in_progress[node] = lane.lane
-        node.attempts.append(attempt)
+        node.attempts.append(self._closing.record(node, attempt) if self._closing else attempt)
         if self._ahead is not None:
             self._ahead.record_start(node, attempt.start)
         if node.trigger == "Ahead":

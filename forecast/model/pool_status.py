@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
+from forecast.model.closing import ClosedNode, closed_nodes_of
 from forecast.model.fleet import Fleet
 from forecast.model.pre_pull_status import PrePullStatus, pre_pull_status_of
 from forecast.model.safety_status import SafetyStatus, safety_status_of
@@ -74,6 +75,7 @@ class PoolStatusReport:
     safety: SafetyStatus
     ahead: Mapping[str, datetime]
     """When the planned early rotations are expected to start, by NodeClaim name."""
+    closed: Sequence[ClosedNode]
 
     @property
     def phase(self) -> Phase:
@@ -172,6 +174,7 @@ def pool_status_of(
         done=max(filter(None, ends), default=None) if all(ends) else None,
         safety=safety,
         ahead=ahead.starts,
+        closed=tuple(closed_nodes_of(fleet, obs, policy)),
     )
 
 

@@ -91,6 +91,8 @@ class NodeLoad:
     """The entries of ``held`` that describe Pods that run to completion, and so reach no later node."""
     has_ready_workloads: bool = False
     """Whether a drain moves Ready Pods, whose recovery is verified afterwards."""
+    job_wait: Reason | None = None
+    """Why the node is skipped until the Pods that ``spec.jobs`` waits for end, or None if it runs none."""
 
     def after_move(self) -> NodeLoad:
         """Return the load of the node that takes over the Pods, without Jobs and temporary hazards."""
@@ -125,6 +127,8 @@ class Attempt:
     """Whether the Pods move onto an unproven revision, so that no other rotation starts meanwhile."""
     last_chance: bool = False
     """Whether the node is drained in spite of a hazard, because this is its last chance."""
+    closed: datetime | None = None
+    """When the node is closed to new Pods for this attempt, or None if the node stays open."""
 
 
 @dataclass(slots=True, eq=False)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from forecast.model import causes
 from forecast.model.simulated_node import Attempt, SimulatedNode
-from forecast.output import words
+from forecast.output import closing, words
 from forecast.report import Report
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.state.halt import describe_halt
@@ -43,6 +43,7 @@ def plan_json(report: Report) -> JsonObject:
             "fallbacks": sum(words.fate(life) == words.FALLBACK for life in plan.lives),
             **({"rotatedAhead": len(early)} if early else {}),
             **_cost_fields(early),
+            **closing.summary_fields(plan),
         },
         "rotations": rotations,
         "missed": missed,
@@ -100,6 +101,7 @@ def _attempt_fields(life: SimulatedNode, attempt: Attempt) -> JsonObject:
         "end": _format_timestamp(attempt.end),
         "canary": attempt.canary,
         "lastChance": attempt.last_chance,
+        **closing.attempt_fields(attempt),
     }
 
 
@@ -174,6 +176,7 @@ def status_json(
                 "doneAt": _format_timestamp(status.done),
                 **_safety_fields(status),
                 **_ahead_fields(status),
+                **closing.status_fields(status),
             }
             for status in pools
         ],

@@ -15,7 +15,7 @@ from forecast.model import causes
 from forecast.model.causes import with_period
 from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan, PoolPlan
-from forecast.output import words
+from forecast.output import closing, words
 from forecast.report import Report
 from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.reasons import Reason
@@ -136,6 +136,7 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
     return [
         f'This is the schedule for NodePool "{pool.pool.name}". {words.schedule_of(pool.policy)}',
         words.assumed_for(pool, plan.assumed),
+        *closing.plan_lines(pool, plan),
         *_table(("WINDOW", "LENGTH", "NODES DUE", "NODES THAT FIT", "ROTATED", ""), rows),
         *(
             [
@@ -239,17 +240,20 @@ def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Ite
         yield f"{cause} {causes.advice(pool.reason)}"
     elif pool.detail and not is_repeated:
         yield with_period(pool.detail)
-    yield from (words.skipped(node, now, UTC) for node in skipped[:_MAX_LISTED])
-    if len(skipped) > _MAX_LISTED:
-        yield _omitted(len(skipped) - _MAX_LISTED, "skipped node")
-    yield from pool.blockers[:_MAX_LISTED]
-    if len(pool.blockers) > _MAX_LISTED:
-        yield _omitted(len(pool.blockers) - _MAX_LISTED, "blocker")
+    yield from _shortened([words.skipped(node, now, UTC) for node in skipped], "skipped node")
+    yield from _shortened(closing.status_lines(pool, now), "closed node")
+    yield from _shortened(pool.blockers, "blocker")
     if pool.missing:
         yield (
             f"Unless something changes, {words.counted(pool.missing, 'node')} will"
             " expire before being rotated. Run `noderotation plan` to see why."
         )
+
+
+def _shortened(lines: Sequence[str], noun: str) -> Iterator[str]:
+    yield from lines[:_MAX_LISTED]
+    if len(lines) > _MAX_LISTED:
+        yield _omitted(len(lines) - _MAX_LISTED, noun)
 
 
 def _format_done_time(at: datetime | None, now: datetime) -> str:

@@ -163,7 +163,7 @@ def reason(life: SimulatedNode) -> str:
 
 
 def _describe_rotation(life: SimulatedNode, rotation: Attempt) -> str:
-    parts = [_TRIGGER_PHRASES[life.trigger]]
+    parts = [_TRIGGER_PHRASES[life.trigger], *_closing_phrase(rotation.closed)]
     if life.deadline is not None and life.deadline > rotation.start:
         parts[0] += f" {roughly(life.deadline - rotation.start)} before its expiry"
     if life.is_rotated_early:
@@ -179,6 +179,11 @@ def _describe_rotation(life: SimulatedNode, rotation: Attempt) -> str:
     if life.load.held:
         parts.append("with Pods force-deleted")
     return ", ".join(parts)
+
+
+def _closing_phrase(closed: datetime | None) -> Iterator[str]:
+    if closed is not None:
+        yield f"closed to new Pods from {local(closed, UTC, '%a %d %b %H:%M UTC')}"
 
 
 def verdict(plan: Plan) -> str:

@@ -17,7 +17,7 @@ from typing import Final, TypeAlias
 from hooks.cluster.errors import Conflict, NotFound, Refused
 from hooks.cluster.events import EventRecorder
 from hooks.cluster.parsing import parse_api_object
-from hooks.cluster.patches import build_patch
+from hooks.cluster.patches import build_node_patch, build_patch
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import Api
 from hooks.protocol.core import parse_node
@@ -27,15 +27,18 @@ from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
 from hooks.rotation.model.objects import Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
+    CloseNode,
     DeleteRotatedClaim,
     DeleteUnusedClaim,
     EmitEvent,
     PatchClaim,
     ProtectNode,
     RefusedWrite,
+    ReopenNode,
     UnprotectNode,
     Write,
 )
+from hooks.rotation.state.closed_nodes import close_change, reopen_change
 from hooks.rotation.state.node_marks import (
     PROTECTIONS,
     NodeChange,
@@ -117,13 +120,15 @@ class Applier:
                 )
             case UnprotectNode():
                 return self._unprotect_node(write)
+            case CloseNode() | ReopenNode():
+                self._close_or_reopen_node(write)
             case DeleteRotatedClaim():
                 return self._delete_rotated_claim(write)
             case DeleteUnusedClaim():
                 return self._delete_unused_claim(write)
             case EmitEvent():
                 self._recorder.record(write)
-                return None
+        return None
 
     def _patch_claim(self, write: PatchClaim) -> Reason | None:
         for _ in range(MAX_PATCH_ATTEMPTS):
@@ -167,6 +172,19 @@ class Applier:
                     self._patch_node(write.node, only(keys))
             raise
 
+    def _close_or_reopen_node(self, write: CloseNode | ReopenNode) -> None:
+        # A Node that keeps conflicting is left to the next sync, so that no rotation waits for it.
+        if isinstance(write, CloseNode):
+            self._patch_node(write.node, lambda node: close_change(node, write.now))
+            return
+        try:
+            self._patch_node(write.node, reopen_change)
+        except _DeniedError:
+            # A policy may forbid only the change of the label. The Node must not keep its taint for that.
+            with suppress(_DeniedError):
+                self._patch_node(write.node, lambda _: NodeChange(closed=False))
+            raise
+
     def _patch_node(self, name: str, compute_change: _ComputeNodeChange) -> Reason | None:
         for _ in range(MAX_PATCH_ATTEMPTS):
             current = self._api.get_node(name)
@@ -176,14 +194,9 @@ class Applier:
                 else None
             )
             # There is nothing to patch if the Node was deleted or is already in the desired state.
-            if current is None or change is None:
+            operations = [] if current is None else build_node_patch(current, change)
+            if not operations:
                 return None
-            operations = build_patch(
-                current,
-                annotations=change.annotations,
-                labels=change.labels,
-                unschedulable=change.unschedulable,
-            )
             try:
                 with _writing("patch", "Node", name):
                     self._api.patch_node(name, operations)

@@ -76,14 +76,20 @@ class BulkEditor:
     def list_with_keys(
         self, kind: Kind, keys: Collection[str], namespace: str | None = None
     ) -> list[Json] | None:
-        """Return the objects of a kind that have an annotation or label with one of the ``keys``.
+        """Return the objects of a kind that have an annotation or label with one of the ``keys``."""
+        return self.list_where(kind, lambda item: has_any_key(item, keys), namespace)
+
+    def list_where(
+        self, kind: Kind, is_wanted: Callable[[Json], bool], namespace: str | None = None
+    ) -> list[Json] | None:
+        """Return the objects of a kind for which ``is_wanted`` is true.
 
         Return an empty list if the kind is a custom resource whose CRD is not installed. If listing
         fails for another reason, record the failure and return None.
         """
         try:
             items = self.connection.items(kind.resource.collection_path(namespace), _SMALL_PAGES)
-            return [item for item in items if has_any_key(item, keys)]
+            return [item for item in items if is_wanted(item)]
         except ClusterError as error:
             if kind.custom and isinstance(error, NotServed):
                 return []
@@ -142,9 +148,10 @@ class BulkEditor:
 
 
 def has_any_key(item: Json, keys: Collection[str]) -> bool:
-    """Return whether an object has an annotation or label with one of the ``keys``."""
+    """Return whether an object has an annotation, a label or a taint with one of the ``keys``."""
     meta = item["metadata"]
     present = (meta.get("annotations") or {}).keys() | (meta.get("labels") or {}).keys()
+    present |= {taint["key"] for taint in (item.get("spec") or {}).get("taints") or ()}
     return not present.isdisjoint(keys)
 
 

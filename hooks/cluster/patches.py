@@ -1,4 +1,4 @@
-"""Builds the JSON Patches that set annotations and labels, cordon a Node or restart a Deployment.
+"""Builds the JSON Patches that set annotations and labels, cordon or taint a Node, or restart a Deployment.
 
 Every patch begins with a ``test`` of the resourceVersion that was read, so the patch fails if the
 object has changed since then. This module makes no API calls.
@@ -11,6 +11,7 @@ from types import MappingProxyType
 
 from hooks import names
 from hooks.cluster.responses import Json
+from hooks.rotation.state.node_marks import NodeChange
 
 NO_CHANGES: Mapping[str, str | None] = MappingProxyType({})
 
@@ -26,22 +27,38 @@ def build_patch(
     annotations: Mapping[str, str | None] = NO_CHANGES,
     labels: Mapping[str, str | None] = NO_CHANGES,
     unschedulable: bool | None = None,
+    closed: bool | None = None,
     restarted_at: str | None = None,
 ) -> list[Json]:
     """Return a JSON Patch for the Kubernetes object ``observed``, or an empty list if nothing would change.
 
     The patch sets the ``annotations`` and ``labels``, and removes those whose value is None.
-    ``unschedulable`` cordons or uncordons a Node, and ``restarted_at`` restarts a Deployment.
+    ``unschedulable`` cordons or uncordons a Node, and ``closed`` adds or removes noderotation's taint.
+    ``restarted_at`` restarts a Deployment.
     """
     changes = [
         *_metadata_ops(observed, "annotations", annotations),
         *_metadata_ops(observed, "labels", labels),
         # True sets a Node's `spec.unschedulable`, and False removes the field.
         *(() if unschedulable is None else _cordon_ops(observed, cordoned=unschedulable)),
+        *(() if closed is None else _taint_ops(observed, closed=closed)),
         # The timestamp is set on a Deployment's Pod template, as `kubectl rollout restart` does.
         *(() if restarted_at is None else _restart_ops(observed, restarted_at)),
     ]
     return [_version_test(observed), *changes] if changes else []
+
+
+def build_node_patch(observed: Json, change: NodeChange | None) -> list[Json]:
+    """Return the JSON Patch that applies ``change`` to the Node ``observed``. None changes nothing."""
+    if change is None:
+        return []
+    return build_patch(
+        observed,
+        annotations=change.annotations,
+        labels=change.labels,
+        unschedulable=change.unschedulable,
+        closed=change.closed,
+    )
 
 
 def failed_test(ops: Sequence[Json], live: Json) -> Json | None:
@@ -80,6 +97,21 @@ def _cordon_ops(observed: Json, *, cordoned: bool) -> list[Json]:
     if cordoned:
         return [] if present is True else [{"op": "add", "path": path, "value": True}]
     return [] if present is None else [{"op": "remove", "path": path}]
+
+
+def _taint_ops(observed: Json, *, closed: bool) -> list[Json]:
+    # The other taints are copied as they are. The test of the resourceVersion protects them from a race.
+    present = (observed.get("spec") or {}).get("taints") or []
+    others = [taint for taint in present if taint["key"] != names.CLOSED]
+    wanted = [*others, {"key": names.CLOSED, "effect": "NoSchedule"}] if closed else others
+    path = pointer("spec", "taints")
+    if wanted == present:
+        return []
+    if observed.get("spec") is None:
+        return [{"op": "add", "path": pointer("spec"), "value": {"taints": wanted}}]
+    return [
+        {"op": "add", "path": path, "value": wanted} if wanted else {"op": "remove", "path": path}
+    ]
 
 
 def _restart_ops(observed: Json, at: str) -> list[Json]:

@@ -15,14 +15,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from typing import Final
 
 from hooks import names
-from hooks.cluster.bulk import BulkEditor, Change, Failure, Kind
+from hooks.cluster.bulk import BulkEditor, Change, Failure, Kind, has_any_key
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import ClusterError, MalformedObject, NotFound, NotServed
 from hooks.cluster.parsing import parse_api_object
-from hooks.cluster.patches import build_patch
+from hooks.cluster.patches import build_node_patch, build_patch
 from hooks.cluster.resources import (
     DECORATORCONTROLLERS,
     DEPLOYMENTS,
@@ -31,20 +32,31 @@ from hooks.cluster.resources import (
     NODES,
     PODS,
     REPLICASETS,
+    ROTATIONPOLICIES,
 )
 from hooks.cluster.responses import Json
 from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.protocol.policy import parse_policy
 from hooks.rotation.cleanup.orphans import is_orphaned_claim
-from hooks.rotation.cleanup.sweep import CLAIM_KEYS, POOL_KEYS, RotationMarker, is_stale, marker_of
+from hooks.rotation.cleanup.sweep import (
+    CLAIM_KEYS,
+    POOL_KEYS,
+    RotationMarker,
+    is_left_closed,
+    is_stale,
+    marker_of,
+)
 from hooks.rotation.model.objects import ClaimState, Node, Pool
 from hooks.rotation.state.annotations import record_attempt_end
+from hooks.rotation.state.closed_nodes import reopen_change
 from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.node_marks import unprotect_change
 from hooks.rotation.successor.placeholder import label_value
 
 NODEPOOL: Final = Kind("NodePool", NODEPOOLS, custom=True)
 NODECLAIM: Final = Kind("NodeClaim", NODECLAIMS, custom=True)
+POLICY: Final = Kind(names.POLICY_KIND, ROTATIONPOLICIES, custom=True)
 NODE: Final = Kind("Node", NODES)
 POD: Final = Kind("Pod", PODS)
 DEPLOYMENT: Final = Kind(names.DEPLOYMENT_KIND, DEPLOYMENTS)
@@ -56,6 +68,8 @@ MAX_PATCH_ATTEMPTS: Final = 4
 """How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 MARKER_KEYS: Final = (names.SURGE_FOR, names.DO_NOT_DISRUPT_OWNED, names.CORDONED)
 """The annotation and label keys that show that noderotation marked a Node or created a placeholder Pod."""
+CLOSED_KEYS: Final = (names.CLOSED, names.CLOSED_AT)
+"""The keys of the taint, the label and the annotation of a Node that is closed to new Pods."""
 DRAIN_KEYS: Final = (
     names.DRAIN_RESTARTED_AT,
     names.DRAIN_ROLLED_FOR,
@@ -92,7 +106,7 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
     # retried, because an object that has changed since the listing is in use.
     editor = BulkEditor(connection.within(connection.clock() + STARTUP_SWEEP_TIMEOUT), attempts=1)
     pods = editor.list_with_keys(POD, MARKER_KEYS, namespace) or []
-    nodes = editor.list_with_keys(NODE, MARKER_KEYS) or []
+    nodes = editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS)) or []
     claims = editor.list_with_keys(NODECLAIM, (names.STATE,)) or []
     # A rotation is active if a NodePool's `active-rotation` annotation names the old NodeClaim.
     # List the NodePools last, so that a rotation that starts during the listing is seen as active.
@@ -108,8 +122,10 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
         # the same Pod name for its own placeholder Pod.
         if _is_from_go_controller(pod) or is_stale(_placeholder_mark(pod), pools):
             _delete_placeholder(editor, pod)
+    left_closed = _find_left_closed(editor, nodes)
     for node in nodes:
-        editor.patch(NODE, node, lambda obj: _unprotect_or_label_patch(obj, pools))
+        reopen = node["metadata"]["name"] in left_closed
+        editor.patch(NODE, node, partial(_stale_node_patch, pools=pools, reopen=reopen))
     for claim in claims:
         # Mark a NodeClaim as failed if it appears to be in rotation but its rotation is not active.
         editor.patch(NODECLAIM, claim, lambda obj: _fail_if_orphaned_patch(obj, pools, now))
@@ -117,7 +133,7 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
 
 
 def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) -> SweepResult:
-    """Prepare for an uninstall by removing noderotation's annotations, labels, cordons and Pods.
+    """Prepare for an uninstall by removing noderotation's annotations, labels, cordons, taints and Pods.
 
     The Pods are the placeholders in ``namespace``, which reserve capacity on new nodes. Raise
     ControllerStillInstalled if noderotation's DecoratorController exists, unless ``dry_run`` is set.
@@ -136,8 +152,8 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
         editor.patch(NODEPOOL, pool, lambda obj: build_patch(obj, annotations=_removals(POOL_KEYS)))
     for pod in editor.list_with_keys(POD, MARKER_KEYS, namespace) or []:
         _delete_placeholder(editor, pod)
-    for node in editor.list_with_keys(NODE, MARKER_KEYS) or []:
-        editor.patch(NODE, node, lambda obj: _unprotect_patch(obj, _parse_node(obj)))
+    for node in editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS)) or []:
+        editor.patch(NODE, node, lambda obj: _and_reopen(obj, _unprotect_patch(obj)))
     for claim in editor.list_with_keys(NODECLAIM, CLAIM_KEYS) or []:
         editor.patch(
             NODECLAIM, claim, lambda obj: build_patch(obj, annotations=_removals(CLAIM_KEYS))
@@ -210,16 +226,33 @@ def _parse_node(obj: Json) -> Node:
     return parse_api_object(parse_node, f"Node {obj['metadata']['name']}", obj)
 
 
-def _unprotect_patch(obj: Json, node: Node) -> list[Json]:
-    change = unprotect_change(node)
-    if change is None:
-        return []
-    return build_patch(
-        obj,
-        annotations=change.annotations,
-        labels=change.labels,
-        unschedulable=change.unschedulable,
-    )
+def _unprotect_patch(obj: Json) -> list[Json]:
+    return build_node_patch(obj, unprotect_change(_parse_node(obj)))
+
+
+def _and_reopen(obj: Json, patch: list[Json]) -> list[Json]:
+    """Return ``patch`` with the operations added that reopen the Node ``obj`` if it is closed."""
+    reopening = build_node_patch(obj, reopen_change(_parse_node(obj)))
+    # Both patches begin with the same test of the resourceVersion.
+    return patch + reopening[1:] if patch else reopening
+
+
+def _find_left_closed(editor: BulkEditor, nodes: Sequence[Json]) -> set[str]:
+    """Return the names of the closed Nodes that no sync would reopen. A failed read finds none."""
+    closed = [node for node in nodes if has_any_key(node, CLOSED_KEYS)]
+    if not closed:
+        return set()
+    listed, policies = (editor.list_where(kind, lambda _: True) for kind in (NODEPOOL, POLICY))
+    pools = None if listed is None else _parse_pools(editor, listed)
+    if pools is None or policies is None:
+        return set()
+    parsed = tuple(map(parse_policy, policies))
+    return {n.name for n in map(_parse_node, closed) if is_left_closed(n, pools, parsed)}
+
+
+def _stale_node_patch(obj: Json, pools: Sequence[Pool], *, reopen: bool) -> list[Json]:
+    patch = _unprotect_or_label_patch(obj, pools)
+    return _and_reopen(obj, patch) if reopen else patch
 
 
 def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
@@ -231,7 +264,7 @@ def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
     """
     node = _parse_node(obj)
     if is_stale(marker_of(node), pools):
-        return _unprotect_patch(obj, node)
+        return _unprotect_patch(obj)
     if node.surge_for is None:
         return []
     # Metacontroller uses the `surge-for` label to find the Node. noderotation's predecessor (a

@@ -1,8 +1,8 @@
 """The customize hook that tells Metacontroller which related objects to send with each NodePool sync.
 
 The related objects are all RotationPolicies, the NodePool's NodeClaims, and those of its Nodes that
-take part in a rotation. Other Nodes and workload Pods are left out, because every change to a related
-object makes Metacontroller send the whole set again.
+take part in a rotation or are closed. Other Nodes and workload Pods are left out, because every change to
+a related object makes Metacontroller send the whole set again.
 
 The response depends only on the NodePool's name, which never changes. That matters because
 Metacontroller caches the response for 20 minutes, keyed by the NodePool's UID and generation.
@@ -34,14 +34,18 @@ def customize(body: bytes) -> bytes:
                 "resource": "nodeclaims",
                 "labelSelector": {"matchLabels": pool_labels},
             },
-            {
-                "apiVersion": "v1",
-                "resource": "nodes",
-                "labelSelector": {
-                    "matchLabels": pool_labels,
-                    "matchExpressions": [{"key": names.SURGE_FOR, "operator": "Exists"}],
-                },
-            },
+            # A selector cannot ask for one of two labels, but Metacontroller merges the rules of one kind.
+            *(
+                {
+                    "apiVersion": "v1",
+                    "resource": "nodes",
+                    "labelSelector": {
+                        "matchLabels": pool_labels,
+                        "matchExpressions": [{"key": key, "operator": "Exists"}],
+                    },
+                }
+                for key in (names.SURGE_FOR, names.CLOSED)
+            ),
         ]
     }
     return json.dumps(response, separators=(",", ":")).encode()

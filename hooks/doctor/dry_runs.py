@@ -17,7 +17,7 @@ from hooks import names
 from hooks.cluster.dry_run import DryRunResult
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused
 from hooks.cluster.parsing import parse_api_object
-from hooks.cluster.patches import build_patch
+from hooks.cluster.patches import build_node_patch, build_patch
 from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, NODES, PODS
 from hooks.cluster.responses import Json
 from hooks.doctor.installation import MAX_OBJECTS, Installation
@@ -42,6 +42,7 @@ from hooks.rotation.model.objects import (
 from hooks.rotation.model.reader import pods_with_volumes
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.state.annotations import record_rotation_start
+from hooks.rotation.state.closed_nodes import close_change
 from hooks.rotation.state.node_marks import protect_change
 from hooks.rotation.successor.images import WantedImage, images_to_pull
 from hooks.rotation.successor.placeholder import PlaceholderContext, build_placeholder
@@ -195,8 +196,9 @@ class _Trial:
 
     def patch_node(self) -> Outcome | None:
         """Try the patch that protects, labels and cordons a Node, unless the NodePool never needs it."""
-        if self._policy.recreate or self._pool.static:
-            return None
+        refusal = self._refusal_to_close() if self._policy.jobs and not self._pool.static else None
+        if refusal is not None or self._policy.recreate or self._pool.static:
+            return refusal
         user, sample = self._hook_user, self._sample
         change = protect_change(sample.node, sample.claim.name, cordon=True)
         if change is None:
@@ -315,6 +317,20 @@ class _Trial:
             self.installation.client.delete(path, uid=claim.uid, as_user=user),
             f"the deletion of the NodeClaim {claim.name}",
             f"Allow {user} to delete NodeClaims, in RBAC and in the policy that the refusal names.",
+        )
+
+    def _refusal_to_close(self) -> Outcome | None:
+        """Try the patch that closes a Node for ``spec.jobs``. Return None if the patch is admitted."""
+        sample = self._sample
+        patch = build_node_patch(sample.node_json, close_change(sample.node, datetime.now(UTC)))
+        result = self._patch(NODES.object_path(sample.node.name), patch)
+        if result.error is None:
+            return None
+        return _judge(
+            result,
+            f"the taint {names.CLOSED} on the Node {sample.node.name}",
+            f"Allow {self._hook_user} to taint and label Nodes, which spec.jobs needs, in RBAC and in "
+            "the policy that the refusal names.",
         )
 
     def _patch(self, path: str, patch: Sequence[Json]) -> DryRunResult:

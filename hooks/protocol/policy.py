@@ -32,6 +32,7 @@ from hooks.protocol.manifest_errors import (
 from hooks.protocol.policy_formats import AUTO
 from hooks.protocol.policy_shapes import (
     ExclusionPeriod,
+    JobsSpec,
     LabelSelector,
     MaintenanceWindow,
     PolicySpec,
@@ -45,6 +46,7 @@ from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.objects import (
     Exclusion,
     InvalidPolicy,
+    Jobs,
     Policy,
     Requirement,
     Safety,
@@ -198,6 +200,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         rotate_ahead=bool(spec.rotate_ahead),
         safety=_safety(spec.safety or SafetySpec()),
         pre_pull=_pre_pull(spec.pre_pull) if spec.pre_pull.enabled else None,
+        jobs=None if spec.jobs is None else _jobs(spec.jobs),
     )
 
 
@@ -218,6 +221,16 @@ def _pre_pull(part: PrePullSpec) -> PrePull:
         timeout=_optional_duration(part.timeout) or PrePull().timeout,
         required=part.failure_policy == "Fail",
         secrets=tuple(dict.fromkeys(secret.name for secret in part.image_pull_secrets or ())),
+    )
+
+
+def _jobs(part: JobsSpec) -> Jobs:
+    default, limit = Jobs(), part.max_closed_nodes
+    return Jobs(
+        close_before=_optional_duration(part.close_before) or default.close_before,
+        selector=None if part.pod_selector is None else _selector(part.pod_selector),
+        max_closed=default.max_closed if limit is None else int(str(limit).removesuffix("%")),
+        is_percentage=not isinstance(limit, int),
     )
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from datetime import datetime, timedelta
-from typing import Annotated, Final
+from typing import Annotated, Final, cast
 
 from pydantic import AfterValidator, BeforeValidator, WithJsonSchema
 from pydantic_core import PydanticCustomError
@@ -35,6 +35,7 @@ LABEL_KEY: Final = (
 )
 OBJECT_NAME: Final = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
 LABEL_VALUE: Final = "^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$"
+_PERCENTAGE: Final = "(100|[1-9][0-9]?)%"
 
 _MIN_POSITIVE_DURATION: Final = timedelta(microseconds=1)
 """The smallest positive duration that a timedelta can represent."""
@@ -215,3 +216,19 @@ SecretName = Annotated[
     _string_schema(OBJECT_NAME, 253),
 ]
 """The name of a Secret, without a namespace."""
+
+
+def _validate_node_count(value: object) -> int | str:
+    is_number = type(value) is int and value >= 1
+    if not is_number and not (isinstance(value, str) and re.fullmatch(_PERCENTAGE, value)):
+        message = 'must be a number of nodes from 1, or a percentage from "1%" to "100%"'
+        raise _validation_error("size", message)
+    return cast("int | str", value)
+
+
+NodeCount = Annotated[
+    int | str,
+    BeforeValidator(_validate_node_count),
+    WithJsonSchema({"x-kubernetes-int-or-string": True, "maxLength": 16}),
+]
+"""A number of nodes, or a percentage of a NodePool's nodes such as ``10%``."""

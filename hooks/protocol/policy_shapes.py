@@ -31,6 +31,7 @@ from hooks.protocol.policy_formats import (
     AgeThreshold,
     LabelKey,
     LabelValue,
+    NodeCount,
     NonNegativeDuration,
     PositiveDuration,
     SecretName,
@@ -252,6 +253,14 @@ class SafetySpec(PolicyModel):
     )
 
 
+class JobsSpec(PolicyModel):
+    """The ``spec.jobs`` of a RotationPolicy. The class ``Jobs`` has the defaults."""
+
+    close_before: PositiveDuration | None = Field(default=None, alias="closeBefore")
+    pod_selector: LabelSelector | None = Field(default=None, alias="podSelector")
+    max_closed_nodes: NodeCount | None = Field(default=None, alias="maxClosedNodes")
+
+
 class PolicySpec(PolicyModel):
     """The ``spec`` of a RotationPolicy."""
 
@@ -280,3 +289,4 @@ class PolicySpec(PolicyModel):
     surge: Surge = Surge()
     safety: SafetySpec | None = None
     pre_pull: PrePullSpec = Field(default=PrePullSpec(), alias="prePull")
+    jobs: JobsSpec | None = None

@@ -125,9 +125,8 @@ class View:
     def node_named(self, name: str) -> Node | None:
         """Return the Node with this name from the sync request, or None if the request has none.
 
-        The request contains only the Nodes that noderotation has labeled as part of a rotation.
+        The request contains only the Nodes that noderotation has closed, or labeled as part of a rotation.
         """
-        # Metacontroller selects these Nodes by the `surge-for` label.
         return next((node for node in self.obs.nodes if node.name == name), None)
 
     def marked_nodes(self, claim: str) -> tuple[str, ...]:

@@ -29,6 +29,7 @@ from hooks.rotation.reports.request_completed import with_request_completed_even
 from hooks.rotation.state.annotations import clear_idle_lanes, clear_rotation, with_lane_keys
 from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.steps import drain, finish, rollback, wait
+from hooks.rotation.steps.closing import review_closed_nodes
 from hooks.rotation.steps.drift import review_drift_probe
 from hooks.rotation.steps.halt import update_halt
 from hooks.rotation.steps.registration import record_registration
@@ -354,7 +355,7 @@ def decide(obs: Observation, reader: Reader) -> Decision:
         report_invalid_annotations(obs),
         claims_with_short_lead(view),
     )
-    upkeep = _upkeep(view, decision)
+    upkeep = _upkeep(view, decision) + review_closed_nodes(view, decision)
     return replace(
         decision,
         annotations=pool_changes | _merge_annotations(decision, upkeep),
@@ -367,6 +368,7 @@ def decide(obs: Observation, reader: Reader) -> Decision:
             *events,
             *pool_warning_events(view, decision, short_lead),
         ),
+        examined={**decision.examined, **upkeep.examined},
         figures=compute_gauges(view, decision, short_lead),
     )
 

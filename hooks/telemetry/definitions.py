@@ -107,6 +107,9 @@ DRIFT_LOOP: Final = _gauge(
 HEALTH_UNKNOWN: Final = _gauge(
     "health_unknown", "1 while a rotation waits because a workload's health cannot be determined."
 )
+CLOSED_NODES: Final = _gauge(
+    "closed_nodes", "Number of Nodes that are closed to new Pods so that their Jobs can finish."
+)
 HALT_INFO: Final = Metric(
     "noderotation_halt_info",
     "gauge",
@@ -222,6 +225,7 @@ POOL_GAUGES: Final = (
     DRIFT_LOOP,
     ROTATE_AHEAD_NODES,
     HEALTH_UNKNOWN,
+    CLOSED_NODES,
 )
 """The gauges that are recomputed in every sync of a NodePool."""
 HOOK_SERVER_METRICS: Final = (

@@ -48,6 +48,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.DRIFT_LOOP: figures.drift_loop,
         definitions.ROTATE_AHEAD_NODES: figures.ahead,
         definitions.HEALTH_UNKNOWN: figures.health_unknown,
+        definitions.CLOSED_NODES: figures.closed_nodes,
     }
 
 

@@ -20,7 +20,8 @@ from tests.protocol.policies import crd, schema
 def fields(part: dict[str, Any], where: str = "") -> Iterator[tuple[str, Any]]:
     """Yield the path and the CRD's default of each field that the table of defaults must list."""
     for name, inner in part["properties"].items():
-        if "properties" in inner and name not in {"nodePoolSelector", "operatorManagedBudgets"}:
+        # A label selector counts as one field.
+        if "properties" in inner and "matchLabels" not in inner["properties"]:
             yield from fields(inner, f"{where}{name}.")
         else:
             yield where + name, inner.get("default")

@@ -14,6 +14,7 @@ TAKEN_OVER = (
     "node/fast/node-initialize.yaml",
     "node/heartbeat-with-lease/node-heartbeat-with-lease.yaml",
     "pod/fast/pod-ready.yaml",
+    "pod/fast/pod-complete.yaml",
     "pod/fast/pod-delete.yaml",
 )
 READY_AFTER = "noderotation-e2e/ready-after"
@@ -22,6 +23,8 @@ READY_AFTER_A_RESTART = "noderotation-e2e/ready-after-a-restart"
 """The same for a Pod of a template that was restarted; it goes before the other."""
 DIES_AFTER = "noderotation-e2e/dies-after"
 """Annotation of a Pod: a Go duration from its deletion until it is gone (without it: at once)."""
+RUN_FOR = "sandbox.noderotation.io/run-for"
+"""Annotation of a Job's Pod: a Go duration until it succeeds (without it: never)."""
 RESTARTED = "kubectl.kubernetes.io/restartedAt"
 """The annotation of a Pod by which a template is restarted."""
 
@@ -35,7 +38,11 @@ _READY = (
     f" then {_annotation(READY_AFTER_A_RESTART)} // {_annotation(READY_AFTER)}"
     f" else {_annotation(READY_AFTER)} end"
 )
-DELAYED_BY = {"pod-ready": _READY, "pod-delete": _annotation(DIES_AFTER)}
+DELAYED_BY = {
+    "pod-ready": _READY,
+    "pod-complete": _annotation(RUN_FOR),
+    "pod-delete": _annotation(DIES_AFTER),
+}
 """Name of a stage to the jq expression of its delay; null means at once."""
 
 
@@ -46,6 +53,9 @@ def write_stages(shipped: Path, target: Path) -> Path:
     ]
     for stage in stages:
         expression = DELAYED_BY.get(stage["metadata"]["name"])
+        if stage["metadata"]["name"] == "pod-complete":
+            wanted = {"key": expression, "operator": "Exists"}
+            stage["spec"]["selector"]["matchExpressions"].append(wanted)
         if expression:
             stage["spec"]["delay"] = {
                 "durationMilliseconds": 0,

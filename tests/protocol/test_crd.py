@@ -206,6 +206,10 @@ def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
         "spec.safety.recoveryTimeout",
         "spec.safety.canarySoak",
         "spec.prePull.timeout",
+        "spec.jobs.closeBefore",
+        "spec.jobs.maxClosedNodes",
+        "spec.jobs.podSelector.matchLabels",
+        "spec.jobs.podSelector.matchExpressions[].values",
         "spec.safety.operatorManagedBudgets.matchLabels",
         "spec.safety.operatorManagedBudgets.matchExpressions[].values",
     }

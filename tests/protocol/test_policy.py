@@ -11,6 +11,7 @@ from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.objects import (
     Exclusion,
     InvalidPolicy,
+    Jobs,
     Policy,
     Requirement,
     Safety,
@@ -128,6 +129,7 @@ def test_every_field_is_read() -> None:
         preferred=("topology.kubernetes.io/zone", "example.com/disk"),
         fallback=True,
         pre_pull=PrePull(timedelta(minutes=7), required=True, secrets=("registry.example.com",)),
+        jobs=Jobs(timedelta(hours=2), Selector((("spark-role", "executor"),)), 25),
         safety=Safety(
             enforce=False,
             rotate_on_last_chance=False,

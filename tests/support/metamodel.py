@@ -65,7 +65,7 @@ class Cluster(Live):
             NODE: {
                 name: node
                 for name, node in self.objects[NODE].items()
-                if names.SURGE_FOR in node["metadata"]["labels"]
+                if node["metadata"]["labels"].keys() & {names.SURGE_FOR, names.CLOSED}
             },
             POD: {name: pod for name, pod in self.objects[POD].items() if name.startswith(PREFIX)},
             POLICY: self.policies,

@@ -47,7 +47,7 @@ def _mark_without_label(fixture: Fixture) -> Iterator[str]:
 
 def _unrelated_node(fixture: Fixture) -> Iterator[str]:
     for name, node in _requested(fixture)[NODE].items():
-        if names.SURGE_FOR not in node["metadata"]["labels"]:
+        if not node["metadata"]["labels"].keys() & {names.SURGE_FOR, names.CLOSED}:
             yield f"Node {name} in the request without our label"
 
 

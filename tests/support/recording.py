@@ -19,11 +19,13 @@ from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.objects import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
+    CloseNode,
     DeleteRotatedClaim,
     DeleteUnusedClaim,
     EmitEvent,
     PatchClaim,
     ProtectNode,
+    ReopenNode,
     UnprotectNode,
     Write,
 )
@@ -144,7 +146,7 @@ def _may_be(write: Write, kind: str, name: str) -> bool:
     match write:
         case PatchClaim(claim):
             return (kind, name) == (CLIENT[0], claim)
-        case ProtectNode(node) | UnprotectNode(node):
+        case ProtectNode(node) | UnprotectNode(node) | CloseNode(node) | ReopenNode(node):
             return (kind, name) == (CLIENT[1], node)
         case DeleteRotatedClaim():
             return (kind, name) == (CLIENT[2], write.claim)

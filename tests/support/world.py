@@ -221,7 +221,8 @@ class World:
 
     def request(self) -> Json:
         """What Metacontroller sends: of the Nodes only those with our label, of Pods only ours."""
-        related = [n for n in self.nodes if names.SURGE_FOR in n["metadata"].get("labels", {})]
+        keys = {names.SURGE_FOR, names.CLOSED}
+        related = [n for n in self.nodes if n["metadata"].get("labels", {}).keys() & keys]
         ours = [p for p in self.pods if p["metadata"]["namespace"] == names.NAMESPACE]
         return {
             "controller": template("controller"),

@@ -29,6 +29,7 @@ UNTROUBLED = [
     one.name for one in every(NODEPOOL) if not one.troubles and "raises" not in one.expected
 ]
 AMONG_WRITES = {
+    "NodeReopened",
     "RotationCompleted",
     "RotationExpired",
     "RotationFailed",

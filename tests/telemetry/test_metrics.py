@@ -53,6 +53,7 @@ WHOLE = PoolGauges(
     verifications_overdue=2,
     canary=True,
     health_unknown=True,
+    closed_nodes=3,
     halt=HALT,
     drift_loop=True,
     pre_pull=True,
@@ -154,6 +155,7 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_drift_loop": 1,
         "noderotation_rotate_ahead_nodes": 6,
         "noderotation_health_unknown": 1,
+        "noderotation_closed_nodes": 3,
     }
     assert tuple(gauge_values_of(WHOLE)) == definitions.POOL_GAUGES
 

@@ -19,6 +19,7 @@ from hooks.rotation.checks.drain_blockers import (
     join_for_event,
     pods_to_drain,
 )
+from hooks.rotation.checks.jobs import awaited_pods
 from hooks.rotation.health.controllers import (
     belongs_to,
     read_health,
@@ -39,11 +40,14 @@ HAZARD_REASONS: Final = (
     Reason.POD_PROTECTED,
     Reason.WORKLOAD_DEGRADED,
     Reason.HEALTH_UNKNOWN,
+    Reason.JOB_RUNNING,
 )
 """The reasons why a drain is harmful. If several apply to a node, the first one is reported."""
 FORCIBLE_REASONS: Final = frozenset(HAZARD_REASONS) - {Reason.JOB_PROTECTED}
 """The reasons that stop blocking a node on its last chance."""
-EVICTABLE_REASONS: Final = frozenset({Reason.WORKLOAD_DEGRADED, Reason.HEALTH_UNKNOWN})
+EVICTABLE_REASONS: Final = frozenset(
+    {Reason.WORKLOAD_DEGRADED, Reason.HEALTH_UNKNOWN, Reason.JOB_RUNNING}
+)
 """The reasons for which a node is skipped although no eviction is known to be refused."""
 ADVICE: Final = {
     Reason.JOB_PROTECTED: "To rotate the node sooner, remove the Pod's protection",
@@ -54,6 +58,7 @@ ADVICE: Final = {
     Reason.POD_PROTECTED: "Remove the annotation when the Pod may be evicted",
     Reason.WORKLOAD_DEGRADED: "Find out why the workload's other Pods are not Ready",
     Reason.HEALTH_UNKNOWN: "If this persists, check the control plane and noderotation's RBAC permissions",
+    Reason.JOB_RUNNING: "No action is needed, unless a Pod never finishes",
 }
 """What the user can do about each of the reasons."""
 _TOLERATED_SHARE: Final = Fraction(1, 4)
@@ -84,6 +89,14 @@ def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) ->
     return sorted(found, key=lambda hazard: HAZARD_REASONS.index(hazard.reason))
 
 
+def job_hazards(reader: Reader, policy: Policy, claim: Claim) -> list[Hazard]:
+    """Return a hazard for each Pod on the NodeClaim's Node that ``spec.jobs`` lets finish."""
+    if policy.jobs is None:
+        return []
+    pods = awaited_pods(policy.jobs, reader.pods_on(claim.node_name))
+    return [Hazard(Reason.JOB_RUNNING, f"Pod {pod.key} has not finished") for pod in pods]
+
+
 def health_unknown(subject: str, error: ReadError) -> Hazard:
     """Return the hazard that reports a failed attempt to read the health of ``subject``."""
     return Hazard(
@@ -97,7 +110,10 @@ def blocking_hazard(
     """Return one summary of the hazards that block the drain under the policy, or None if none does."""
     forced = last_chance and safety.rotate_on_last_chance
     blocking = [each for each in hazards if not (forced and each.reason in FORCIBLE_REASONS)]
-    if not blocking or not safety.enforce:
+    if not safety.enforce:
+        # A user who sets spec.jobs has asked for this wait, whatever workloadChecks says.
+        blocking = [each for each in blocking if each.reason is Reason.JOB_RUNNING]
+    if not blocking:
         return None
     reason = blocking[0].reason
     if reason is Reason.JOB_PROTECTED:

@@ -21,7 +21,7 @@ from datetime import datetime
 from hooks.rotation.checks.canary import canary_ahead, canary_message
 from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
-from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance
+from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance, job_hazards
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
 from hooks.rotation.model.objects import Claim, InvalidPolicy, Mode, Node, Policy, Pool
 from hooks.rotation.model.reader import Reader, pods_with_volumes
@@ -106,12 +106,11 @@ def find_reason_to_wait(
     if reservation is not None:
         return Objection(Reason.WORKLOAD_BUSY, reservation.message)
     safety = write.policy.safety
-    if not safety.enforce:
-        return None
-    canary = canary_ahead(reader, pool)
+    canary = canary_ahead(reader, pool) if safety.enforce else None
     if canary is not None:
         return Objection(Reason.AWAITING_CANARY, canary_message(canary))
-    hazards = find_hazards(reader, safety, claim, write.now)
+    hazards = find_hazards(reader, safety, claim, write.now) if safety.enforce else []
+    hazards += job_hazards(reader, write.policy, claim)
     last_chance = bool(hazards) and is_last_chance(write.policy, pool, claim, write.now)
     hazard = blocking_hazard(hazards, safety, last_chance=last_chance)
     return None if hazard is None else Objection(hazard.reason, hazard.detail)

@@ -21,7 +21,7 @@ from hooks.rotation.checks.canary import canary_message, running_canary
 from hooks.rotation.checks.candidate import Candidate, Situation
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
 from hooks.rotation.checks.drift import drifted_early
-from hooks.rotation.checks.hazards import blocking_hazard, find_hazards
+from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, job_hazards
 from hooks.rotation.checks.long_queue import no_unscheduled_pods_in_long_queue
 from hooks.rotation.checks.replacements import replacement_blocker, unscheduled_pod_blocker
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
@@ -519,18 +519,19 @@ def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
 
 
 def drain_harms_no_pod(candidate: Candidate) -> StartBlocker | None:
-    """Return a blocker if a drain would force-delete a Pod or hurt a degraded workload, else None."""
+    """Return a blocker if a drain would kill a Pod or hurt a degraded workload, else None."""
     situation, safety = candidate.situation, candidate.situation.policy.safety
-    if not safety.enforce:
-        return None
-    hazards = find_hazards(candidate.reader, safety, candidate.claim, situation.now)
+    reader, claim = candidate.reader, candidate.claim
+    hazards = find_hazards(reader, safety, claim, situation.now) if safety.enforce else []
+    hazards += job_hazards(reader, situation.policy, claim)
     hazard = blocking_hazard(hazards, safety, last_chance=bool(hazards) and candidate.last_chance)
     if hazard is None:
         return None
     # Right after a rotation, a PodDisruptionBudget's status may only be catching up.
     ends = (lane.last_rotation_at for lane in lanes_of(situation.pool))
     recent = any(isinstance(at, datetime) and situation.now - at < POLL_DELAY * 6 for at in ends)
-    delay = SHORT_RESYNC_DELAY if recent else POLL_DELAY * 3
+    # The last Job of a closed Node can finish at any moment, and that causes no sync.
+    delay = SHORT_RESYNC_DELAY if recent else POLL_DELAY * (1 if candidate.node.closed else 3)
     return StartBlocker(hazard.reason, situation.now + delay, hazard.detail)
 
 

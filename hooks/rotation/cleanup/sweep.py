@@ -11,7 +11,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import Node, Pool
+from hooks.rotation.model.objects import InvalidPolicy, Node, Policy, Pool
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.state.records import protecting_claims
 from hooks.rotation.successor.placeholder import label_value
 
@@ -92,3 +94,15 @@ def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
     if mark.pool is None:
         return not rotating
     return not any(pool.anchor is not None for pool in pools if pool.name == mark.pool)
+
+
+def is_left_closed(
+    node: Node, pools: Sequence[Pool], policies: tuple[Policy | InvalidPolicy, ...]
+) -> bool:
+    """Return whether a closed Node has no NodePool with ``spec.jobs`` whose syncs would look after it."""
+    # Other Nodes stay closed, because a restart of the hook server must not let new Jobs onto them.
+    owners = (
+        p for p in pools if p.name == node.labels.get(names.NODEPOOL_LABEL) and not p.deleting
+    )
+    governing = (resolve_governance(policies, pool.labels).policy for pool in owners)
+    return closed_since(node) is None or not any(each and each.jobs for each in governing)

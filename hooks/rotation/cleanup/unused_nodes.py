@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from hooks import names
 from hooks.rotation.checks.pre_delete import created_during_attempt
 from hooks.rotation.checks.pre_pull import fatal_pull
 from hooks.rotation.model.objects import Claim, ClaimState, Observation, Pod, Policy, Pool
@@ -176,7 +177,8 @@ def _is_unusable(reader: Reader, write: DeleteUnusedClaim, pool: Pool, claim: Cl
     # A node that noderotation has annotated is unusable only if this rotation rejected the node.
     if node.marked:
         return node.avoided is not None and node.surge_for == write.claim
-    tainted = any(t not in pool.taints and t.effect != "PreferNoSchedule" for t in node.taints)
+    foreign = (t for t in node.taints if t not in pool.taints and t.key != names.CLOSED)
+    tainted = any(taint.effect != "PreferNoSchedule" for taint in foreign)
     waited = write.policy is not None and write.now - claim.created > write.policy.ready_timeout / 2
     # The node is stuck if, after half of `readyTimeout`, it is not initialized or has a taint that is not
     # in the NodePool's template. Karpenter never consolidates an uninitialized node, so such a node would

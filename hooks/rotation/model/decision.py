@@ -132,6 +132,7 @@ class PoolGauges:
     """The number of NodeClaims that are planned to be rotated before they are due."""
     pre_pull: bool = False
     """Whether the policy enables the pre-pull, so that its counter is exported."""
+    closed_nodes: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,6 +182,7 @@ class Upkeep:
     reports: tuple[LogLine, ...] = ()
     events: tuple[EmitEvent, ...] = ()
     resync_after: timedelta = DEFAULT_RESYNC_DELAY
+    examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
 
     def __add__(self, other: Upkeep) -> Upkeep:
         return Upkeep(
@@ -189,6 +191,7 @@ class Upkeep:
             self.reports + other.reports,
             self.events + other.events,
             min(self.resync_after, other.resync_after),
+            {**self.examined, **other.examined},
         )
 
 

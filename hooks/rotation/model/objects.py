@@ -14,6 +14,7 @@ from fractions import Fraction
 from typing import Final, TypeAlias
 
 from hooks import names
+from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.images import Image, PrePull, PullRecord, PullStatus
 from hooks.rotation.model.reasons import Reason, SkipReason
@@ -171,6 +172,13 @@ class Node:
     created: ParsedTime = None
     ready_since: ParsedTime = None
     """When the ``Ready`` condition last changed."""
+    closed_at: ParsedTime = None
+
+    @property
+    def closed(self) -> bool:
+        """Whether the Node has the taint, the label or the annotation with which noderotation closes it."""
+        tainted = any(taint.key == names.CLOSED for taint in self.taints)
+        return tainted or names.CLOSED in self.labels or self.closed_at is not None
 
     @property
     def opted_out(self) -> bool:
@@ -532,6 +540,18 @@ class Safety:
 
 
 @dataclass(frozen=True, slots=True)
+class Jobs:
+    """A RotationPolicy's ``spec.jobs``, with defaults applied."""
+
+    close_before: timedelta = timedelta(hours=1)
+    selector: Selector | None = None
+    """The selector of the Pods that are awaited in addition to the Pods of Jobs, or None."""
+    max_closed: int = 10
+    is_percentage: bool = True
+    """Whether ``max_closed`` is a percentage of the NodePool's nodes, and not a number of nodes."""
+
+
+@dataclass(frozen=True, slots=True)
 class Policy:
     """A valid RotationPolicy, with defaults applied."""
 
@@ -567,6 +587,7 @@ class Policy:
     safety: Safety = Safety()
     pre_pull: PrePull | None = None
     """The settings of the pre-pull, or None if it is not enabled."""
+    jobs: Jobs | None = None
 
     @property
     def may_forgo_successor(self) -> bool:
@@ -621,11 +642,13 @@ class NodeCheckResult:
     """The size class of the successor. See :mod:`hooks.rotation.successor.size_class`."""
     hazard: StartBlocker | None = None
     """The reason why draining the Node would harm a workload, or None if none is known."""
+    closing: ClosingCheck | None = None
+    """Whether the Node may be closed. Such a result has its own key in the cache, and no other field."""
 
     @property
     def recheck_at(self) -> datetime | None:
         """The time at which the result should be read again, or None if the blocker names no time."""
-        blocker = self.blocker or self.hazard
+        blocker = self.blocker or self.hazard or self.closing
         return None if blocker is None else blocker.until
 
     def without_recheck(self) -> NodeCheckResult:
@@ -650,7 +673,7 @@ class Observation:
     policies: tuple[Policy | InvalidPolicy, ...] = ()
     claims: tuple[Claim, ...] = ()
     nodes: tuple[Node, ...] = ()
-    """The Nodes that Metacontroller sent, which are those with noderotation's ``surge-for`` label."""
+    """The Nodes that Metacontroller sent, which have noderotation's ``surge-for`` or ``closed`` label."""
     placeholders: tuple[Pod, ...] = ()
     pre_pull_pods: tuple[Pod, ...] = ()
     suspended: bool = False

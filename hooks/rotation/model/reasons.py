@@ -43,6 +43,7 @@ class Reason(StrEnum):
     POD_PROTECTED = "PodProtected"
     WORKLOAD_DEGRADED = "WorkloadDegraded"
     HEALTH_UNKNOWN = "HealthUnknown"
+    JOB_RUNNING = "JobRunning"
     AWAITING_CANARY = "AwaitingCanary"
     DRIFT_LOOP = "DriftLoop"
     # The state of a rotation that is in progress.

@@ -96,6 +96,21 @@ class UnprotectNode:
 
 
 @dataclass(frozen=True, slots=True)
+class CloseNode:
+    """A request to close a Node to new Pods with a taint. The write is idempotent, and never stops a sync."""
+
+    node: str
+    now: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class ReopenNode:
+    """A request to undo :class:`CloseNode`. The write is idempotent, and never stops a sync."""
+
+    node: str
+
+
+@dataclass(frozen=True, slots=True)
 class DeleteRotatedClaim:
     """A request to delete the NodeClaim that a rotation replaces, which makes Karpenter drain the node.
 
@@ -165,7 +180,14 @@ class EmitEvent:
 # An EmitEvent in `Decision.writes` is sent in order with the other writes. An EmitEvent in
 # `Decision.events` is sent after all writes.
 Write: TypeAlias = (
-    PatchClaim | ProtectNode | UnprotectNode | DeleteRotatedClaim | DeleteUnusedClaim | EmitEvent
+    PatchClaim
+    | ProtectNode
+    | UnprotectNode
+    | CloseNode
+    | ReopenNode
+    | DeleteRotatedClaim
+    | DeleteUnusedClaim
+    | EmitEvent
 )
 
 

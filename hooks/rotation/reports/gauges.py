@@ -53,6 +53,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     nearest = min((end for end in deadlines if end is not None), default=None)
     base_figures = PoolGauges(
         in_progress=len(active_lanes_of(pool)),
+        closed_nodes=sum(node.closed for node in view.obs.nodes),
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if view.frozen else None,
         drain_stuck=decision.reason is Reason.DRAIN_STUCK,

@@ -23,12 +23,14 @@ PROTECTIONS: Final = ((names.CORDONED,), (names.DO_NOT_DISRUPT, names.DO_NOT_DIS
 class NodeChange:
     """The changes to apply to one Node. An annotation or label whose value is None is removed.
 
-    If ``unschedulable`` is None, ``spec.unschedulable`` is left as it is.
+    If ``unschedulable`` is None, ``spec.unschedulable`` is left as it is. ``closed`` adds or removes
+    the taint that closes the Node.
     """
 
     annotations: Mapping[str, str | None] = field(default_factory=dict)
     labels: Mapping[str, str | None] = field(default_factory=dict)
     unschedulable: bool | None = None
+    closed: bool | None = None
 
 
 def marked_for(node: Node, claim: str) -> bool:

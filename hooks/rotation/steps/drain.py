@@ -11,7 +11,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.daemons import daemon_hazard
-from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance
+from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance, job_hazards
 from hooks.rotation.context import GovernedRotation, Rotation
 from hooks.rotation.model.decision import (
     DEFAULT_RESYNC_DELAY,
@@ -115,16 +115,22 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
     """Return the deletion of the old NodeClaim, preceded by Warnings about each Pod that it may harm."""
     pool, claim, now, safety = rotation.pool, rotation.claim, rotation.now, rotation.policy.safety
-    if safety.enforce and not is_last_chance(rotation.policy, pool, claim, now):
+    last_chance = is_last_chance(rotation.policy, pool, claim, now)
+    if safety.enforce and not last_chance:
         # The delete guard refuses a harmful drain.
         return (rotation.deletion(),)
     hazards = find_hazards(rotation.reader, safety, claim, now)
     if not safety.enforce and rotation.host is not None:
         hazards += filter(None, (daemon_hazard(rotation.reader, claim.node_name, rotation.host),))
-    if blocking_hazard(hazards, safety, last_chance=True) is not None:
-        hazards = []
-    warnings = forced_drain_events(pool, claim, hazards, now, enforced=safety.enforce)
-    return (*warnings, rotation.deletion())
+    jobs = job_hazards(rotation.reader, rotation.policy, claim)
+    if blocking_hazard([*hazards, *jobs], safety, last_chance=last_chance) is not None:
+        return (rotation.deletion(),)
+    forced, tolerated = (hazards + jobs, []) if safety.enforce else (jobs, hazards)
+    return (
+        *forced_drain_events(pool, claim, forced, now, enforced=True),
+        *forced_drain_events(pool, claim, tolerated, now, enforced=False),
+        rotation.deletion(),
+    )
 
 
 def step_back(rotation: GovernedRotation) -> Decision:

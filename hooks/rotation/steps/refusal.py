@@ -10,26 +10,30 @@ Every refusal is quoted in a Warning Event. What follows depends on what the wri
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
 from hooks import names
 from hooks.rotation.context import Rotation, View
+from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.decision import Decision, LogLine, Step
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import NodeCheckResult, Observation, StartBlocker
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
+    CloseNode,
     DeleteRotatedClaim,
     EmitEvent,
     PatchClaim,
     ProtectNode,
     RefusedWrite,
+    ReopenNode,
     Write,
 )
 from hooks.rotation.reports.events import event_name, pool_event, with_period
+from hooks.rotation.selection.closing_checks import cache_key
 from hooks.rotation.state.annotations import clear_rotation, with_lane_keys
 from hooks.rotation.steps.protect import unprotect
 
@@ -45,6 +49,13 @@ _ADVANCING_STEPS: Final = frozenset(
     }
 )
 """The steps whose writes must succeed for a rotation to continue."""
+_CONSEQUENCES: Final[Mapping[type, str]] = {
+    CloseNode: "The Node stays open to new Pods, and its rotation still waits for its Jobs.",
+    ReopenNode: f"The Node may keep the taint {names.CLOSED}, which keeps new Pods away.",
+}
+_LEFTOVERS: Final = (
+    "The object may keep the labels and annotations of a rotation, and a Node may stay cordoned."
+)
 _SKIPPED: Final = (
     "The API server refused a patch of the NodeClaim. See the NodePool's WriteRefused Event"
 )
@@ -52,6 +63,8 @@ _SKIPPED: Final = (
 
 def is_essential(decision: Decision, write: Write) -> bool:
     """Return whether the rotation of ``decision`` cannot continue if ``write`` is refused."""
+    if isinstance(write, CloseNode | ReopenNode):
+        return False
     if decision.step is Step.AWAIT_SUCCESSOR and decision.placeholder is None:
         # No placeholder Pod is created while any write is outstanding, even one for an earlier rotation.
         return True
@@ -76,6 +89,12 @@ def respond_to_refusals(
         refusal.write.uid: NodeCheckResult(StartBlocker(Reason.WRITE_REFUSED, detail=_SKIPPED))
         for refusal in refusals
         if isinstance(refusal.write, PatchClaim)
+    }
+    # Likewise, do not try again at once to close a Node.
+    skipped |= {
+        cache_key(refusal.write.node): NodeCheckResult(closing=ClosingCheck())
+        for refusal in refusals
+        if isinstance(refusal.write, CloseNode)
     }
     return replace(
         result,
@@ -114,7 +133,7 @@ def _warning(obs: Observation, refusal: RefusedWrite) -> EmitEvent:
     consequence = (
         "The rotation is rolled back, and the old node keeps running."
         if refusal.essential
-        else "The object may keep the labels and annotations of a rotation, and a Node may stay cordoned."
+        else _CONSEQUENCES.get(type(refusal.write), _LEFTOVERS)
     )
     # This is how the API server words a denial by RBAC.
     if f'cannot {refusal.verb} resource "' in refusal.message:

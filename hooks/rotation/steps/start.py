@@ -234,7 +234,9 @@ def _skipped_node_lines(selection: Selection) -> tuple[LogLine, ...]:
             ),
             on_change=True,
             about=claim.uid,
-            warning=True,
+            # Waiting for Jobs is normal, and their Pods keep changing.
+            change_key=blocker.reason if blocker.reason is Reason.JOB_RUNNING else "",
+            warning=blocker.reason is not Reason.JOB_RUNNING,
         )
         for claim, blocker in selection.blocked
         if blocker.reason in NEEDS_USER_ACTION
@@ -319,7 +321,7 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
         fields.append(("passed_over", dict(selection.census)))
     # Include the end of the last attempt, so that the same reason is logged again after each attempt.
     level = repr((fields, view.pool.last_rotation_at, view.pool.last_failure_at, blocker.overdue))
-    needs_attention = blocker.reason in NEEDS_USER_ACTION or blocker.overdue
+    needs_attention = blocker.reason in NEEDS_USER_ACTION - {Reason.JOB_RUNNING} or blocker.overdue
     line = LogLine(
         "no candidate", tuple(fields), on_change=True, change_key=level, warning=needs_attention
     )

@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from hooks import names
 from hooks.rotation.model.objects import Node, Pod, Pool, Taint, Toleration
 
 _NODE_STATE_TAINT_PREFIXES: Final = (
     "node.kubernetes.io/",
     "node.cloudprovider.kubernetes.io/",
     "karpenter.sh/",
+    names.CLOSED,
 )
-"""The prefixes of taints that mark a node as still starting, unhealthy or being removed.
+"""The prefixes of taints that mark a node as still starting, unhealthy, closed or being removed.
 
 Such a node cannot replace the old node, even if the Pods tolerate the taint.
 """

@@ -127,4 +127,4 @@ def test_the_policy_decides_what_blocks_on_the_last_chance(reason: Reason) -> No
     assert blocks(Safety(), last_chance=False)
     assert blocks(Safety(), last_chance=True) is (reason is Reason.JOB_PROTECTED)
     assert blocks(Safety(rotate_on_last_chance=False), last_chance=True)
-    assert not blocks(Safety(enforce=False), last_chance=False)
+    assert blocks(Safety(enforce=False), last_chance=False) is (reason is Reason.JOB_RUNNING)

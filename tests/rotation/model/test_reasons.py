@@ -35,6 +35,7 @@ PINNED = [
     "PodProtected",
     "WorkloadDegraded",
     "HealthUnknown",
+    "JobRunning",
     "AwaitingCanary",
     "DriftLoop",
     "RotationStarted",

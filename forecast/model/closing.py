@@ -1,0 +1,108 @@
+"""Predict when nodes are closed to new Pods for ``spec.jobs``, and how long rotations wait for their Jobs.
+
+The forecast cannot know how long a Job runs. It assumes that a node that runs Jobs now keeps getting new
+ones, as do its successors, and that the last Job finishes ``closeBefore`` after the node was closed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+from datetime import datetime
+from heapq import heapreplace
+
+from forecast.model.fleet import Fleet
+from forecast.model.simulated_node import Attempt, SimulatedNode
+from hooks.rotation.checks.closing import can_add_nodes
+from hooks.rotation.checks.hazards import find_hazards
+from hooks.rotation.checks.jobs import awaited_pods, is_awaited
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.objects import Jobs, Observation, Policy, StartBlocker
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.capacity import NEVER
+from hooks.rotation.state.closed_nodes import closed_since, max_closed_nodes
+
+
+def job_waits(fleet: Fleet, obs: Observation, policy: Policy) -> dict[str, Reason]:
+    """Return why each Node with Pods that ``spec.jobs`` waits for is skipped, by Node name."""
+    waits = {}
+    for claim in obs.claims:
+        if policy.jobs is not None and awaited_pods(policy.jobs, fleet.pods_on(claim.node_name)):
+            near = fleet.with_pdbs_for_node(claim.node_name)
+            found = (
+                find_hazards(near, policy.safety, claim, obs.now) if policy.safety.enforce else []
+            )
+            # A protected Job is not drained even on the last chance.
+            protected = any(hazard.reason is Reason.JOB_PROTECTED for hazard in found)
+            waits[claim.node_name] = Reason.JOB_PROTECTED if protected else Reason.JOB_RUNNING
+    return waits
+
+
+def without_awaited_pods(fleet: Fleet, policy: Policy, nodes: Iterable[str]) -> Fleet:
+    """Return the cluster as it will be when the Jobs on the named Nodes have finished."""
+    jobs = policy.jobs or Jobs()
+    rest = {n: tuple(pod for pod in fleet.pods_on(n) if not is_awaited(jobs, pod)) for n in nodes}
+    return replace(fleet, pods={**fleet.pods, **rest}) if rest else fleet
+
+
+class ClosingPredictor:
+    """Tracks the places that ``maxClosedNodes`` allows in one simulated NodePool."""
+
+    def __init__(self, obs: Observation, jobs: Jobs) -> None:
+        self._now, self._lead, self._can_close = obs.now, jobs.close_before, can_add_nodes(obs.pool)
+        freeze = obs.pool.freeze
+        begin = max(obs.now, freeze) if isinstance(freeze, datetime) else obs.now
+        # A heap of the times from which each place is free.
+        self._places = [begin] * min(max_closed_nodes(jobs, len(obs.claims)), len(obs.claims) + 1)
+        since = {node.name: closed_since(node) for node in obs.nodes if begin == obs.now}
+        self._closed = {c.name: at for c in obs.claims if (at := since.get(c.node_name))}
+
+    def blocker(self, node: SimulatedNode, now: datetime) -> StartBlocker | None:
+        """Return a blocker if the node's Jobs cannot have finished by ``now``, and otherwise None."""
+        reason = node.load.job_wait
+        if reason is None or (finished := self._finished_at(node)) <= now:
+            return None
+        return StartBlocker(reason, None if finished == NEVER else finished)
+
+    def record(self, node: SimulatedNode, attempt: Attempt) -> Attempt:
+        """Return the attempt with the time at which its node was closed, and take a place until its end."""
+        forced = attempt.start >= self._now and self.blocker(node, attempt.start) is not None
+        closed = self._closed.pop(node.claim.name, None)
+        if closed is None and node.load.job_wait and self._is_closable(node):
+            earliest = max(self._places[0], node.claim.created)
+            at = max(earliest, add_clamped(attempt.start, -self._lead))
+            closed = at if at <= attempt.start else None
+        if closed is not None:
+            heapreplace(self._places, attempt.end or NEVER)
+        return replace(attempt, closed=closed, last_chance=attempt.last_chance or forced)
+
+    def _is_closable(self, node: SimulatedNode) -> bool:
+        return self._can_close and not node.load.exceeded_limits
+
+    def _finished_at(self, node: SimulatedNode) -> datetime:
+        closed = self._closed.get(node.claim.name)
+        if closed is not None and self._now - closed < self._lead:
+            return add_clamped(closed, self._lead)
+        # A node that cannot be closed, or whose Jobs are overdue, is assumed to need closeBefore from now.
+        needs_place = closed is None and self._is_closable(node)
+        begin = max(self._places[0] if needs_place else self._now, node.claim.created)
+        return begin if begin == NEVER else add_clamped(begin, self._lead)
+
+
+@dataclass(frozen=True, slots=True)
+class ClosedNode:
+    """A Node that is closed to new Pods now, and the Pods that its rotation waits for."""
+
+    node: str
+    claim: str
+    since: datetime | None
+    pods: tuple[str, ...]
+
+
+def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> Iterator[ClosedNode]:
+    """Yield the NodePool's closed Nodes."""
+    jobs = (policy and policy.jobs) or Jobs()
+    claims = {claim.node_name: claim.name for claim in obs.claims}
+    for node in (node for node in obs.nodes if node.closed):
+        pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name)))
+        yield ClosedNode(node.name, claims[node.name], closed_since(node), pods)

@@ -1,0 +1,85 @@
+"""Build the sentences and JSON fields about nodes that are closed to new Pods for ``spec.jobs``.
+
+A NodePool without that setting and without closed nodes gets neither.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING
+
+from forecast.model.plan import Plan, PoolPlan
+from forecast.model.simulated_node import Attempt, SimulatedNode
+from forecast.output import words
+from hooks.rotation.checks.drain_blockers import join_first
+from hooks.rotation.model.durations import format_human_duration, format_timestamp
+
+if TYPE_CHECKING:
+    from forecast.model.pool_status import PoolStatusReport
+
+
+def closed_hours(lives: Iterable[SimulatedNode], plan: Plan) -> float:
+    """Return the hours within the plan for which the nodes are closed, summed over all nodes."""
+    spans = (
+        min(attempt.end or plan.until, plan.until) - max(attempt.closed, plan.now)
+        for life in lives
+        for attempt in life.attempts
+        if attempt.closed is not None
+    )
+    return round(sum(spans, timedelta()) / timedelta(hours=1), 1)
+
+
+def plan_lines(pool: PoolPlan, plan: Plan) -> Iterator[str]:
+    """Yield what closing nodes costs in a NodePool, and what the plan assumes about its Jobs."""
+    if pool.policy is None or pool.policy.jobs is None:
+        return
+    count = sum(any(attempt.closed for attempt in life.attempts) for life in pool.lives)
+    yield (
+        f"The plan closes {words.counted(count, 'node')} to new Pods, for"
+        f" {closed_hours(pool.lives, plan):,.1f} hours in total. It assumes that nodes that run Jobs"
+        " now keep getting new Jobs, and that the last Job finishes"
+        f" {format_human_duration(pool.policy.jobs.close_before)} (jobs.closeBefore) after a node"
+        " is closed."
+    )
+
+
+def summary_fields(plan: Plan) -> dict[str, object]:
+    """Return the member of the plan's ``summary`` that sums the hours for which nodes are closed."""
+    has_jobs = any(pool.policy is not None and pool.policy.jobs for pool in plan.pools)
+    return {"closedHours": closed_hours(plan.lives, plan)} if has_jobs else {}
+
+
+def attempt_fields(attempt: Attempt) -> dict[str, object]:
+    """Return the member of a planned rotation that says when its node is closed, if the node is."""
+    return {} if attempt.closed is None else {"closedAt": format_timestamp(attempt.closed)}
+
+
+def status_lines(status: PoolStatusReport, now: datetime) -> list[str]:
+    """Return a line for each closed Node of a NodePool, with the Pods that its rotation waits for."""
+    lines = []
+    for each in status.closed:
+        state = "is closed" if each.since is None else "has been closed"
+        span = (
+            ""
+            if each.since is None
+            else f" for {words.roughly(max(now - each.since, timedelta()))}"
+        )
+        pods = join_first([f"Pod {pod}" for pod in each.pods])
+        wait = f"Its rotation waits for {pods}." if pods else "Its Jobs have finished."
+        lines.append(f"Node {each.node} (NodeClaim {each.claim}) {state} to new Pods{span}. {wait}")
+    return lines
+
+
+def status_fields(status: PoolStatusReport) -> dict[str, object]:
+    """Return the member of a NodePool's status that lists its closed Nodes."""
+    closed = [
+        {
+            "node": each.node,
+            "nodeClaim": each.claim,
+            "since": each.since and format_timestamp(each.since),
+            "awaitedPods": list(each.pods),
+        }
+        for each in status.closed
+    ]
+    return {"closed": closed} if closed or (status.policy and status.policy.jobs) else {}

@@ -1,0 +1,165 @@
+"""Decides whether a NodePool may have closed Nodes, and whether one Node may be closed.
+
+Closing a Node takes capacity from the NodePool. That is only right if the Node will be rotated once its Jobs
+have finished, and if the Pods that are kept off the Node can run elsewhere.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Final
+
+from hooks import names
+from hooks.rotation.checks import start
+from hooks.rotation.checks.candidate import Candidate, Situation
+from hooks.rotation.checks.hazards import blocking_hazard, find_hazards
+from hooks.rotation.checks.jobs import awaited_pods, is_awaited
+from hooks.rotation.model.closing import ClosingCheck
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.objects import Jobs, Node, Pod, Pool, Taint
+from hooks.rotation.model.reader import CachingReader, Reader
+from hooks.rotation.policy.last_chance import Queued, last_chances
+from hooks.rotation.state.closed_nodes import closed_since
+from hooks.rotation.state.lanes import lanes_of
+from hooks.rotation.successor.nodepool_limits import exceeded_limits, with_minimum_cpus
+from hooks.rotation.successor.pod_constraints import node_constraints_of
+from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
+from hooks.rotation.successor.taints import first_untolerated_taint
+
+AT_LIMITS: Final = "the NodePool's spec.limits do not allow another node of this size"
+MIN_CLOSED_TIME: Final = timedelta(minutes=5)
+"""How long a Node stays closed before an unhealthy workload reopens it, because health can flicker."""
+_TAINT: Final = (Taint(names.CLOSED, "NoSchedule"),)
+_STOPPING_CHECKS: Final = (
+    start.PoolCheck(start.no_fatal_finding),
+    start.PoolCheck(start.not_suspended),
+    start.PoolCheck(start.records_are_valid),
+    start.PoolCheck(start.not_halted),
+    start.PoolCheck(start.not_frozen),
+    start.PoolCheck(start.not_a_dry_run),
+)
+"""The start checks with which a user or a failure stops all rotations of a NodePool."""
+
+
+def pool_obstacle(situation: Situation) -> str:
+    """Return why all Nodes of the NodePool must be open, or "" if Nodes may be closed."""
+    pool = situation.pool
+    if pool.deleting:
+        return "the NodePool is being deleted"
+    blocker = start.pool_blocker(situation, _STOPPING_CHECKS)
+    if blocker is not None:
+        return f"no rotation can start in the NodePool ({blocker.reason})"
+    return "" if can_add_nodes(pool) else "Karpenter cannot add a node to the NodePool"
+
+
+def can_add_nodes(pool: Pool) -> bool:
+    """Return whether Karpenter provisions nodes for Pending Pods in the NodePool, within its limits."""
+    return not (pool.static or pool.not_ready or pool.not_registering)
+
+
+def is_at_limits(pool: Pool, node: Node) -> bool:
+    """Return whether the NodePool's limits leave no room for another node like ``node``."""
+    return bool(exceeded_limits(pool, with_minimum_cpus(pool, node.allocatable or {})))
+
+
+def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
+    """Read the candidate's Node and Pods, and return whether the Node may be closed and needs to be."""
+    node = candidate.node
+    if is_at_limits(candidate.obs.pool, node):
+        return ClosingCheck(AT_LIMITS)
+    rest = replace(candidate, reader=_WithoutAwaitedPods(candidate.reader, jobs))
+    is_rotating = any(lane.anchor == candidate.claim.name for lane in lanes_of(candidate.obs.pool))
+    obstacle = "" if is_rotating else _rotation_obstacle(rest, jobs)
+    if obstacle:
+        return ClosingCheck(obstacle)
+    since = _busy_since(candidate, jobs)
+    needs_closing = node.closed or since is not None
+    return ClosingCheck(_stranded_pod(rest) if needs_closing else "", since)
+
+
+class _WithoutAwaitedPods(CachingReader):
+    """A reader that shows each Node as it will be when its Jobs have finished."""
+
+    def __init__(self, reader: Reader, jobs: Jobs) -> None:
+        super().__init__(reader)
+        self.pods_on = partial(_other_pods, reader, jobs)
+
+
+def _other_pods(reader: Reader, jobs: Jobs, node: str) -> tuple[Pod, ...]:
+    return tuple(pod for pod in reader.pods_on(node) if not is_awaited(jobs, pod))
+
+
+def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
+    """Return why the node would be skipped even without its Jobs, or "" if it would be rotated."""
+    node, obs, safety = candidate.node, candidate.obs, candidate.situation.policy.safety
+    blocker = start.candidate_blocker(candidate, start.NODE_CHECKS)
+    if blocker is not None:
+        return f"the node is skipped for another reason ({blocker.counted_as})"
+    has_placeholder = any(pod.node_name == node.name for pod in obs.placeholders)
+    if has_placeholder or (node.surge_for not in {None, candidate.claim.name} and not node.avoided):
+        return "the node replaces another node"
+    since = closed_since(node)
+    if not safety.enforce or (since is not None and obs.now - since < MIN_CLOSED_TIME):
+        return ""
+    hazards = find_hazards(candidate.reader, safety, candidate.claim, obs.now)
+    forced = bool(hazards) and _nears_last_chance(candidate, jobs)
+    hazard = blocking_hazard(hazards, safety, last_chance=forced)
+    # Another rotation exhausts the PodDisruptionBudgets of its workloads only until the Pods have moved.
+    if hazard is None or (since is not None and start.workloads_not_reserved(candidate)):
+        return ""
+    return f"the node is skipped for another reason ({hazard.reason})"
+
+
+def _nears_last_chance(candidate: Candidate, jobs: Jobs) -> bool:
+    """Return whether the node will be rotated within ``closeBefore``, whatever its Pods do."""
+    policy, now = candidate.situation.policy, candidate.obs.now
+    begins = last_chances(policy, (Queued(candidate.claim),), now).values()
+    soon = add_clamped(now, jobs.close_before)
+    return policy.safety.rotate_on_last_chance and any(at <= soon for at in begins)
+
+
+def _busy_since(candidate: Candidate, jobs: Jobs) -> datetime | None:
+    """Return when the Node's oldest awaited Pod started, or None if closing would keep no such Pod away."""
+    node, now = candidate.node, candidate.obs.now
+    pods = awaited_pods(jobs, candidate.reader.pods_on(node.name))
+    kept_away = [pod for pod in pods if first_untolerated_taint(pod, _TAINT)]
+    if not pods or (not node.closed and (node.unschedulable or not kept_away)):
+        return None
+    if _nears_last_chance(candidate, jobs):
+        # The node does not wait for its long Jobs any more. Closing it still saves the short ones.
+        return now
+    if len(kept_away) < len(pods):
+        # Pods that tolerate the taint can keep arriving, so they count like one Pod that never ends.
+        return candidate.claim.created
+    return min(pod.started if isinstance(pod.started, datetime) else now for pod in pods)
+
+
+def _stranded_pod(candidate: Candidate) -> str:
+    """Return a clause that names a Pod that can only run on this Node and needs it open, or ""."""
+    node = candidate.node
+    for pod in candidate.pods:
+        if _is_tied_to_node(pod) and first_untolerated_taint(pod, _TAINT):
+            return f"Pod {pod.key} can only run on this node"
+    present = {(pod.namespace, pod.controller_name) for pod in candidate.pods if pod.is_daemon}
+    other_taints = [taint for taint in node.taints if taint.key != names.CLOSED]
+    # A rolling update deletes a DaemonSet's Pod from a closed Node, but cannot create the new Pod there.
+    for template in candidate.reader.daemon_sets():
+        if (
+            (template.namespace, template.controller_name) not in present
+            and not template.deleting
+            and first_untolerated_taint(template, _TAINT)
+            and not first_untolerated_taint(template, other_taints)
+            and all(constraint.is_met(node) for constraint in node_constraints_of(template, node))
+        ):
+            return f"DaemonSet {template.key} needs to start its Pod on the node"
+    return ""
+
+
+def _is_tied_to_node(pod: Pod) -> bool:
+    """Return whether a replacement for the Pod would need the same Node, such as for a local volume."""
+    reason = pod_skip_reason(pod)
+    terms = (term for each in pod.volumes if not each.ephemeral for term in each.node_terms or ())
+    is_local = any(rule.key == names.HOSTNAME_LABEL for term in terms for rule in term)
+    return reason is PodSkipReason.NODE_PINNED or (reason is None and is_local)

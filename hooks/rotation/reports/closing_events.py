@@ -1,0 +1,37 @@
+"""Builds the Events that report that a Node was closed to new Pods, or is reopened."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator
+from datetime import datetime
+
+from hooks import names
+from hooks.rotation.context import View
+from hooks.rotation.model.objects import Claim, Node
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, claim_event, event_name
+from hooks.rotation.state.closed_nodes import closed_since
+
+
+def closed_events(view: View, reopening: Container[str]) -> Iterator[EmitEvent]:
+    """Yield a NodeClosed Event for each recently closed Node that is not named in ``reopening``."""
+    for node in (node for node in view.obs.nodes if node.name not in reopening):
+        since = closed_since(node)
+        claim = view.claim_of(node) if since and view.now - since <= EVENT_REPEAT_PERIOD else None
+        if claim is not None:
+            note = (
+                f"Node {node.name} is closed to new Pods with the taint {names.CLOSED}:NoSchedule,"
+                " so that its Jobs can finish before its rotation."
+            )
+            yield _event(claim, node, names.NODE_CLOSED, note, view.now)
+
+
+def reopened_event(claim: Claim, node: Node, why: str, now: datetime) -> EmitEvent:
+    """Return the NodeReopened Event. ``why`` is a clause that follows "because"."""
+    note = f"noderotation is reopening Node {node.name} to new Pods, because {why}."
+    return _event(claim, node, names.NODE_REOPENED, note, now)
+
+
+def _event(claim: Claim, node: Node, reason: str, note: str, now: datetime) -> EmitEvent:
+    # The time of the closing is stored on the Node, so each closing gets one Event of each reason.
+    return claim_event(claim, event_name(claim.uid, reason, str(node.closed_at)), reason, note, now)

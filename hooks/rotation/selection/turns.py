@@ -1,0 +1,101 @@
+"""Estimates when each NodeClaim's rotation will start, from the sync request and without API calls."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator
+from dataclasses import replace
+from datetime import datetime
+
+from hooks.lazy import lazy
+from hooks.rotation.checks import start
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.objects import Claim, Observation, Pool, StartBlocker
+from hooks.rotation.policy.capacity import NEVER, Capacity, Demand, earliest_starts
+from hooks.rotation.policy.chances import open_periods
+from hooks.rotation.policy.due import due_at, order_key
+from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.state.lanes import in_lane, lanes_of
+
+
+class Turns:
+    """The turns of a NodePool's idle NodeClaims, up to the time ``until``."""
+
+    def __init__(self, obs: Observation, situation: Situation, until: datetime) -> None:
+        self._obs, self._situation, self._until = obs, situation, until
+        self._claims = {claim.name: claim for claim in obs.claims}
+        numbers = range(1, situation.policy.parallelism + 1)
+        lanes = [self._free_at(in_lane(obs.pool, number)) for number in numbers]
+        self._capacity = Capacity(open_periods(situation.policy, obs.now, until), lanes)
+        self._paused_until = self._end_of(start.failure_pause_is_over(situation))
+
+    def is_near(self, claim: Claim) -> bool:
+        """Return whether the NodeClaim's turn could come by ``until``, if no other node were ahead of it.
+
+        Rotations can be much faster than their estimate, so a long queue does not rule that out.
+        """
+        demand = self._demand(claim)
+        opening = None if demand is None else self._capacity.first_open(_first_due(demand))
+        return opening is not None and opening <= self._until and min(self._capacity.lanes) < NEVER
+
+    def in_order(self, skipped: Container[str]) -> list[tuple[Claim, datetime]]:
+        """Return the NodeClaims with their expected turns, earliest first.
+
+        The NodeClaims named in ``skipped`` are left out, and delay no other NodeClaim.
+        """
+        demands = [demand for demand in self._demands if demand.name not in skipped]
+        starts = earliest_starts(self._capacity, demands, too_late_last=False)
+        return [(self._claims[name], at) for name, at in starts.items() if at <= self._until]
+
+    @lazy
+    def _demands(self) -> list[Demand]:
+        claims = self._obs.claims if self._capacity.periods else ()
+        found = [demand for claim in claims if (demand := self._demand(claim)) is not None]
+        return sorted(found, key=lambda demand: order_key(self._claims[demand.name]))
+
+    def _demand(self, claim: Claim) -> Demand | None:
+        """Return what the NodeClaim's rotation needs, or None if the rotation cannot start by ``until``."""
+        situation = self._situation
+        if (
+            claim.name in self._rotating
+            or start.claim_is_idle(situation, claim)
+            or start.claim_is_ready(situation, claim)
+        ):
+            return None
+        allowed = max(self._paused_until, self._end_of(start.backoff_is_over(situation, claim)))
+        due, drift_due = (max(allowed, at) for at in self._due_times(claim))
+        lane_time = situation.schedule.start_interval
+        demand = Demand(claim.name, NEVER, lane_time, due, deadline(claim) or NEVER, drift_due)
+        return demand if _first_due(demand) <= self._until else None
+
+    def _due_times(self, claim: Claim) -> Iterator[datetime]:
+        """Yield when the NodeClaim is due without regard to drift, and then when it is due at all."""
+        situation = self._situation
+        early = situation.ahead.times.get(claim.name, NEVER)
+        for each in (replace(claim, drifted=False) if claim.drifted else claim, claim):
+            at = due_at(situation.policy, situation.pool, each, situation.schedule, situation.now)
+            yield min(at or NEVER, early)
+
+    @lazy
+    def _rotating(self) -> frozenset[str | None]:
+        return frozenset(lane.anchor for lane in lanes_of(self._obs.pool))
+
+    def _free_at(self, lane: Pool) -> datetime:
+        """Return when the lane can start its next rotation. A lane whose rotation is stuck never can."""
+        situation, now = self._situation, self._obs.now
+        if lane.anchor is None:
+            return self._end_of(start.cooldown_is_over(replace(situation, pool=lane)))
+        claim, schedule = self._claims.get(lane.anchor), situation.schedule
+        times = (claim and claim.started_at, lane.draining_at)
+        began = next((at for at in times if isinstance(at, datetime)), now)
+        if now - began > schedule.max_rotation_time:
+            return NEVER
+        ends = max(now, add_clamped(began, schedule.expected_rotation_time))
+        return add_clamped(ends, situation.policy.cooldown_after)
+
+    def _end_of(self, blocker: StartBlocker | None) -> datetime:
+        return self._obs.now if blocker is None else blocker.until or NEVER
+
+
+def _first_due(demand: Demand) -> datetime:
+    return min(demand.due, demand.drift_due)

@@ -1,0 +1,40 @@
+"""Computes the changes that close a Node to new Pods, and the changes that reopen it.
+
+A closed Node has a NoSchedule taint, a label that puts the Node into Metacontroller's requests, and an
+annotation with the time of the closing. One patch sets all three, and one patch removes them.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from hooks import names
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.objects import Jobs, Node
+from hooks.rotation.state.node_marks import NodeChange
+
+
+def close_change(node: Node, now: datetime) -> NodeChange | None:
+    """Return the changes that close the Node, or None if the Node is closed already."""
+    if node.closed:
+        return None
+    at = format_timestamp(now)
+    return NodeChange({names.CLOSED_AT: at}, {names.CLOSED: names.TRUE}, closed=True)
+
+
+def reopen_change(node: Node) -> NodeChange | None:
+    """Return the changes that reopen the Node, or None if the Node is open."""
+    if not node.closed:
+        return None
+    return NodeChange({names.CLOSED_AT: None}, {names.CLOSED: None}, closed=False)
+
+
+def closed_since(node: Node) -> datetime | None:
+    """Return when the Node was closed, or None if its taint, label or annotation is missing or invalid."""
+    complete = names.CLOSED in node.labels and any(t.key == names.CLOSED for t in node.taints)
+    return node.closed_at if complete and isinstance(node.closed_at, datetime) else None
+
+
+def max_closed_nodes(jobs: Jobs, pool_size: int) -> int:
+    """Return how many Nodes may be closed at once in a NodePool with ``pool_size`` nodes."""
+    return max(pool_size * jobs.max_closed // 100, 1) if jobs.is_percentage else jobs.max_closed

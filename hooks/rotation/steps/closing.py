@@ -1,0 +1,244 @@
+"""Close the Nodes whose turn is near to new Pods, so that their Jobs finish, and reopen Nodes that must wait.
+
+A Node is closed when its place in the queue puts its turn within ``closeBefore``. The Node is reopened only
+when its turn is further away even without a queue. Between the two conditions nothing changes, so a shifting
+estimate cannot make the taint come and go.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks import names
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.closing import AT_LIMITS, is_at_limits, pool_obstacle
+from hooks.rotation.context import View
+from hooks.rotation.model.closing import ClosingCheck
+from hooks.rotation.model.decision import (
+    DEFAULT_RESYNC_DELAY,
+    SHORT_RESYNC_DELAY,
+    Decision,
+    Upkeep,
+    delay_until_next_sync,
+)
+from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.objects import Claim, Jobs, Node, Requirement, Selector
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.writes import CloseNode, DeleteRotatedClaim, ReopenNode, Write
+from hooks.rotation.policy.due import order_key
+from hooks.rotation.policy.windows import HORIZON
+from hooks.rotation.reports.closing_events import closed_events, reopened_event
+from hooks.rotation.selection.closing_checks import ClosingChecks
+from hooks.rotation.selection.turns import Turns
+from hooks.rotation.state.closed_nodes import closed_since, max_closed_nodes
+from hooks.rotation.state.lanes import active_lanes_of
+
+MAX_CHANGES: Final = 10
+"""The most Nodes that one sync closes, and the most that it reopens. Each change causes the next sync."""
+_MUCH_LONGER: Final = 2
+"""How many times as long one long Job must have run as another, before its Node gives way to the other's."""
+
+
+def review_closed_nodes(view: View, decision: Decision) -> Upkeep:
+    """Return the writes that close and reopen the NodePool's Nodes for ``spec.jobs``."""
+    governed = view.governed
+    jobs = None if governed is None else governed.policy.jobs
+    closed = [node for node in view.obs.nodes if node.closed]
+    # The response to a delete removes the placeholder Pod, and must not be delayed.
+    if (jobs is None and not closed) or any(
+        isinstance(write, DeleteRotatedClaim) for write in decision.writes
+    ):
+        return Upkeep()
+    if governed is None or jobs is None:
+        obstacle = "no valid RotationPolicy with spec.jobs applies to the NodePool"
+    elif not (obstacle := pool_obstacle(governed.situation)):
+        return _Review(view, governed.situation, jobs, closed).upkeep()
+    return _reopen(view, {node.name: obstacle for node in closed})
+
+
+def _reopen(view: View, reasons: Mapping[str, str]) -> Upkeep:
+    """Return the writes that reopen the Nodes named in ``reasons``, and the Events that go with them."""
+    writes: list[Write] = []
+    for node in [node for node in view.obs.nodes if node.name in reasons][:MAX_CHANGES]:
+        claim = view.claim_of(node)
+        # The Event comes first, because nothing on a reopened Node could make a later sync create it.
+        if claim is not None:
+            writes.append(reopened_event(claim, node, reasons[node.name], view.now))
+        writes.append(ReopenNode(node.name))
+    return Upkeep(writes=tuple(writes), events=tuple(closed_events(view, reasons)))
+
+
+class _Review:
+    """One sync's review of a NodePool that may have closed Nodes."""
+
+    def __init__(self, view: View, situation: Situation, jobs: Jobs, closed: list[Node]) -> None:
+        self._view, self._situation, self._jobs, self._closed = view, situation, jobs, closed
+        self._lead = min(jobs.close_before, HORIZON)
+        margin = max(min(situation.schedule.start_interval, self._lead), DEFAULT_RESYNC_DELAY)
+        self._turns = Turns(view.obs, situation, add_clamped(view.now, self._lead + margin))
+        self._checks = ClosingChecks(view.obs, situation, view.reader, jobs)
+        self._lanes = {lane.anchor: lane for lane in active_lanes_of(view.pool)}
+        # A surge changes the number of NodeClaims. The limit for closing counts neither the old nodes nor
+        # those being deleted, and the limit for staying closed counts both.
+        staying = sum(not c.deleting and c.name not in self._lanes for c in view.obs.claims)
+        self._limit = max_closed_nodes(jobs, staying)
+        self._next_closing: datetime | None = None
+
+    def upkeep(self) -> Upkeep:
+        """Return this sync's writes. A sync that reopens a Node closes none, so the limit always applies."""
+        view, checks = self._view, self._checks
+        reasons = {node.name: why for node in self._closed if (why := self._why_reopen(node))}
+        reasons = reasons or self._surplus()
+        closings: tuple[Write, ...] = ()
+        room = self._limit - len(self._closed)
+        if not reasons and room > 0:
+            closings = self._close(self._wanted(min(room, MAX_CHANGES)))
+        elif not reasons:
+            reasons = self._give_way()
+        return _reopen(view, reasons) + Upkeep(
+            writes=closings,
+            resync_after=min(
+                checks.recheck_after, delay_until_next_sync(view.now, self._next_closing)
+            ),
+            examined=checks.to_cache(),
+        )
+
+    # --- Reopening. ---
+
+    def _why_reopen(self, node: Node) -> str:
+        claim = self._view.claim_of(node)
+        if closed_since(node) is None:
+            return "its taint, label or annotation was changed"
+        if claim is None or claim.deleting or claim.name in self._lanes:
+            # The Node stays closed through its rotation, and until it is gone.
+            return ""
+        if is_at_limits(self._view.pool, node):
+            return AT_LIMITS
+        if not self._turns.is_near(claim):
+            return "its rotation cannot start within jobs.closeBefore"
+        check = self._checks.get(claim)
+        check = self._checks.confirm(claim) if check and check.obstacle else None
+        return "" if check is None else check.obstacle
+
+    def _waiting(self) -> Iterator[tuple[Node, Claim]]:
+        """Yield the closed Nodes whose rotation has not started, with their NodeClaims."""
+        for node in self._closed:
+            claim = self._view.claim_of(node)
+            if claim is not None and not claim.deleting and claim.name not in self._lanes:
+                yield node, claim
+
+    def _surplus(self) -> dict[str, str]:
+        """Return the least urgent of the closed Nodes that exceed ``maxClosedNodes``, with the reason."""
+        count = len(self._closed) - max_closed_nodes(self._jobs, len(self._view.obs.claims))
+        waiting = sorted(self._waiting(), key=lambda each: order_key(each[1]), reverse=True)
+        why = "more nodes are closed than jobs.maxClosedNodes allows"
+        return {node.name: why for node, _ in waiting[: max(count, 0)]}
+
+    def _give_way(self) -> dict[str, str]:
+        """Return a Node that has outlasted ``closeBefore`` while another waits for its place, if any."""
+        overdue = [
+            (self._age(self._checks.known(claim)), node.name, claim)
+            for node, claim in self._waiting()
+            if self._view.now - (closed_since(node) or self._view.now) > self._lead
+        ]
+        age, name, claim = max(overdue, key=lambda each: each[:2], default=(ZERO, "", None))
+        if claim is None or age <= self._lead:
+            return {}
+        for rival in self._wanted(1):
+            age, rival_age = (self._age(self._checks.confirm(each)) for each in (claim, rival))
+            is_ahead = rival_age <= self._lead < age or age > rival_age * _MUCH_LONGER > self._lead
+            if is_ahead and _is_wanted(self._checks.known(rival)):
+                why = (
+                    "its Pods have outlasted jobs.closeBefore, and another node needs to be closed"
+                )
+                return {name: why}
+        return {}
+
+    def _age(self, check: ClosingCheck | None) -> timedelta:
+        """Return how long the Node's oldest awaited Pod has been running, or zero if that is unknown."""
+        since = None if check is None else check.busy_since
+        return ZERO if since is None else self._view.now - since
+
+    # --- Closing. ---
+
+    def _wanted(self, count: int) -> list[Claim]:
+        """Return up to ``count`` NodeClaims whose open Nodes should be closed, most urgent first."""
+        closed = {node.name for node in self._closed}
+        wanted: list[Claim] = []
+        slow: list[tuple[timedelta, str, Claim]] = []
+        for claim, check in self._upcoming():
+            if claim.node_name in closed or not _is_wanted(check):
+                continue
+            if self._age(check) > self._lead and claim.name not in self._lanes:
+                slow.append((self._age(check), claim.name, claim))
+                continue
+            wanted.append(claim)
+            if len(wanted) == count:
+                return wanted
+        # A Pod that has already run for longer than closeBefore may never finish, so its Node comes last.
+        return (wanted + [each[-1] for each in sorted(slow) if not self._checks.partial])[:count]
+
+    def _upcoming(self) -> Iterator[tuple[Claim, ClosingCheck | None]]:
+        """Yield the NodeClaims being rotated, and then those whose turn is within ``closeBefore``."""
+        checks = self._checks
+        for name, lane in self._lanes.items():
+            claim = self._view.claim_named(name)
+            # With `cordon: WhenReady`, Jobs can still arrive during the surge.
+            if claim is not None and not claim.deleting and not lane.delete_decided:
+                yield claim, checks.get(claim)
+        # A node that will be skipped does not delay the nodes behind it. Those that are known are taken
+        # out at once, so that the queue is computed again only after a read.
+        skipped = {c.name for c in self._view.obs.claims if self._will_be_skipped(checks.known(c))}
+        yield from ((c, checks.known(c)) for c in self._near(skipped))
+        seen: set[str] = set()
+        queue = self._turns.in_order(skipped)[::-1]
+        while queue:
+            claim, turn = queue.pop()
+            if turn - self._view.now > self._lead:
+                self._next_closing = turn - self._lead
+                return
+            if claim.name in seen:
+                continue
+            seen.add(claim.name)
+            check = checks.get(claim)
+            if check is None:
+                return
+            yield claim, check
+            if self._will_be_skipped(check):
+                skipped.add(claim.name)
+                queue = self._turns.in_order(skipped)[::-1]
+
+    def _near(self, claims: set[str]) -> list[Claim]:
+        return [c for c in self._view.obs.claims if c.name in claims and self._turns.is_near(c)]
+
+    def _will_be_skipped(self, check: ClosingCheck | None) -> bool:
+        return check is not None and (bool(check.obstacle) or self._age(check) > self._lead)
+
+    def _close(self, claims: list[Claim]) -> tuple[Write, ...]:
+        """Return the writes that close the Nodes, as far as the API server confirms that they are needed."""
+        nodes = [claim.node_name for claim in claims if _is_wanted(self._checks.confirm(claim))]
+        if not nodes:
+            return ()
+        view, reader = self._view, self._checks.reader
+        # The request can lack a freeze, or a Node that an earlier sync or another replica has just closed.
+        selector = Selector(
+            ((names.NODEPOOL_LABEL, view.pool.name),), (Requirement(names.CLOSED, "Exists"),)
+        )
+        try:
+            pool = reader.pool(view.pool.name)
+            closed = {node.name for node in reader.some_nodes(selector, self._limit + 1)}
+        except ReadError:
+            self._next_closing = view.now + SHORT_RESYNC_DELAY
+            return ()
+        if pool is None or pool_obstacle(replace(self._situation, pool=pool)):
+            return ()
+        still_open = [name for name in nodes if name not in closed]
+        room = max(self._limit - len(closed), 0)
+        return tuple(CloseNode(name, view.now) for name in still_open[:room])
+
+
+def _is_wanted(check: ClosingCheck | None) -> bool:
+    return check is not None and not check.obstacle and check.busy_since is not None

@@ -1,0 +1,65 @@
+"""Tests what ``plan`` and ``status`` say about NodePools with ``spec.jobs``."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from hooks import names
+from tests.forecast.dumps import Object, at, node, planned, policy, pool, run, starts
+from tests.forecast.test_safety import NIGHT, A, job_pod, missed, status
+
+JOBS = {"closeBefore": "90m"}
+
+
+def closings(plan: Any) -> list[str]:
+    return [each.get("closedAt", "")[11:16] for each in plan["rotations"]]
+
+
+def closed(ago: str) -> Object:
+    made = node("a", "44h", marks={names.CLOSED_AT: at(f"-{ago}")})
+    made["items"][1]["metadata"]["labels"][names.CLOSED] = names.TRUE
+    made["items"][1]["spec"] = {"taints": [{"key": names.CLOSED, "effect": "NoSchedule"}]}
+    return made
+
+
+@pytest.mark.parametrize("protection", ["", "true"])
+def test_a_node_with_a_job_is_closed_ahead_of_its_turn(protection: str) -> None:
+    objects = policy(NIGHT, jobs=JOBS), pool(), A, node("b", "45h"), job_pod("a", protection)
+    plan = planned(*objects)
+    assert (starts(plan), closings(plan)) == ("a 2 02:00, b 2 02:25", ["00:30", ""])
+    assert (plan["summary"]["closedHours"], missed(plan)) == (1.8, {})
+    text = run("plan --for 3d", *objects).stdout
+    assert "closed to new Pods from Mon 02 Nov 00:30 UTC" in text
+    assert "closes 1 node to new Pods, for 1.8 hours in total. It assumes" in text
+
+
+@pytest.mark.parametrize(("limit", "second"), [(1, "03:45"), (2, "02:25")])
+def test_max_closed_nodes_limits_the_pace(limit: int, second: str) -> None:
+    nodes = A, node("b", "45h"), job_pod("a", ""), job_pod("b", "")
+    plan = planned(policy(NIGHT, jobs=JOBS | {"maxClosedNodes": limit}), pool(), *nodes)
+    assert starts(plan) == f"a 2 02:00, b 2 {second}"
+
+
+@pytest.mark.parametrize(("protection", "expired"), [("", {}), ("true", {"a": "JobProtected"})])
+def test_a_job_that_cannot_finish_in_time_meets_the_last_chance(
+    protection: str, expired: dict[str, str]
+) -> None:
+    plan = planned(policy(NIGHT, jobs={"closeBefore": "100h"}), pool(), A, job_pod("a", protection))
+    assert missed(plan) == expired
+    assert [each["lastChance"] for each in plan["rotations"]] == ([] if expired else [True])
+
+
+def test_without_the_setting_the_output_has_no_new_member() -> None:
+    objects = policy(NIGHT), pool(), A, job_pod("a", "")
+    assert "closed" not in str(planned(*objects)) + str(status(*objects).keys())
+
+
+def test_the_status_lists_a_closed_node_with_the_pods_that_it_waits_for() -> None:
+    objects = policy(NIGHT, jobs=JOBS), pool(), closed("20m"), job_pod("a", "")
+    assert status(*objects)["closed"] == [
+        {"node": "a", "nodeClaim": "a", "since": at("-20m"), "awaitedPods": ["shop/report-a"]}
+    ]
+    text = " ".join(run("status", *objects).stdout.split())
+    assert "has been closed to new Pods for 20m. Its rotation waits for Pod shop/report-a." in text

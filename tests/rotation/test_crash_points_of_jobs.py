@@ -1,0 +1,68 @@
+"""A fault at any write of a sync that closes or reopens a Node does not change the end.
+
+The method is that of tests/rotation/test_crash_points.py.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from hooks import names
+from tests.support.arrivals import recorded, strike
+from tests.support.happenings import announced, delete_policy, freeze, on, suspend
+from tests.support.job_worlds import busy, closed_nodes, job_pod
+from tests.support.live import NODE, POD
+from tests.support.mishaps import Fault, Journey, Run
+from tests.support.safety_journeys import BREAK_PODS, HALT_IS_REPORTED, one_node
+from tests.support.world import World
+
+CLOSED, REOPENED = names.NODE_CLOSED, names.NODE_REOPENED
+
+
+def finish_job(run: Run) -> None:
+    del run.cluster.objects[POD]["default/job-n0"]
+
+
+def waiting_behind_a_rotation() -> World:
+    world, waiting = one_node(), busy()
+    world.policies[0]["spec"]["jobs"] = {}
+    world.claims += waiting.claims
+    world.nodes += waiting.nodes
+    world.pods.append(job_pod("n0"))
+    return world
+
+
+JOURNEYS = {
+    Journey("the Job finishes", busy, on(announced(CLOSED), finish_job)): [CLOSED],
+    Journey("the user freezes", busy, on(announced(CLOSED), freeze)): [CLOSED, REOPENED],
+    Journey("the policy goes", busy, on(announced(CLOSED), delete_policy)): [CLOSED, REOPENED],
+    Journey(
+        "the NodePool is halted",
+        waiting_behind_a_rotation,
+        (*BREAK_PODS, *on(announced(REOPENED), suspend), *on(HALT_IS_REPORTED, delete_policy)),
+    ): [CLOSED, REOPENED],
+}
+every_journey = pytest.mark.parametrize("journey", JOURNEYS, ids=lambda each: each.name)
+
+
+@every_journey
+def test_an_undisturbed_journey_reports_each_change_once_and_leaves_no_mark(
+    journey: Journey,
+) -> None:
+    run = recorded(journey)[0]
+    reasons = [event["reason"] for event in run.cluster.events.values()]
+    assert [reason for reason in reasons if reason in {CLOSED, REOPENED}] == JOURNEYS[journey]
+    assert (run.forestalled, closed_nodes(run.cluster)) == ((), [])
+    assert names.CLOSED not in str(run.cluster.objects[NODE])
+
+
+@every_journey
+def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:
+    passes = [
+        passed
+        for passed in recorded(journey)[1]
+        if any(point.kind.endswith(("CloseNode", "ReopenNode", CLOSED)) for point in passed.points)
+    ]
+    assert len(passes) >= 2
+    faults = ((each, point, fault) for each in passes for point in each.points for fault in Fault)
+    assert [line for fault in faults for line in strike(*fault)] == []
