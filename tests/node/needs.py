@@ -9,7 +9,6 @@ from pathlib import Path
 from tests.e2e.programs import cache_directory
 
 DEBIAN_PACKAGES = {
-    "containerd": "containerd",
     "runc": "runc",
     "docker-registry": "docker-registry",
     "iptables": "iptables",
@@ -43,12 +42,16 @@ def cni_plugins() -> Path:
 
 def missing() -> list[str]:
     """Return a message for each requirement that this machine does not meet."""
-    found = {name: shutil.which(name) for name in DEBIAN_PACKAGES} | {"containerd": containerd()}
     messages = [
         f"{name} was not found. On Debian, run `apt-get install {package}`."
         for name, package in DEBIAN_PACKAGES.items()
-        if not found[name]
+        if not shutil.which(name)
     ]
+    if not containerd():
+        messages.append(
+            f"{os.environ.get('CONTAINERD', 'containerd')} was not found. Set CONTAINERD to the"
+            " program, or on Debian, run `apt-get install containerd`."
+        )
     if not all((cni_plugins() / name).exists() for name in ("bridge", "host-local", "loopback")):
         messages.append(
             f"The CNI plugins are not in {cni_plugins()}. Set CNI_PATH to their folder, or on Debian,"
