@@ -84,6 +84,7 @@ def _run_tests(folder: Path, variables: dict[str, str]) -> int:
         "TMPDIR": str(folder),
         "KUBECONFIG": str(folder / "no-cluster"),
         "KUBECACHEDIR": str(folder / "kubectl"),
+        "HYPOTHESIS_STORAGE_DIRECTORY": str(folder / "hypothesis"),
     }
     network = (layout.BRIDGE, f"{layout.ADDRESS}/16", layout.SERVICES)
     pytest = (sys.executable, "-P", "-m", "pytest", "-p", "no:cacheprovider", "-s", layout.HERE)

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from hooks import names
 from simulator.verdict.history import Change
 from simulator.verdict.queries import is_ready, label
 from tests.e2e.api import Object
@@ -39,12 +40,17 @@ class Pool:
         self._kubeconfig = plane.kubeconfig
         self._history = history
         self._since = len(history.changes)
-        self._started: set[str] = set()
+        self._started: list[str] = []
+        self._rotating = ""
 
-    def create(self, image: str, **pod_spec: object) -> Start:
-        """Create the NodePool and the Deployment, and wait until the Pod is Ready."""
+    def create(self, *images: str, **pod_spec: object) -> Start:
+        """Create the NodePool and a Pod with a container for each image, and wait until it is Ready."""
         deployment = lodgers(self.name, "app", "100m", 1, **pod_spec)
-        deployment["spec"]["template"]["spec"]["containers"][0]["image"] = image
+        spec = deployment["spec"]["template"]["spec"]
+        spec["containers"] = [
+            spec["containers"][0] | {"name": f"work-{number}", "image": image}
+            for number, image in enumerate(images)
+        ]
         nodes = node_pool(self.name, Shape(cpu="2"))
         self.api.apply_objects(node_class(self.name), nodes, deployment)
         return self.next_start()
@@ -52,9 +58,22 @@ class Pool:
     def rotate(self, **spec: object) -> None:
         """Apply a policy with these fields, and request the rotation of the node as a user would."""
         self.api.apply_objects(policy(self.name, name=self.name, surge=None, **spec))
-        (claim,) = self.claims()
+        (self._rotating,) = self.claims()
         command = Path(sys.executable).with_name("noderotation")
-        output("env", f"KUBECONFIG={self._kubeconfig}", command, "rotate", "--claim", claim)
+        output(
+            "env", f"KUBECONFIG={self._kubeconfig}", command, "rotate", "--claim", self._rotating
+        )
+
+    def await_rotation(self) -> None:
+        """Wait until the requested rotation is reported as completed."""
+        self.wait_for(
+            f"the rotation of {self._rotating} is completed",
+            lambda one: (
+                one.kind == "Event"
+                and one.object["reason"] == names.ROTATION_COMPLETED
+                and self._rotating in one.object["message"]
+            ),
+        )
 
     def claims(self) -> list[str]:
         """Return the names of the NodeClaims that exist now."""
@@ -69,23 +88,23 @@ class Pool:
                 self.is_workload(one) and one.name not in self._started and is_ready(one.object)
             ),
         )
-        self._started.add(ready.name)
+        self._started.append(ready.name)
         created = next(one for one in self.changes("Pod") if one.name == ready.name)
         return Start(ready.name, ready.object["spec"]["nodeName"], ready.at - created.at)
 
-    def restart(self, start: Start) -> Start:
-        """Delete a workload Pod, and wait until its replacement is Ready."""
-        self.api.delete("Pod", start.pod, NAMESPACE)
+    def restart(self) -> Start:
+        """Delete the workload Pod, and wait until its replacement is Ready."""
+        self.api.delete("Pod", self._started[-1], NAMESPACE)
         return self.next_start()
 
-    def event(self, reason: str) -> Object:
-        """Wait for an Event with this reason about the NodePool or one of its NodeClaims."""
+    def event(self, reason: str, about: str = "") -> Object:
+        """Wait for an Event about the named object, or else about the NodePool or one of its NodeClaims."""
         return self.wait_for(
             f"the Event {reason}",
             lambda one: (
                 one.kind == "Event"
                 and one.object["reason"] == reason
-                and one.object["involvedObject"]["name"].startswith(self.name)
+                and one.object["involvedObject"]["name"].startswith(about or self.name)
             ),
         ).object
 

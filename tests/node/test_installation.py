@@ -29,7 +29,7 @@ def test_the_hook_server_in_a_real_pod_rotates_a_real_node(
     before = pool.create(f"{registry.fast}/small:1")
     pool.rotate()
     after = pool.next_start()
-    pool.event("RotationCompleted")
+    pool.await_rotation()
     assert after.node != before.node
     assert pool.api.find_one("Node", before.node) is None
     assert starts.pods() == {before.pod, after.pod}
