@@ -183,7 +183,8 @@ def _rotation_status(
 ) -> RotationProgress:
     pull = pre_pull_status_of(fleet, policy, active.claim)
     if active.deleted is None:
-        bound = policy and policy.ready_timeout + (max_pre_pull_time(policy) if pull else ZERO)
+        pulling = ZERO if policy is None or pull is None else max_pre_pull_time(policy)
+        bound = None if policy is None else policy.ready_timeout + pulling
         return RotationProgress(
             active, Phase.SURGING, elapsed(active.start, now), bound, pre_pull=pull
         )

@@ -291,7 +291,7 @@ class _Trial:
             tolerations=placeholder_tolerations(self._pool, sample.node, reschedulable_pods(pods)),
         )
         path = PODS.collection_path(settings.namespace)
-        result = client.create(path, _as_attachment(manifest, self._pool), as_user=user)
+        result = client.create(path, _as_attachment(dict(manifest), self._pool), as_user=user)
         what = f"the pre-pull Pod for the Node {sample.node.name}"
         if result.error is None:
             status = parse_api_object(parse_pod, what, result.body).pull_status

@@ -50,7 +50,8 @@ def pull_status_of(spec: PodSpec, status: PodStatus) -> PullStatus:
     if status.get("phase") in {"Failed", "Succeeded"}:
         return PullStatus(volumes, status.get("reason") or "", status.get("message") or "")
     statuses = status.get("containerStatuses") or ()
-    own = next((each for each in statuses if each.get("name") == names.PAUSE_CONTAINER), {})
+    by_name = {each.get("name"): each for each in statuses}
+    own: ResourceStatus = by_name.get(names.PAUSE_CONTAINER, {})
     if "running" in (own.get("state") or {}):
         return PullStatus(volumes, "Running")
     waiting = _waiting(own)

@@ -95,6 +95,11 @@ def test_status_and_plan_show_a_pull_and_the_uninstall_removes_it(stage: Pools) 
     assert (rotation["prePull"]["state"], rotation["prePull"]["missing"]) == ("pulling", 1)
     assert "is pulling 1 image onto" in " ".join(stage.command("status").output.split())
     assert "the pre-pull is assumed to take 2m" in stage.command("plan").output
+    planned = json.loads(stage.command("plan", "--output", "json").output)["rotations"][0]
+    timeout_at = datetime.fromisoformat(rotation["prePull"]["timeoutAt"])
+    assert (
+        timeout_at - datetime.fromisoformat(planned["drainStart"])
+    ).total_seconds() == 8 * MINUTE
 
     stage.api.delete("DecoratorController", names.DECORATOR_CONTROLLER)
     assert stage.command("sweep").status == 0
