@@ -634,6 +634,7 @@ spec:
                         If true, the drain waits until the images are on the replacement node. The default
                         is false.
                       type: boolean
+                      enum: [false, true]
                       default: false
                     timeout:
                       description: >-

@@ -230,7 +230,7 @@ class SecretReference(PolicyModel):
 class PrePullSpec(PolicyModel):
     """The ``spec.prePull`` of a RotationPolicy. The class ``PrePull`` has the defaults."""
 
-    enabled: bool = False
+    enabled: Annotated[bool, WithJsonSchema({"type": "boolean", "enum": [False, True]})] = False
     timeout: PositiveDuration | None = None
     failure_policy: Literal["Ignore", "Fail"] | None = Field(default=None, alias="failurePolicy")
     image_pull_secrets: Annotated[list[SecretReference], Field(max_length=32)] | None = Field(

@@ -13,7 +13,7 @@ def test_the_pod_is_admitted_created_once_and_removed_before_the_drain(stage: Re
     driver, claim, _ = one_node(stage)
     stage.api.apply_objects(LIMIT_RANGE)
     try:
-        driver.govern(prePull={"enabled": True, "failurePolicy": "Fail"})
+        driver.govern({"cooldownAfter": "3s"}, prePull={"enabled": True, "failurePolicy": "Fail"})
         driver.ask()
         driver.finish()
     finally:

@@ -18,6 +18,7 @@ from simulator.verdict.checks import ALWAYS, AT_THE_END, violations
 from simulator.verdict.queries import is_ready
 from simulator.verdict.rotations import rotations
 from tests.scenarios.hard_pools import Pools
+from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 
 MINUTE = 60
@@ -95,7 +96,9 @@ def test_status_and_plan_show_a_pull_and_the_uninstall_removes_it(stage: Pools) 
     assert (rotation["prePull"]["state"], rotation["prePull"]["missing"]) == ("pulling", 1)
     assert "is pulling 1 image onto" in " ".join(stage.command("status").output.split())
     assert "the pre-pull is assumed to take 2m" in stage.command("plan").output
-    planned = json.loads(stage.command("plan", "--output", "json").output)["rotations"][0]
+    planned = json.loads(
+        stage.command("plan", "--output=json", f"--at={stamp(stage.now())}").output
+    )["rotations"][0]
     timeout_at = datetime.fromisoformat(rotation["prePull"]["timeoutAt"])
     assert (
         timeout_at - datetime.fromisoformat(planned["drainStart"])
