@@ -14,7 +14,7 @@ from hooks.rotation.checks.hazards import blocking_hazard
 from hooks.rotation.model.objects import Claim, Exclusion, Policy, Pool
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, plan_ahead, turns_with
-from hooks.rotation.policy.backlog import Backlog, demand_of
+from hooks.rotation.policy.backlog import Backlog, DemandBuilder
 from hooks.rotation.policy.capacity import Demand
 from hooks.rotation.policy.due import OrderKey, active_exclusion, order_key
 from hooks.rotation.policy.schedule import Schedule
@@ -72,11 +72,11 @@ class AheadPredictor:
         # A due time depends on the present only through the date and the exclusions.
         present = (now.date(), active_exclusion(policy, now))
         known, self._demands = self._demands if present == self._demands_of else {}, {}
-        self._demands_of = present
+        self._demands_of, builder = present, DemandBuilder(policy, pool, schedule, now)
         for claim in (node.claim for node in self._waiting(self._nodes)):
             entry = known.get(claim.name)
             if entry is None or entry[0] is not claim:
-                entry = (claim, order_key(claim), demand_of(policy, pool, claim, schedule, now))
+                entry = (claim, order_key(claim), builder.build(claim))
             self._demands[claim.name] = entry
         demands = [entry[2] for entry in sorted(self._demands.values(), key=lambda entry: entry[1])]
         backlog = Backlog(policy, pool, now, demands, self._lanes.expected_free_times(now))

@@ -119,10 +119,29 @@ def test_check_and_plan_recommend_the_setting_only_where_it_saves_a_node() -> No
         assert "rotateAhead" not in text
 
 
+def test_a_plan_that_is_too_large_to_test_changes_still_recommends_the_setting() -> None:
+    nodes = [node(f"n{n}", "140h") for n in range(1001)]
+    plan = week(policy(), pool(), *nodes)
+    assert plan["remedies"] == []
+    assert any("Set rotateAhead to true" in each["message"] for each in plan["findings"])
+
+
+def test_the_burst_of_a_large_pool_is_saved() -> None:
+    wide = policy("00:00-06:00", rotateAhead=True, surge={"parallelism": 4})
+    nodes = [node(f"n{n}", "140h") for n in range(250)]
+    assert week(wide, pool(), *nodes)["missed"] == []
+
+
 def test_check_counts_what_expires_in_spite_of_the_setting() -> None:
     world = (AHEAD, pool(), *burst(12, "68h"))
     assert len(week(*world)["missed"]) == 3
     assert "In total, 3 NodeClaims will expire" in run("check", *world).stdout
+
+
+def test_check_blames_a_freeze_that_covers_all_windows() -> None:
+    frozen = pool(marks=ours(freeze="9999-12-31T00:00:00Z"))
+    assert "End the NodePool's freeze" in run("check", AHEAD, frozen, *burst(7)).stdout
+    assert len(week(AHEAD, frozen, *burst(7))["missed"]) == 7
 
 
 def test_a_node_that_never_becomes_due_is_saved() -> None:

@@ -109,7 +109,9 @@ def forecast(fleet: Fleet) -> list[SimulatedNode]:
     obs = Observation(fleet.now, fleet.pool, (fleet.policy,), fleet.claims)
     nodes = tuple(SimulatedNode(claim, claim.name, expiry_of(claim)) for claim in fleet.claims)
     state = InitialPoolState(obs, resolve_governance(obs.policies, {}), nodes, Evidence())
-    return simulate([state], fleet.now, Assumptions(SPAN))["p"]
+    # Recreate also waits for the replacement of a node that has expired, which the solver does not know.
+    provisioning = timedelta() if fleet.policy.recreate else None
+    return simulate([state], fleet.now, Assumptions(SPAN, provisioning))["p"]
 
 
 def misses(nodes: list[SimulatedNode]) -> int:

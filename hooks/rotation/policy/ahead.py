@@ -115,12 +115,8 @@ def plan_ahead(backlog: Backlog) -> Ahead:
 
 
 def turns_with(backlog: Backlog, times: Mapping[str, datetime]) -> dict[str, datetime]:
-    """Return when each rotation is expected to start, if the NodeClaims in ``times`` are due by then."""
-    demands = [
-        each._replace(due=min(each.due, times[each.name])) if each.name in times else each
-        for each in backlog.demands
-    ]
-    return earliest_starts(backlog.capacity, demands, too_late_last=True)
+    """Return when each rotation is expected to start, if some NodeClaims become due at the given ``times``."""
+    return earliest_starts(backlog.capacity, backlog.demands, too_late_last=True, early=times)
 
 
 def count_rescued(backlog: Backlog) -> int:
@@ -153,7 +149,7 @@ def _earliest_useful_starts(backlog: Backlog) -> dict[str, datetime]:
         last = capacity.last_open(each.latest)
         if last is None:
             continue
-        at = max(now, each.retry or now)
+        at = now if each.retry is None else max(now, each.retry)
         if lifetime is not None:
             # A successor that needed its rotation by the same time as the node would only take its place.
             after = add_clamped(last.start, each.lane_time)

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cache, partial
 
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ZERO, add_clamped
-from hooks.rotation.model.objects import Claim, ClaimState, Policy, Pool
+from hooks.rotation.model.objects import Claim, ClaimState, ParsedDuration, Policy, Pool
 from hooks.rotation.policy.capacity import NEVER, SECOND, Capacity, Demand, earliest_starts
 from hooks.rotation.policy.chances import open_periods
 from hooks.rotation.policy.due import due_at, order_key, rotates_for_drift
@@ -95,38 +96,45 @@ def backlog_of(
         policy,
         pool,
         now,
-        [demand_of(policy, pool, claim, schedule, now) for claim in sorted(waiting, key=order_key)],
+        list(map(DemandBuilder(policy, pool, schedule, now).build, sorted(waiting, key=order_key))),
         [free.get(number) or now for number in range(1, policy.parallelism + 1)],
     )
 
 
-def demand_of(
-    policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime
-) -> Demand:
-    """Return when the rotation of the NodeClaim may start, when it must start, and how long it takes."""
-    expiry = deadline(claim) or NEVER
-    due = due_at(
-        policy, pool, replace(claim, drifted=False) if claim.drifted else claim, schedule, now
-    )
-    # A NodeClaim is due only after, and not exactly at, the time that its age gives.
-    due = NEVER if due is None else due if due <= now else add_clamped(due, SECOND)
-    failed = claim.state is ClaimState.FAILED
-    retry = _after(claim.failed_at, backoff(policy, claim.retry_count)) if failed else None
-    lane_time = expected_rotation_time(policy, claim.termination_grace_period)
-    lane_time += policy.cooldown_after
-    if policy.recreate:
-        # The new node is provisioned during the drain.
-        surge = expected_rotation_time(policy, ZERO)
-        lane_time = max(lane_time - surge, surge)
-    return Demand(
-        claim.name,
-        add_clamped(expiry, -_time_to_delete(policy)),
-        max(lane_time, SECOND),
-        max(due, retry or now),
-        expiry,
-        (retry or now) if claim.drifted and rotates_for_drift(policy, pool) else NEVER,
-        retry,
-    )
+class DemandBuilder:
+    """Works out when the rotation of a NodeClaim may start, when it must start, and how long it takes."""
+
+    def __init__(self, policy: Policy, pool: Pool, schedule: Schedule, now: datetime) -> None:
+        self._policy, self._pool, self._schedule, self._now = policy, pool, schedule, now
+        self._before_expiry = -_time_to_delete(policy)
+        self._lane_time = cache(partial(_lane_time, policy))
+
+    def build(self, claim: Claim) -> Demand:
+        """Return the demand of one NodeClaim."""
+        policy, pool, now = self._policy, self._pool, self._now
+        expiry = deadline(claim) or NEVER
+        undrifted = replace(claim, drifted=False) if claim.drifted else claim
+        due = due_at(policy, pool, undrifted, self._schedule, now)
+        # A NodeClaim is due only after, and not exactly at, the time that its age gives.
+        due = NEVER if due is None else now if due <= now else add_clamped(due, SECOND)
+        failed = claim.state is ClaimState.FAILED
+        retry = _after(claim.failed_at, backoff(policy, claim.retry_count)) if failed else None
+        return Demand(
+            claim.name,
+            add_clamped(expiry, self._before_expiry),
+            self._lane_time(claim.termination_grace_period),
+            due if retry is None else max(due, retry),
+            expiry,
+            (retry or now) if claim.drifted and rotates_for_drift(policy, pool) else NEVER,
+            retry,
+        )
+
+
+def _lane_time(policy: Policy, grace: ParsedDuration) -> timedelta:
+    total = expected_rotation_time(policy, grace) + policy.cooldown_after
+    # Under Recreate, the new node is provisioned during the drain.
+    surge = expected_rotation_time(policy, ZERO)
+    return max(total - surge, surge, SECOND) if policy.recreate else max(total, SECOND)
 
 
 def latest_start(policy: Policy, claim: Claim) -> datetime:

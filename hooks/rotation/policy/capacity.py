@@ -7,7 +7,7 @@ schedules backwards from the deadlines, and says how long each node can wait.
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from enum import IntEnum
@@ -70,6 +70,10 @@ class Capacity:
     def _starts(self) -> list[datetime]:
         return [period.start for period in self.periods]
 
+    def count_opened_by(self, at: datetime) -> int:
+        """Return how many of the periods have begun by ``at``."""
+        return bisect_right(self._starts, at)
+
     def first_open(self, at: datetime) -> datetime | None:
         """Return the first moment from ``at`` on at which a rotation may start, or None if there is none."""
         index = bisect_right(self._starts, at)
@@ -90,14 +94,22 @@ class Capacity:
 
 
 def earliest_starts(
-    capacity: Capacity, demands: Sequence[Demand], *, too_late_last: bool
+    capacity: Capacity,
+    demands: Sequence[Demand],
+    *,
+    too_late_last: bool,
+    early: Mapping[str, datetime] | None = None,
 ) -> dict[str, datetime]:
     """Return when each rotation starts if a free lane always takes the most urgent node that is due.
 
     ``demands`` must be in the order of rotation. A node that is not rotated in time is left out. Its attempt
     still occupies a lane until the node expires. With ``too_late_last``, all other due nodes go before it.
+    ``early`` gives the times from which some nodes may be rotated before they are due.
     """
-    arrivals = [(each.due, Priority.NORMAL, index) for index, each in enumerate(demands)]
+    times, normal = early or {}, Priority.NORMAL
+    arrivals = [
+        (times.get(each.name, each.due), normal, index) for index, each in enumerate(demands)
+    ]
     arrivals += [
         (each.drift_due, Priority.DRIFTED, index)
         for index, each in enumerate(demands)

@@ -27,7 +27,7 @@ from hooks.rotation.policy.schedule import (
     Schedule,
     multiply_duration,
 )
-from hooks.rotation.policy.windows import DAY, Occurrence
+from hooks.rotation.policy.windows import DAY
 
 _MAX_NODES: Final = 10**6
 """A cap on the node count taken from a NodePool's status, which can hold any number.
@@ -103,9 +103,15 @@ def _check_burst(backlog: Backlog, schedule: Schedule) -> Iterator[Finding]:
             f"is open between the time they become due and their expiry.{advice}"
         )
     elif len(missed) > window_count * schedule.capacity:
+        frozen = isinstance(backlog.pool.freeze, datetime) and backlog.pool.freeze > backlog.now
         text = (
             f"{len(missed)} NodeClaims have no usable maintenance window left before they expire. In "
-            f"total, {len(missed)} will expire without a rotation. Add a window before they expire."
+            f"total, {len(missed)} will expire without a rotation. "
+            + (
+                "End the NodePool's freeze earlier."
+                if frozen
+                else "Add a window before they expire."
+            )
         )
     else:
         return
@@ -116,14 +122,11 @@ def _describe_full_windows(
     backlog: Backlog, schedule: Schedule, crowded: Sequence[Demand], missed: int, advice: str
 ) -> str:
     """Describe the maintenance window that is the last one for most of the ``crowded`` NodeClaims."""
-
-    def last_window(demand: Demand) -> Occurrence | None:
-        slot = backlog.capacity.last_open(demand.latest)
-        return slot and slot.period
-
-    policy = backlog.policy
-    window, late = Counter(filter(None, map(last_window, crowded))).most_common(1)[0]
-    size = sum(last_window(each) == window for each in backlog.at_stake)
+    policy, capacity = backlog.policy, backlog.capacity
+    numbers = Counter(capacity.count_opened_by(each.latest) for each in crowded)
+    number, late = numbers.most_common(1)[0]
+    size = sum(capacity.count_opened_by(each.latest) == number for each in backlog.at_stake)
+    window = capacity.periods[number - 1]
     fitting = -(-(window.end - window.start) // schedule.start_interval) * schedule.lanes
     window_count = policy.chances if schedule.chances is None else schedule.chances
     needed = max(-(-size // window_count), fitting + 1)
