@@ -19,7 +19,7 @@ def checked(files: str) -> str:
 
 
 def test_the_example_of_what_fits_into_windows_is_what_check_says() -> None:
-    (files,) = re.findall(r"^```yaml\n(.*?)^```$", SIZING, re.MULTILINE | re.DOTALL)
+    (files,) = re.findall(r"^```yaml\n(apiVersion.*?)^```$", SIZING, re.MULTILINE | re.DOTALL)
     (told,) = re.findall(
         r"^```\n\$ noderotation check .*?\n(.*?)^```$", SIZING, re.MULTILINE | re.DOTALL
     )
@@ -27,7 +27,7 @@ def test_the_example_of_what_fits_into_windows_is_what_check_says() -> None:
 
 
 def test_the_ages_that_its_changes_lead_to_are_what_check_says() -> None:
-    (files,) = re.findall(r"^```yaml\n(.*?)^```$", SIZING, re.MULTILINE | re.DOTALL)
+    (files,) = re.findall(r"^```yaml\n(apiVersion.*?)^```$", SIZING, re.MULTILINE | re.DOTALL)
     changes = (
         ("expireAfter: 336h", "expireAfter: 408h"),
         ("[Tue, Thu]", "[Tue, Thu, Sat]"),

@@ -115,7 +115,7 @@ def plan_ahead(backlog: Backlog) -> Ahead:
 
 
 def turns_with(backlog: Backlog, times: Mapping[str, datetime]) -> dict[str, datetime]:
-    """Return when each rotation is expected to start, if some NodeClaims become due at the given ``times``."""
+    """Return when each rotation is expected to start, if some NodeClaims become due early at ``times``."""
     return earliest_starts(backlog.capacity, backlog.demands, too_late_last=True, early=times)
 
 

@@ -58,8 +58,8 @@ class Review:
     """Each rotation that has just failed verification, and whether its successor turned NotReady."""
     succeeded: bool = False
     """Whether a rotation has just shown that new nodes can run workloads."""
-    verified: bool = False
-    """Whether a verification has just ended without a failure."""
+    verified: Move | None = None
+    """The record of a rotation whose verification has just ended without a failure."""
 
     def __add__(self, other: Review) -> Review:
         return Review(
@@ -105,7 +105,11 @@ def _verify_at_once(view: View, policy: Policy) -> Review:
         return Review()
     move = replace(moving, completed=view.now.replace(microsecond=0))
     review = _Verification(view, policy, view.pool, move).review()
-    return review if review.verified else Review()
+    if review.verified is None:
+        return Review()
+    # The record is stored even without a cooldown, because the successor still has its markers.
+    key = names.lane_key(view.pool.lane, names.VERIFYING)
+    return review + Review(Upkeep({key: to_annotation(review.verified)}))
 
 
 def _leads_to_a_drain(view: View, decision: Decision) -> bool:
@@ -286,7 +290,7 @@ class _Verification:
             "rotation verified", fields, on_change=True, about=move.claim, change_key="1"
         )
         upkeep = self._store(verified) + self._watch(verified) + Upkeep(reports=(line,))
-        return Review(upkeep, succeeded=proof is not None, verified=True)
+        return Review(upkeep, succeeded=proof is not None, verified=verified)
 
     def _is_pressed_for_time(self) -> bool:
         """Return whether a node would miss its deadline if the NodePool waited for the soak."""

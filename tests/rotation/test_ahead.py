@@ -245,3 +245,31 @@ def test_a_value_that_is_no_boolean_is_refused() -> None:
     assert result.exit_code == 1
     assert "spec.rotateAhead" in result.output
     assert "often" in result.output
+
+
+def test_a_rotation_for_drift_is_not_called_early() -> None:
+    marks = ours(active_rotation="a", for_drift="a")
+    view = View(*observe("74h", AHEAD, pool(marks=marks), *burst(3)))
+    assert view.claim is not None
+    assert "not due yet" not in started_event(view, view.claim, view.now).note
+
+
+def test_a_burst_is_saved_if_the_successors_never_expire() -> None:
+    plan = week(AHEAD, pool(life="Never"), *burst(7))
+    assert (early(plan), plan["missed"]) == ("abc", [])
+
+
+def test_a_node_whose_backoff_outlasts_its_last_window_brings_no_node_forward() -> None:
+    failed = node("x", "10h", marks=ours(state="failed", failed_at=at("2h55m"), retry_count="1"))
+    waiting = sync("2h56m", AHEAD, pool(), failed, *burst(6))
+    assert (waiting.step, waiting.figures.ahead) == (Step.IDLE, 0)
+
+
+def test_no_node_takes_the_place_of_a_skipped_node_that_is_due() -> None:
+    due = (node("x", "60h"), pod("db", "x"), budget("db"))
+    assert sync("50h", AHEAD, pool(), *burst(7), *due).step is Step.IDLE
+
+
+def test_a_node_that_is_being_deleted_needs_no_window() -> None:
+    world = (AHEAD, pool(), *burst(6), node("g", "141h", deleted="-1m"))
+    assert sync("74h", *world).figures.ahead == 0
