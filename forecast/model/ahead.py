@@ -14,7 +14,7 @@ from hooks.rotation.checks.hazards import blocking_hazard
 from hooks.rotation.model.objects import Claim, Exclusion, Policy, Pool
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, plan_ahead, turns_with
-from hooks.rotation.policy.backlog import Backlog, DemandBuilder
+from hooks.rotation.policy.backlog import Backlog, DemandBuilder, paced_by_jobs
 from hooks.rotation.policy.capacity import Demand
 from hooks.rotation.policy.due import OrderKey, active_exclusion, order_key
 from hooks.rotation.policy.schedule import Schedule
@@ -79,6 +79,7 @@ class AheadPredictor:
                 entry = (claim, order_key(claim), builder.build(claim))
             self._demands[claim.name] = entry
         demands = [entry[2] for entry in sorted(self._demands.values(), key=lambda entry: entry[1])]
+        demands = paced_by_jobs(policy, demands)
         backlog = Backlog(policy, pool, now, demands, self._lanes.expected_free_times(now))
         self.plan, self._reusable_until = plan_ahead(backlog), None
         if len(demands) > _LARGE_POOL:

@@ -19,8 +19,9 @@ from hooks.rotation.checks.jobs import awaited_pods, is_awaited
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.objects import Jobs, Observation, Policy, StartBlocker
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.capacity import NEVER
-from hooks.rotation.state.closed_nodes import closed_since, max_closed_nodes
+from hooks.rotation.state.closed_nodes import closed_since
 
 
 def job_waits(fleet: Fleet, obs: Observation, policy: Policy) -> dict[str, Reason]:

@@ -51,6 +51,13 @@ def test_a_job_that_cannot_finish_in_time_meets_the_last_chance(
     assert [each["lastChance"] for each in plan["rotations"]] == ([] if expired else [True])
 
 
+def test_rotate_ahead_allows_for_the_time_that_nodes_are_closed() -> None:
+    nodes = [each for name in "abcd" for each in (node(name, "140h"), job_pod(name, ""))]
+    ahead = policy(rotateAhead=True, jobs={"closeBefore": "1h"})
+    plan = planned(ahead, pool(), *nodes, flags="--for 7d")
+    assert [each["lastChance"] for each in plan["rotations"]] == [False] * 4
+
+
 def test_without_the_setting_the_output_has_no_new_member() -> None:
     objects = policy(NIGHT), pool(), A, job_pod("a", "")
     assert "closed" not in str(planned(*objects)) + str(status(*objects).keys())

@@ -14,7 +14,7 @@ from hooks.cluster.errors import ClusterError, Conflict, OutOfTime, Refused, Una
 from hooks.protocol.core import parse_node
 from hooks.rotation.selection.closing_checks import MAX_NODE_READS
 from hooks.rotation.state.closed_nodes import close_change
-from tests.support import scene
+from tests.support import pulls, scene
 from tests.support.job_worlds import RECENTLY, TAINT, busy, close, closed_nodes, job_pod
 from tests.support.live import BUDGET, NODE, POD, Json
 from tests.support.mishaps import Journey, Run
@@ -121,6 +121,16 @@ def test_outside_close_before_a_sync_reads_and_writes_nothing() -> None:
     assert (sync(run, 3), run.cluster.reads, run.cluster.writes) == ([], [], [])
 
 
+@pytest.mark.parametrize(("opted_out", "closed"), [(0, 4), (37, 0)])
+def test_nodes_that_opt_out_close_no_node_early(opted_out: int, closed: int) -> None:
+    world, now = busy(40, rotateAhead=True), "2026-11-27T20:00:00Z"
+    for pod in world.pods:
+        pod["status"]["startTime"] = now
+    for host in world.nodes[40 - opted_out :]:
+        host["metadata"]["annotations"][names.DO_NOT_DISRUPT] = names.TRUE
+    assert len(sync(started(world, now), 3)) == closed
+
+
 def test_the_next_sync_is_due_when_the_first_node_must_close() -> None:
     run = started(busy(), "2026-11-30T16:59:40Z")
     request = run.cluster.request()
@@ -216,10 +226,29 @@ def test_a_repeated_request_changes_the_taint_once(*, suspend: bool) -> None:
     assert taint_patches(run) == 1
 
 
+def test_a_node_with_a_refused_image_does_not_keep_other_nodes_open() -> None:
+    world = busy(2, {"closeBefore": "4h"}, prePull={"enabled": True, "failurePolicy": "Fail"})
+    world.pods[0] = workload("web-1", "n0")
+    close(world.nodes[0])
+    run = pulls.begin(world, pulls.not_found())
+    pulls.until(run, lambda _: notes(run, "RotationFailed"))
+    assert sync(run, 4, seconds=60) == ["n1"]
+
+
 def test_closing_a_closed_node_does_not_restart_its_time() -> None:
     host = busy().nodes[0]
     close(host)
     assert close_change(parse_node(host), datetime.fromisoformat(NOW)) is None
+
+
+def test_a_node_that_has_lost_its_label_is_still_reopened_by_a_freeze() -> None:
+    run = started(busy())
+    sync(run, 2)
+    del run.cluster.objects[NODE]["node-n0"]["metadata"]["labels"][names.CLOSED]
+    sync(run, 2, seconds=60)
+    run.cluster.notes()[names.FREEZE] = "2027-01-01T00:00:00Z"
+    run.cluster.touch(run.cluster.pool)
+    assert sync(run, 2) == []
 
 
 def test_a_stale_request_closes_no_node_in_a_frozen_pool() -> None:

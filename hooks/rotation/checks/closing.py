@@ -97,6 +97,9 @@ def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     blocker = start.candidate_blocker(candidate, start.NODE_CHECKS)
     if blocker is not None:
         return f"the node is skipped for another reason ({blocker.counted_as})"
+    if candidate.claim.pre_pull and start.backoff_is_over(candidate.situation, candidate.claim):
+        # A missing image fails every attempt, so the Node would keep the other Nodes from being closed.
+        return "the node's pre-pull has failed, and its rotation is in its backoff"
     has_placeholder = any(pod.node_name == node.name for pod in obs.placeholders)
     if has_placeholder or (node.surge_for not in {None, candidate.claim.name} and not node.avoided):
         return "the node replaces another node"

@@ -9,7 +9,7 @@ from functools import cache, partial
 
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ZERO, add_clamped
-from hooks.rotation.model.objects import Claim, ClaimState, ParsedDuration, Policy, Pool
+from hooks.rotation.model.objects import Claim, ClaimState, Jobs, ParsedDuration, Policy, Pool
 from hooks.rotation.policy.capacity import NEVER, SECOND, Capacity, Demand, earliest_starts
 from hooks.rotation.policy.chances import open_periods
 from hooks.rotation.policy.due import due_at, order_key, rotates_for_drift
@@ -92,13 +92,31 @@ def backlog_of(
         )
         for lane in lanes
     }
+    builder = DemandBuilder(policy, pool, schedule, now)
     return Backlog(
         policy,
         pool,
         now,
-        list(map(DemandBuilder(policy, pool, schedule, now).build, sorted(waiting, key=order_key))),
+        paced_by_jobs(policy, [builder.build(claim) for claim in sorted(waiting, key=order_key)]),
         [free.get(number) or now for number in range(1, policy.parallelism + 1)],
     )
+
+
+def max_closed_nodes(jobs: Jobs, pool_size: int) -> int:
+    """Return how many Nodes may be closed at once in a NodePool with ``pool_size`` nodes."""
+    return max(pool_size * jobs.max_closed // 100, 1) if jobs.is_percentage else jobs.max_closed
+
+
+def paced_by_jobs(policy: Policy, demands: list[Demand]) -> list[Demand]:
+    """Return the demands at the pace that ``jobs.closeBefore`` and ``jobs.maxClosedNodes`` allow."""
+    if policy.jobs is None or not policy.rotate_ahead:
+        return demands
+    share = policy.parallelism / max_closed_nodes(policy.jobs, len(demands))
+    closed = min(policy.jobs.close_before, HORIZON)
+    return [
+        each._replace(lane_time=max(each.lane_time, (closed + each.lane_time) * share))
+        for each in demands
+    ]
 
 
 class DemandBuilder:

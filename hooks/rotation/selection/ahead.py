@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from datetime import datetime
 
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
@@ -36,12 +37,12 @@ def waits_before_it_is_due(situation: Situation, claim: Claim) -> bool:
     )
 
 
-def without_opted_out_nodes(situation: Situation, reader: Reader) -> Situation:
+def without_opted_out_nodes(situation: Situation, reader: Reader, by: datetime) -> Situation:
     """Return the situation without the NodeClaims whose Nodes have opted out, which need no window.
 
-    The sync request does not contain the Nodes. They are listed only if an early rotation would start now.
+    The sync request does not contain the Nodes. They are listed only if an early rotation is due by ``by``.
     """
-    if all(at > situation.now for at in situation.ahead.times.values()):
+    if all(at > by for at in situation.ahead.times.values()):
         return situation
     nodes = reader.some_nodes(Selector(((names.NODEPOOL_LABEL, situation.pool.name),)), LIST_LIMIT)
     opted_out = {node.name for node in nodes if node.opted_out}

@@ -81,7 +81,7 @@ def select(
     The result's ``claim`` is None if no NodeClaim was found. A NodeClaim is not considered if ``ignore``
     returns True for it.
     """
-    situation = without_opted_out_nodes(situation, reader)
+    situation = without_opted_out_nodes(situation, reader, obs.now)
     queue, census, next_change = rotation_queue(obs, situation)
     search = _Search(obs, situation, reader)
     found, blocked = Selection(next_change=next_change), list[tuple[Claim, StartBlocker]]()

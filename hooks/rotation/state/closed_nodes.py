@@ -10,13 +10,14 @@ from datetime import datetime
 
 from hooks import names
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Jobs, Node
+from hooks.rotation.model.objects import Node
 from hooks.rotation.state.node_marks import NodeChange
 
 
 def close_change(node: Node, now: datetime) -> NodeChange | None:
     """Return the changes that close the Node, or None if the Node is closed already."""
-    if node.closed:
+    # A Node that has lost its label is missing from the sync requests, so nothing would ever reopen it.
+    if closed_since(node) is not None:
         return None
     at = format_timestamp(now)
     return NodeChange({names.CLOSED_AT: at}, {names.CLOSED: names.TRUE}, closed=True)
@@ -33,8 +34,3 @@ def closed_since(node: Node) -> datetime | None:
     """Return when the Node was closed, or None if its taint, label or annotation is missing or invalid."""
     complete = names.CLOSED in node.labels and any(t.key == names.CLOSED for t in node.taints)
     return node.closed_at if complete and isinstance(node.closed_at, datetime) else None
-
-
-def max_closed_nodes(jobs: Jobs, pool_size: int) -> int:
-    """Return how many Nodes may be closed at once in a NodePool with ``pool_size`` nodes."""
-    return max(pool_size * jobs.max_closed // 100, 1) if jobs.is_percentage else jobs.max_closed

@@ -8,6 +8,7 @@ estimate cannot make the taint come and go.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -28,12 +29,14 @@ from hooks.rotation.model.durations import ZERO, add_clamped
 from hooks.rotation.model.objects import Claim, Jobs, Node, Requirement, Selector
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.writes import CloseNode, DeleteRotatedClaim, ReopenNode, Write
+from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.windows import HORIZON
 from hooks.rotation.reports.closing_events import closed_events, reopened_event
+from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.closing_checks import ClosingChecks
 from hooks.rotation.selection.turns import Turns
-from hooks.rotation.state.closed_nodes import closed_since, max_closed_nodes
+from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.state.lanes import active_lanes_of
 
 MAX_CHANGES: Final = 10
@@ -78,7 +81,11 @@ class _Review:
         self._view, self._situation, self._jobs, self._closed = view, situation, jobs, closed
         self._lead = min(jobs.close_before, HORIZON)
         margin = max(min(situation.schedule.start_interval, self._lead), DEFAULT_RESYNC_DELAY)
-        self._turns = Turns(view.obs, situation, add_clamped(view.now, self._lead + margin))
+        until = add_clamped(view.now, self._lead + margin)
+        # Follow the same plan as the selection, or a Node is closed for an early turn that never comes.
+        with suppress(ReadError):
+            situation = without_opted_out_nodes(situation, view.reader.briefly(), until)
+        self._turns = Turns(view.obs, situation, until)
         self._checks = ClosingChecks(view.obs, situation, view.reader, jobs)
         self._lanes = {lane.anchor: lane for lane in active_lanes_of(view.pool)}
         # A surge changes the number of NodeClaims. The limit for closing counts neither the old nodes nor
