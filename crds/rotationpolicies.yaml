@@ -445,7 +445,7 @@ spec:
                           message: closeBefore must be a duration greater than zero, such as 1h
                     maxClosedNodes:
                       description: >-
-                        The most nodes of one NodePool that are closed at once, as a number or as a
+                        How many nodes of one NodePool may be closed at once, as a number or as a
                         percentage of the NodePool's nodes. A percentage is rounded down, but allows at least
                         one node. The default is 10%.
                       x-kubernetes-int-or-string: true

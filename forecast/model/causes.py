@@ -89,7 +89,8 @@ EXPLANATIONS: Final = MappingProxyType(
             "a Pod that runs to completion, such as a Job's Pod, is protected from eviction",
             (
                 "Make sure that the Pod finishes before the node expires. The node can be rotated once"
-                " the Pod has finished."
+                " the Pod has finished. If new Jobs keep starting on the node, set spec.jobs in the"
+                " RotationPolicy, which closes the node to new Pods ahead of its rotation."
             ),
         ),
         Reason.DISRUPTION_NOT_ALLOWED: (

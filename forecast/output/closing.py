@@ -35,6 +35,9 @@ def plan_lines(pool: PoolPlan, plan: Plan) -> Iterator[str]:
     if pool.policy is None or pool.policy.jobs is None:
         return
     count = sum(any(attempt.closed for attempt in life.attempts) for life in pool.lives)
+    if not count:
+        yield "The plan closes no node to new Pods."
+        return
     yield (
         f"The plan closes {words.counted(count, 'node')} to new Pods, for"
         f" {closed_hours(pool.lives, plan):,.1f} hours in total. It assumes that nodes that run Jobs"

@@ -221,7 +221,9 @@ SecretName = Annotated[
 def _validate_node_count(value: object) -> int | str:
     is_number = type(value) is int and value >= 1
     if not is_number and not (isinstance(value, str) and re.fullmatch(_PERCENTAGE, value)):
-        message = 'must be a number of nodes from 1, or a percentage from "1%" to "100%"'
+        message = (
+            'must be a number of nodes from 1, without quotes, or a percentage from "1%" to "100%"'
+        )
         raise _validation_error("size", message)
     return cast("int | str", value)
 

@@ -70,3 +70,9 @@ def test_the_status_lists_a_closed_node_with_the_pods_that_it_waits_for() -> Non
     ]
     text = " ".join(run("status", *objects).stdout.split())
     assert "has been closed to new Pods for 20m. Its rotation waits for Pod shop/report-a." in text
+
+
+def test_a_switch_in_the_jobs_section_is_not_sent_to_another_feature() -> None:
+    text = " ".join(run("check", policy(jobs={"enabled": True}), pool()).output.split())
+    assert "write `jobs: {}`" in text
+    assert "forcefulFallback" not in text

@@ -132,12 +132,14 @@ def _describe_full_windows(
     needed = max(-(-size // window_count), fitting + 1)
     # With ageThreshold: auto, more windows make nodes due later, so that even more of them may expire.
     more_windows = policy.rotate_ahead or policy.age_threshold is not None
+    remedy = _capacity_advice(schedule, needed, more_windows=more_windows)
+    if advice:
+        remedy = f"Alternatively, {remedy[0].lower()}{remedy[1:]}"
     text = (
         f"{size} NodeClaims must be rotated by the end of the maintenance window that "
         f"opens at {format_timestamp(window.start)}. Only {size - late} of these rotations can "
         f"start by then, and that window has time for {fitting}. In total, {missed} NodeClaims "
-        f"will expire without a rotation.{advice} "
-        f"{_capacity_advice(schedule, needed, more_windows=more_windows)}."
+        f"will expire without a rotation.{advice} {remedy}."
     )
     if not policy.rotate_ahead:
         text += " You can also rotate some nodes earlier with `noderotation rotate`."
