@@ -20,7 +20,9 @@ from tests.telemetry.halts import HALT
 def test_every_query_of_the_dashboard_finds_what_is_exported(tmp_path: Path) -> None:
     story, first, second = begun()
     webhook = story.webhook("eviction-1")
-    shown(story, replace(IN_WINDOW, in_progress=True, halt=HALT), Reason.SURGE_PENDING)
+    shown(
+        story, replace(IN_WINDOW, in_progress=True, halt=HALT, pre_pull=True), Reason.SURGE_PENDING
+    )
     first.metrics.count_api_call("get", "nodes", "ok")
     second.metrics.count_api_call("get", "nodes", "notFound")
     webhook.evictions.count_response(Answer.DENY, DrainReason.ROLLOUT_REQUESTED)

@@ -87,6 +87,9 @@ MUTANTS = (
                 "changes[names.VERIFYING] = to_annotation(",
                 "_ = to_annotation(",
             ),
+            Substitution(
+                "hooks/rotation/steps/verify.py", "review = _verify_at_once(view, policy)", "pass"
+            ),
         ),
     ),
     Mutant(

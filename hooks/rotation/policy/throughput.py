@@ -81,7 +81,9 @@ def _check_burst(backlog: Backlog, schedule: Schedule) -> Iterator[Finding]:
         missed, rescued = missed[: len(missed) - rescued], 0
     window_count = policy.chances if schedule.chances is None else schedule.chances
     # Other findings cover the single node that has no window between becoming due and expiring.
-    crowded = [each for each in missed if (capacity.first_open(each.due) or NEVER) <= each.latest]
+    # Nor are the windows too full for a node that a freeze or a pause keeps from starting at all.
+    free = min(capacity.lanes)
+    crowded = [e for e in missed if (capacity.first_open(max(e.due, free)) or NEVER) <= e.latest]
     advice = f" Set rotateAhead to true, which saves {rescued} of them." if rescued else ""
     if crowded and schedule.continuous:
         text = (

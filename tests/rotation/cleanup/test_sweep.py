@@ -10,8 +10,25 @@ import pytest
 
 from hooks import names
 from hooks.rotation.cleanup.orphans import is_orphaned_claim
-from hooks.rotation.cleanup.sweep import CLAIM_KEYS, POOL_KEYS, RotationMarker, is_stale, marker_of
-from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Node, Pool
+from hooks.rotation.cleanup.sweep import (
+    CLAIM_KEYS,
+    POOL_KEYS,
+    RotationMarker,
+    is_left_closed,
+    is_stale,
+    marker_of,
+)
+from hooks.rotation.model.objects import (
+    Claim,
+    ClaimState,
+    Jobs,
+    Malformed,
+    Node,
+    Policy,
+    Pool,
+    Selector,
+    Taint,
+)
 from hooks.rotation.model.records import Move
 
 LONG = "api-" + "x" * 80
@@ -144,3 +161,14 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "due",
         )
     }
+
+
+def test_a_node_stays_closed_at_start_up_only_if_a_sync_will_reopen_it() -> None:
+    labels = {names.NODEPOOL_LABEL: "idle", names.CLOSED: names.TRUE}
+    taints = (Taint(names.CLOSED, "NoSchedule"),)
+    closed = Node("a", labels=labels, taints=taints, closed_at=CLAIM.created)
+    policy = Policy("all", Selector(), (), jobs=Jobs())
+    assert not is_left_closed(closed, [IDLE], (policy,))
+    assert is_left_closed(closed, [IDLE], (replace(policy, jobs=None),))
+    assert is_left_closed(closed, [replace(IDLE, deleting=True), API], (policy,))
+    assert is_left_closed(replace(closed, closed_at=None), [IDLE], (policy,))

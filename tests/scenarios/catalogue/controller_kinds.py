@@ -27,9 +27,10 @@ def each_kind_of_controller(stage: Stage) -> None:
         driver.world.await_lodgers(name)
     driver.renew()
 
-    records = (
-        annotation(c.object, f"{PREFIX}verifying") for c in driver.changes if driver.is_pool(c)
-    )
+    # The `verifying` record lists no workloads if they have recovered before the old node is gone.
+    versions = [change.object for change in driver.changes if driver.is_pool(change)]
+    assert any(annotation(version, f"{PREFIX}verifying") for version in versions)
+    records = (annotation(version, f"{PREFIX}moving") for version in reversed(versions))
     verified = next(record for record in records if record)
     assert (f"{pool}-job" in verified, f"{pool}-bare" in verified) == (True, True)
     moved = stage.api.find("Pod", labelSelector=f"app in ({pool}-job,{pool}-bare)")

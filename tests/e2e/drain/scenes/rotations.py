@@ -87,7 +87,10 @@ def _rotate(scene: Scene) -> Told:
     def is_over() -> bool:
         pool = scene.api.get("NodePool", scene.name)
         idle = annotation(pool, ANCHOR) is None and not verified_claims(pool)
-        return claim not in _claims(scene) and idle
+        # The successor loses its markers one sync after the verification.
+        marked = f"{POOL_LABEL}={scene.name},noderotation.io/surge-for"
+        released = not scene.api.find("Node", labelSelector=marked)
+        return claim not in _claims(scene) and idle and released
 
     wait_until(f"{claim} is rotated", is_over, ROTATION, every=1)
     assert node_of(scene.only_pod()) != left
