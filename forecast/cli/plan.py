@@ -19,6 +19,7 @@ from forecast.model.simulated_node import Assumptions
 from forecast.output.json_output import plan_json
 from forecast.output.text import plan_text
 from forecast.report import build_report
+from hooks.cli.shared_flags import output_flag
 
 _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
 """The seconds between progress messages, keyed by whether standard error is a terminal."""
@@ -30,12 +31,12 @@ _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
 )
 @forecast_flags
 @what_if_flags
-@click.option(
-    "--output",
-    type=click.Choice(["text", "json", "html", "svg"]),
-    default="text",
-    show_default=True,
-    help="The output format. html is a self-contained web page, and svg is a picture of the timelines.",
+@output_flag(
+    "text",
+    "json",
+    "html",
+    "svg",
+    description="The output format. html is a self-contained web page, and svg shows the timelines.",
 )
 def command(*, source: Source, assumed: Assumptions, output: str) -> None:
     """Forecast when each node will be rotated, and which nodes will expire before they can be rotated.

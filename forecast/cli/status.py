@@ -10,12 +10,14 @@ import json
 import sys
 from collections.abc import Container, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime
 
 import click
 
 from forecast.cli.cluster_reading import OnDemandReader
 from forecast.cli.flags import forecast_flags
+from forecast.cli.pool_argument import file_hint, split_arguments
 from forecast.cli.source import Source
 from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
@@ -26,6 +28,7 @@ from forecast.model.simulation import simulate_until
 from forecast.output.json_output import status_json
 from forecast.output.text import status_text
 from forecast.output.words import printable
+from hooks.cli.shared_flags import output_flag
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.objects import Pool
@@ -33,6 +36,7 @@ from hooks.rotation.model.objects import Pool
 
 @click.command(name="status")
 @click.argument("pool", required=False)
+@click.argument("paths", nargs=-1, metavar="[FILE]...")
 @click.option(
     "-w",
     "--watch",
@@ -40,28 +44,36 @@ from hooks.rotation.model.objects import Pool
     help="Refresh the status until you press Ctrl-C. With --output json, each refresh prints one line.",
 )
 @forecast_flags
-@click.option(
-    "--output",
-    type=click.Choice(["text", "json"]),
-    default="text",
-    show_default=True,
-    help="The output format.",
-)
+@output_flag("text", "json")
 def command(
-    *, pool: str | None, watch: bool, source: Source, assumed: Assumptions, output: str
+    *,
+    pool: str | None,
+    paths: tuple[str, ...],
+    watch: bool,
+    source: Source,
+    assumed: Assumptions,
+    output: str,
 ) -> None:
     """Show the rotations in progress in each NodePool, or why no rotation starts.
 
-    Give a NodePool's name (POOL) to see only that NodePool.
+    Give a NodePool's name (POOL) to see only that NodePool. Give files or folders to read them instead of
+    the cluster. An argument is a file if it contains a slash or ends in a suffix such as .json or .yaml.
 
     The column NEXT shows when rotations can start again, for example when a maintenance window opens.
 
     The column LEFT counts the nodes that are due for rotation or are being rotated, and DONE estimates
     when the last of these nodes will have been rotated.
     """
-    if not watch:
-        click.echo(_render_status(source, assumed, pool, output, watching=False))
-        return
+    name, files = split_arguments(() if pool is None else (pool, *paths))
+    source = replace(source, files=(*source.files, *files))
+    with file_hint(name):
+        if watch:
+            _watch(source, assumed, name, output)
+        else:
+            click.echo(_render_status(source, assumed, name, output, watching=False))
+
+
+def _watch(source: Source, assumed: Assumptions, pool: str | None, output: str) -> None:
     with suppress(KeyboardInterrupt):
         for iteration in source.poll():
             try:

@@ -10,25 +10,18 @@ import importlib
 import json
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
 from hooks.cli.documents import InputError
+from hooks.cli.shared_flags import output_flag
 from hooks.cluster.errors import ClusterError, NotConfigured
 
 if TYPE_CHECKING:
     from hooks.cluster.admin import AdminClient
 
 Command = TypeVar("Command", bound=Callable[..., Any])
-
-_OUTPUT_FLAG: Final = click.option(
-    "--output",
-    type=click.Choice(["text", "json"]),
-    default="text",
-    show_default=True,
-    help="Print text, or JSON for scripts.",
-)
 
 
 def connection_flags(command: Command) -> Command:
@@ -41,7 +34,8 @@ def connection_flags(command: Command) -> Command:
 
 def cluster_flags(command: Command) -> Command:
     """Add the ``--kubeconfig``, ``--context`` and ``--output`` flags to a click command."""
-    return connection_flags(_OUTPUT_FLAG(command))
+    output = output_flag("text", "json", description="Print text, or JSON for scripts.")
+    return connection_flags(output(command))
 
 
 @contextmanager

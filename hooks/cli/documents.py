@@ -73,6 +73,11 @@ def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tup
         yield from ((str(file), True) for file in files)
 
 
+def has_manifest_suffix(path: str) -> bool:
+    """Return whether the file's name is that of a YAML or JSON file."""
+    return Path(path).suffix in _SUFFIXES
+
+
 def source_of(path: str) -> str:
     """Return the name to use for an input file in messages: its path, or "standard input" for ``-``."""
     return "standard input" if path == STDIN else path

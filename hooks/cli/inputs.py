@@ -28,13 +28,13 @@ from hooks.cli.documents import (
     subfolders,
 )
 from hooks.cli.nodepool_budgets import Disruption, parse_disruption
+from hooks.cli.shared_flags import parse_time_flag, time_flag
 from hooks.cluster.parsing import parse_api_object
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.codes import Finding
-from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.objects import Claim, InvalidPolicy, Policy, Pool
 from hooks.rotation.reports.held_by import SUSPEND_SETTING
 
@@ -49,7 +49,6 @@ _VERSIONS: Final = {
     _CLAIM: ("karpenter.sh", "v1"),
 }
 _WITHOUT_KIND: Final = "without a kind in"
-_VALID_YEARS: Final = range(1970, 3000)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,12 +86,7 @@ def input_flags(command: Command) -> Command:
 
 def file_flags(command: Command) -> Command:
     """Add the ``--filename`` (``-f``), ``--recursive`` (``-R``) and ``--at`` flags to a click command."""
-    command = click.option(
-        "--at",
-        metavar="TIME",
-        help="Use the given time instead of the current time. Write it in RFC 3339 format, "
-        "such as 2026-11-29T22:00:00Z.",
-    )(command)
+    command = time_flag("--at", "Use the given time instead of the current time.")(command)
     command = click.option(
         "-R",
         "--recursive",
@@ -111,18 +105,8 @@ def file_flags(command: Command) -> Command:
 
 
 def parse_at_flag(at: str | None) -> datetime:
-    """Return the time given with ``--at``, or the current time if the flag was not given.
-
-    Raise BadParameter unless the value is an RFC 3339 time in the years 1970 to 2999.
-    """
-    if at is None:
-        return datetime.now(UTC)
-    time = parse_timestamp(at)
-    if not isinstance(time, datetime) or time.year not in _VALID_YEARS:
-        raise click.BadParameter(
-            f"{at[:64]!r} is not an RFC 3339 time such as 2026-11-29T22:00:00Z.", param_hint="--at"
-        )
-    return time
+    """Return the time given with ``--at``, or the current time if the flag was not given."""
+    return datetime.now(UTC) if at is None else parse_time_flag(at, "--at")
 
 
 def read_inputs(

@@ -17,6 +17,7 @@ import click
 from rich.console import Console
 from typing_extensions import override
 
+from hooks.cli.shared_flags import output_flag
 from hooks.telemetry.log import configure
 from simulator.demo.historyfile import HistoryFile
 from simulator.demo.page import page
@@ -56,12 +57,10 @@ _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
     metavar="FILE",
     help="Write the log of the simulated noderotation server to FILE. By default, the log is discarded.",
 )
-@click.option(
-    "--output",
-    type=click.Choice(["text", "json"]),
-    default="text",
-    show_default=True,
-    help="Show the demo as text, or print only the final report as JSON.",
+@output_flag(
+    "text",
+    "json",
+    description="Show the demo as text, or print only the final report as JSON.",
 )
 @click.option(
     "--pace",

@@ -229,7 +229,7 @@ def test_the_moment() -> None:
 
 
 @pytest.mark.parametrize(
-    "at", ["", "now", "2026-11-29", "1969-12-31T23:59:59Z", "3000-01-01T00:00:00Z", "x" * 10_000]
+    "at", ["", "now", "2026-11-31", "1969-12-31T23:59:59Z", "3000-01-01T00:00:00Z", "x" * 10_000]
 )
 def test_moments_that_are_refused(at: str) -> None:
     with pytest.raises(click.BadParameter, match="is not an RFC 3339 time"):

@@ -136,3 +136,43 @@ def test_a_conflict_of_policies_is_explained_in_a_sentence() -> None:
     other["metadata"]["name"] = "other"
     printed = " ".join(run("status api", policy(), other, pool(), node("a", "20h")).stdout.split())
     assert "with equally specific selectors: nightly, other. Make the nodePoolSelector" in printed
+
+
+@pytest.mark.parametrize(
+    ("arguments", "shown"),
+    [
+        ("dump.json policy.yaml", ["api", "web"]),
+        ("policy.yaml -f dump.json", ["api", "web"]),
+        ("./api policy.yaml", ["api", "web"]),
+        ("Dump_1 policy.yaml", ["api", "web"]),
+        ("api dump.json policy.yaml", ["api"]),
+        ("dump.json policy.yaml api", ["api"]),
+        ("api -f dump.json -f policy.yaml", ["api"]),
+        ("api web policy.yaml", ["web"]),
+    ],
+)
+def test_arguments_are_files_or_a_pool(
+    arguments: str, shown: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    for name in ("dump.json", "api", "Dump_1"):
+        Path(name).write_text(dump(pool(), pool("web")), encoding="utf-8")
+    Path("policy.yaml").write_text(dump(policy()), encoding="utf-8")
+    done = CliRunner().invoke(group, ["status", *arguments.split(), "-o", "json"])
+    assert [each["nodePool"] for each in json.loads(done.stdout)["pools"]] == shown
+
+
+@pytest.mark.parametrize(
+    ("arguments", "problem"),
+    [
+        ("dumps", "To read the file or folder of that name, write ./dumps."),
+        ("absent.json", "absent.json: No such file or directory"),
+        ("api web", "Neither 'api' nor 'web' is a file."),
+    ],
+)
+def test_arguments_that_are_neither_a_file_nor_a_pool(
+    arguments: str, problem: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("dumps").mkdir()
+    assert problem in run(f"status {arguments}", policy(), pool()).stderr
