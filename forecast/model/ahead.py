@@ -21,7 +21,7 @@ from hooks.rotation.policy.schedule import Schedule
 
 _NEVER_ROTATED: Final = frozenset({causes.OPTED_OUT, causes.NOT_READY, Reason.MALFORMED_STATE})
 """The causes for which the controller knows that a node needs no time in a window."""
-_LARGE_POOL: Final = 200
+_LARGE_POOL: Final = 50
 _MAX_PLAN_AGE: Final = timedelta(hours=6)
 """How long the plan of a large NodePool is reused while every rotation starts as planned, to save time."""
 
@@ -73,7 +73,8 @@ class AheadPredictor:
         present = (now.date(), active_exclusion(policy, now))
         known, self._demands = self._demands if present == self._demands_of else {}, {}
         self._demands_of, builder = present, DemandBuilder(policy, pool, schedule, now)
-        for claim in (node.claim for node in self._waiting(self._nodes)):
+        rotating = self._lanes.in_progress
+        for claim in (node.claim for node in self._nodes.values() if node not in rotating):
             entry = known.get(claim.name)
             if entry is None or entry[0] is not claim:
                 entry = (claim, order_key(claim), builder.build(claim))

@@ -284,7 +284,8 @@ class PoolSimulator:
         )
 
     def _situation(self, lane: Pool) -> Situation:
-        return Situation(self._events.now, lane, self._policy, self._obs.suspended, None)
+        now, suspended = self._events.now, self._obs.suspended
+        return Situation(now, lane, self._policy, suspended, None, known_schedule=self._schedule())
 
     def _all_lanes_busy_blocker(self) -> StartBlocker:
         """Return why queued nodes must wait while the NodePool runs its maximum number of rotations.

@@ -11,8 +11,6 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Final
 
-from pydantic import TypeAdapter
-
 from hooks import names
 from hooks.drain.model import (
     Deployment,
@@ -39,7 +37,7 @@ from hooks.protocol.apps_shapes import (
     TemplateShape,
 )
 from hooks.protocol.common_fields import READY, is_condition_true
-from hooks.protocol.validation import from_object
+from hooks.protocol.validation import adapter_for, from_object
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
 
 _ROLLING_UPDATE: Final = "RollingUpdate"
@@ -47,14 +45,14 @@ _POD_TEMPLATE_HASH: Final = "pod-template-hash"
 _MAX_REVISION_DIGITS: Final = 18
 """The maximum number of digits in a Deployment revision, which must fit a signed 64-bit integer."""
 
-_POD: Final = TypeAdapter(EvictedPodShape)
-_REPLICA_SET: Final = TypeAdapter(ReplicaSetShape)
-_DEPLOYMENT: Final = TypeAdapter(DeploymentShape)
+# Build the validators at start-up, so that the first eviction does not wait for them.
+for _shape in (EvictedPodShape, ReplicaSetShape, DeploymentShape):
+    adapter_for(_shape)
 
 
 def parse_pod(value: object) -> Pod:
     """Parse a Pod for the eviction webhook, or raise ShapeError if ``value`` is not a valid Pod."""
-    shape = from_object(_POD, value)
+    shape = from_object(EvictedPodShape, value)
     meta, status = shape["metadata"], shape.get("status") or {}
     spec = shape.get("spec") or {}
     return Pod(
@@ -96,7 +94,7 @@ def parse_node(value: object) -> Node:
 
 def parse_replica_set(value: object) -> ReplicaSet:
     """Parse a ReplicaSet, or raise ShapeError if ``value`` is not a valid ReplicaSet."""
-    shape = from_object(_REPLICA_SET, value)
+    shape = from_object(ReplicaSetShape, value)
     meta, spec = shape["metadata"], shape.get("spec") or {}
     return ReplicaSet(
         namespace=meta["namespace"],
@@ -110,7 +108,7 @@ def parse_replica_set(value: object) -> ReplicaSet:
 
 def parse_deployment(value: object) -> Deployment:
     """Parse a Deployment, or raise ShapeError if ``value`` is not a valid Deployment."""
-    return deployment_from(from_object(_DEPLOYMENT, value))
+    return deployment_from(from_object(DeploymentShape, value))
 
 
 def deployment_from(shape: DeploymentShape) -> Deployment:

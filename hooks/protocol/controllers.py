@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, NotRequired
 
-from pydantic import StrictBool, StrictInt, TypeAdapter
+from pydantic import StrictBool, StrictInt
 from typing_extensions import TypedDict
 
 from hooks.protocol import placement
@@ -43,12 +43,9 @@ class _Shape(TypedDict):
     status: NotRequired[_Status | None]
 
 
-_CONTROLLER: Final = TypeAdapter(_Shape)
-
-
 def parse_controller(kind: str, value: object) -> Controller:
     """Parse a Deployment, ReplicaSet, StatefulSet or Job, or raise ShapeError if ``value`` is invalid."""
-    shape = from_object(_CONTROLLER, value)
+    shape = from_object(_Shape, value)
     spec, status = shape["spec"], shape.get("status") or {}
     if kind == "Job":
         wanted, ready, existing = _job_size(spec, status), status.get("ready"), status.get("active")

@@ -11,8 +11,6 @@ from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from typing import Any, Final
 
-from pydantic import TypeAdapter
-
 from hooks import names
 from hooks.protocol import placement
 from hooks.protocol.common_fields import (
@@ -50,20 +48,14 @@ _BUILTIN_API_VERSIONS: Final = frozenset({None, "apps/v1", "batch/v1"})
 _MAX_GRACE_SECONDS: Final = 10**9
 
 
-_NODE: Final = TypeAdapter(NodeShape)
-_POD: Final = TypeAdapter(PodShape)
-_DAEMON_SET: Final = TypeAdapter(DaemonSetShape)
-_PDB: Final = TypeAdapter(PDBShape)
-
-
 def parse_node(value: object) -> Node:
     """Parse a Node, or raise ShapeError if ``value`` is not a valid Node."""
-    return node_from(from_object(_NODE, value))
+    return node_from(from_object(NodeShape, value))
 
 
 def parse_pod(value: object) -> Pod:
     """Parse a Pod, or raise ShapeError if ``value`` is not a valid Pod."""
-    return pod_from(from_object(_POD, value))
+    return pod_from(from_object(PodShape, value))
 
 
 def parse_pod_leniently(value: Mapping[str, Any]) -> Pod:
@@ -87,7 +79,7 @@ def parse_daemon_set(value: object) -> Pod:
 
     Raises ShapeError if ``value`` is not a valid DaemonSet.
     """
-    shape = from_object(_DAEMON_SET, value)
+    shape = from_object(DaemonSetShape, value)
     meta = shape["metadata"]
     meta["ownerReferences"] = [{"kind": "DaemonSet", "name": meta["name"]}]
     return pod_from({"metadata": meta, "spec": shape["spec"]["template"]["spec"]})
@@ -95,7 +87,7 @@ def parse_daemon_set(value: object) -> Pod:
 
 def parse_pdb(value: object) -> Budget:
     """Parse a PodDisruptionBudget, or raise ShapeError if ``value`` is not a valid one."""
-    shape = from_object(_PDB, value)
+    shape = from_object(PDBShape, value)
     meta = shape["metadata"]
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
     desired_healthy = status.get("desiredHealthy") or 0

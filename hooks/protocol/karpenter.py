@@ -18,8 +18,6 @@ from fractions import Fraction
 from types import MappingProxyType
 from typing import Any, Final, Literal
 
-from pydantic import TypeAdapter
-
 from hooks import names
 from hooks.protocol.common_fields import (
     CONDITION_TRUE,
@@ -86,15 +84,10 @@ _RECORDS: Final[Mapping[str, Any]] = {
 """The type of each JSON annotation that blocks the NodePool if it is invalid."""
 _REGISTRATION_HEALTHY: Final = "NodeRegistrationHealthy"
 
-_POOL: Final = TypeAdapter(PoolShape)
-_ANNOTATIONS: Final = TypeAdapter(PoolAnnotations)
-_CLAIM: Final = TypeAdapter(ClaimShape)
-_CLAIM_DETAILS: Final = TypeAdapter(ClaimDetails)
-
 
 def parse_nodepool(value: object) -> Pool:
     """Parse a NodePool, or raise ShapeError if ``value`` is not a valid NodePool."""
-    return pool_from(from_object(_POOL, value))
+    return pool_from(from_object(PoolShape, value))
 
 
 def parse_nodeclaim(value: object) -> Claim:
@@ -102,8 +95,8 @@ def parse_nodeclaim(value: object) -> Claim:
 
     Raises ShapeError if ``value`` is not a valid NodeClaim.
     """
-    claim = claim_from(from_object(_CLAIM, value))
-    details = from_object(_CLAIM_DETAILS, value)
+    claim = claim_from(from_object(ClaimShape, value))
+    details = from_object(ClaimDetails, value)
     spec, status = details.get("spec") or {}, details.get("status") or {}
     allocatable = status.get("allocatable")
     return replace(
@@ -272,7 +265,7 @@ def pool_from(shape: PoolShape) -> Pool:
     )
     # A lane is the numbered slot of one concurrent rotation. Each lane has its own set of annotations.
     siblings = tuple(
-        _with_lane_state(pool, number, from_object(_ANNOTATIONS, lane), lane)
+        _with_lane_state(pool, number, from_object(PoolAnnotations, lane), lane)
         for number, lane in _extra_lane_annotations(every_annotation)
     )
     return _with_lane_state(pool, 1, annotations, every_annotation, siblings)

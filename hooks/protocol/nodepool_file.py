@@ -14,7 +14,7 @@ from itertools import takewhile
 from types import MappingProxyType
 from typing import Any, Final
 
-from pydantic import TypeAdapter, ValidationError
+from pydantic import ValidationError
 
 from hooks.protocol import suggestions
 from hooks.protocol.karpenter import defaults_of, parse_nodepool
@@ -28,7 +28,7 @@ from hooks.protocol.manifest_errors import (
 )
 from hooks.protocol.policy_formats import LABEL_VALUE_MESSAGE
 from hooks.protocol.unknown_fields import Fields, misplaced_field_advice
-from hooks.protocol.validation import format_field_path
+from hooks.protocol.validation import adapter_for, format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.objects import Pool
 from hooks.rotation.model.quantity import parse_quantity
@@ -80,7 +80,6 @@ _FIELDS: Final[Fields] = MappingProxyType(
 )
 _OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist", "Gte", "Lte", "Gt", "Lt")
 _LABEL_VALUE: Final = re.compile("([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?")
-_SHAPE: Final = TypeAdapter(PoolShape)
 
 
 @dataclass(frozen=True, slots=True)
@@ -226,7 +225,7 @@ def _check_requirements(value: Json) -> Iterator[tuple[Location, Finding]]:
 def _check_schema(value: Json) -> list[tuple[Location, Finding]]:
     """Check a manifest against the NodePool schema, and return each invalid field's path and problem."""
     try:
-        _SHAPE.validate_python(value)
+        adapter_for(PoolShape).validate_python(value)
     except ValidationError as error:
         return validation_findings(error, _INVALID, _FIELDS)
     return []

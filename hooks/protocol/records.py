@@ -11,32 +11,31 @@ from datetime import datetime
 from functools import lru_cache
 from typing import Any, Final, TypeVar
 
-from pydantic import TypeAdapter, ValidationError
+from pydantic import ValidationError
 
+from hooks.protocol.validation import adapter_for
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.objects import Malformed
 from hooks.rotation.model.records import DriftProbe, Failures, Move
 
 Record = TypeVar("Record", Move, Failures, DriftProbe, PullRecord)
 
-_ADAPTERS: Final[dict[str, TypeAdapter[Any]]] = {
-    kind.__name__: TypeAdapter(kind) for kind in (Move, Failures, DriftProbe, PullRecord)
-}
 _YEARS: Final = range(1970, 9000)
 """The years that a stored time may have. The range leaves room to add any duration to the time."""
 
 
 def parse_record(kind: type[Record], text: str | None) -> Record | Malformed | None:
     """Parse an annotation's value as a record. Return None if it is missing, and ``Malformed`` if invalid."""
-    record: Record | Malformed | None = None if text is None else _parse(kind.__name__, text)
+    shape: type = kind
+    record: Record | Malformed | None = None if text is None else _parse(shape, text)
     return record
 
 
 # A sync reads the same NodePool several times, and each lane's record can list 250 workloads.
 @lru_cache(maxsize=128)
-def _parse(kind: str, text: str) -> Any:  # noqa: ANN401 - the cache cannot be generic
+def _parse(kind: type, text: str) -> Any:  # noqa: ANN401 - the cache cannot be generic
     try:
-        record = _ADAPTERS[kind].validate_json(text, strict=True)
+        record = adapter_for(kind).validate_json(text, strict=True)
     except ValidationError:
         return Malformed(text)
     return record if _has_valid_times(record) else Malformed(text)

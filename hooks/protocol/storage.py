@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Annotated, Final, NotRequired
 
-from pydantic import AliasChoices, AliasPath, Field, StrictInt, TypeAdapter
+from pydantic import AliasChoices, AliasPath, Field, StrictInt
 from typing_extensions import TypedDict
 
 from hooks import names
@@ -57,14 +57,11 @@ _IN_TREE_CSI_DRIVERS: Final = {
     "gcePersistentDisk": "pd.csi.storage.gke.io",
 }
 """The CSI driver for each in-tree volume type. The driver attaches the volume, and its limit applies."""
-_PVC: Final = TypeAdapter(_PersistentVolumeClaim)
-_PV: Final = TypeAdapter(_PersistentVolume)
-_CSI_NODE: Final = TypeAdapter(_CSINode)
 
 
 def parse_volume_name(value: object) -> str | None:
     """Return the name of the PersistentVolume bound to a PersistentVolumeClaim, or None if it is unbound."""
-    return from_object(_PVC, value).get("volume")
+    return from_object(_PersistentVolumeClaim, value).get("volume")
 
 
 def parse_volume(volume: Volume, value: object) -> Volume:
@@ -73,7 +70,7 @@ def parse_volume(volume: Volume, value: object) -> Volume:
     ``value`` is the PersistentVolume as parsed JSON. Older PersistentVolumes have no node affinity and
     list their zones in a label. For those, the node affinity is built from that label.
     """
-    shape = from_object(_PV, value)
+    shape = from_object(_PersistentVolume, value)
     terms = node_terms(shape.get("nodes"))
     if not terms and "zones" in shape:
         terms = ((Requirement(names.ZONE_LABEL, "In", tuple(shape["zones"].split("__"))),),)
@@ -85,5 +82,5 @@ def parse_volume(volume: Volume, value: object) -> Volume:
 
 def parse_volume_limits(value: object) -> Mapping[str, int | None]:
     """Return how many volumes each driver in a CSINode can attach. A value of None means no limit."""
-    drivers = from_object(_CSI_NODE, value).get("drivers") or ()
+    drivers = from_object(_CSINode, value).get("drivers") or ()
     return {driver["name"]: driver.get("most") for driver in drivers}

@@ -7,7 +7,7 @@ are in the other modules of this package.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from pydantic import TypeAdapter, ValidationError
 
@@ -15,6 +15,7 @@ from hooks.protocol.errors import ShapeError
 
 T = TypeVar("T")
 
+_ADAPTERS: Final[dict[type, TypeAdapter[Any]]] = {}
 _MAX_PATH_LENGTH: Final = 512
 """The maximum length of a field path. Paths contain client-chosen keys, and errors must stay small."""
 
@@ -36,10 +37,17 @@ def from_bytes(adapter: TypeAdapter[T], body: bytes) -> T:
         raise _shape_error(error) from None
 
 
-def from_object(adapter: TypeAdapter[T], value: object) -> T:
+def adapter_for(shape: type[T]) -> TypeAdapter[T]:
+    """Return the validator for a schema. It is built on first use, so that commands start quickly."""
+    if shape not in _ADAPTERS:
+        _ADAPTERS[shape] = TypeAdapter(shape)
+    return _ADAPTERS[shape]
+
+
+def from_object(shape: type[T], value: object) -> T:
     """Validate already parsed JSON against a schema and return the result, or raise ShapeError."""
     try:
-        return adapter.validate_python(value)
+        return adapter_for(shape).validate_python(value)
     except ValidationError as error:
         raise _shape_error(error) from None
 

@@ -55,6 +55,8 @@ class Situation:
     still_drains: str | None
     # The NodePool's NodeClaims. Only the plan for `rotateAhead` needs them.
     claims: tuple[Claim, ...] = ()
+    # The value of `schedule`, if the caller has already computed it.
+    known_schedule: Schedule | None = None
 
     @lazy
     def ahead(self) -> Ahead:
@@ -74,7 +76,7 @@ class Situation:
     @lazy
     def schedule(self) -> Schedule:
         """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
-        return compute_schedule(self.policy, self.pool, self.now)
+        return self.known_schedule or compute_schedule(self.policy, self.pool, self.now)
 
     @lazy
     def claims_of_other_lanes(self) -> frozenset[str]:

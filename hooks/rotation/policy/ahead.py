@@ -48,7 +48,7 @@ class Ahead:
     times: Mapping[str, datetime] = field(default_factory=dict)
     """When each NodeClaim that needs an early start becomes due, in the order of rotation."""
     starts: Mapping[str, datetime] = field(default_factory=dict)
-    """When the rotations that are expected to start early will start."""
+    """When the early rotations are expected to start. Only :func:`ahead_of` computes these times."""
     reserves: Sequence[str] = ()
     """The NodeClaims that may be rotated now in place of an early one that is skipped, in order."""
     until: datetime | None = None
@@ -77,7 +77,13 @@ def ahead_of(
     if not policy.rotate_ahead or pool.nodes_opt_out:
         return NOTHING_AHEAD
     rotatable = (c for c in claims if c.ready and not isinstance(c.state, Malformed))
-    return plan_ahead(backlog_of(policy, pool, rotatable, schedule, now))
+    backlog = backlog_of(policy, pool, rotatable, schedule, now)
+    plan = plan_ahead(backlog)
+    if not plan.times:
+        return plan
+    turns, due = turns_with(backlog, plan.times), {each.name: each.due for each in backlog.demands}
+    starts = {name: turns[name] for name in plan.times if turns.get(name, NEVER) < due[name]}
+    return replace(plan, starts=starts)
 
 
 def plan_ahead(backlog: Backlog) -> Ahead:
@@ -99,18 +105,17 @@ def plan_ahead(backlog: Backlog) -> Ahead:
         for each, needed in group
         if (at := max(needed, earliest[each.name])) < each.due
     }
-    due = {each.name: each.due for each in savable}
-    turns = turns_with(backlog, times)
     first = [each for each, _ in groups[-1]]
     return Ahead(
         times,
-        {name: turns[name] for name in times if turns.get(name, NEVER) < due[name]},
-        [
+        reserves=[
             each.name
             for each in first
             if earliest[each.name] <= now < times.get(each.name, each.due)
         ],
-        max((e.expiry for e in first if e.name in rescued and e.expiry > known), default=None),
+        until=max(
+            (e.expiry for e in first if e.name in rescued and e.expiry > known), default=None
+        ),
     )
 
 
@@ -177,6 +182,8 @@ def _crowded_groups(
     Each node comes with the time at which it must be due.
     """
     last = max((index for index, each in enumerate(demands) if each.name in at_risk), default=-1)
+    if last < 0:
+        return
     schedules = [
         latest_starts(backlog.capacity, demands),
         *_schedules_with_margin(backlog, demands[: last + 1]),
@@ -190,8 +197,10 @@ def _crowded_groups(
             yield group[::-1]
             group = []
         if group or each.name in at_risk:
-            slots = [schedule.get(each.name) for schedule in schedules]
-            start = min(backlog.now if slot is None else slot.start for slot in slots)
+            start = NEVER
+            for schedule in schedules:
+                slot = schedule.get(each.name)
+                start = min(start, backlog.now if slot is None else slot.start)
             group.append((each, add_clamped(start, -lead)))
     if group:
         yield group[::-1]
@@ -207,8 +216,12 @@ def _schedules_with_margin(
         Occurrence(each.start, each.end - min(failure, (each.end - each.start) / 2))
         for each in capacity.periods
     ]
-    hurried = [each._replace(latest=add_clamped(each.latest, -failure)) for each in demands]
-    slow = [each._replace(lane_time=each.lane_time * SLOWDOWN) for each in demands]
+    hurried = [
+        Demand(each.name, add_clamped(each.latest, -failure), each.lane_time) for each in demands
+    ]
+    # Multiplying a duration by a float is slow, and most nodes have the same lane time.
+    slowed = {time: time * SLOWDOWN for time in {each.lane_time for each in demands}}
+    slow = [Demand(each.name, each.latest, slowed[each.lane_time]) for each in demands]
     return (
         latest_starts(Capacity(shortened, capacity.lanes), hurried),
         latest_starts(capacity, slow),

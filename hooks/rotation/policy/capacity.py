@@ -118,12 +118,14 @@ def earliest_starts(
     arrivals.sort(reverse=True)
     lanes, starts = sorted(capacity.lanes), dict[str, datetime]()
     queue: list[tuple[Priority, int]] = []
-    at = lanes[0]
+    periods = iter(capacity.periods)
+    at = closes = lanes[0]
     while queue or arrivals:
-        opening = capacity.first_open(max(at, lanes[0], at if queue else arrivals[-1][0]))
-        if opening is None:
-            break
-        at = opening
+        at = max(at, lanes[0]) if queue else max(at, lanes[0], arrivals[-1][0])
+        while at >= closes:
+            if (period := next(periods, None)) is None:
+                return starts
+            at, closes = max(at, period.start), period.end
         while arrivals and arrivals[-1][0] <= at:
             heappush(queue, arrivals.pop()[1:])
         priority, index = heappop(queue)
@@ -153,10 +155,13 @@ def latest_starts(
     lanes, workloads = [(ZERO, NEVER)] * len(capacity.lanes), dict[str, datetime]()
     slots = {}
     for each in reversed(demands):
-        taken = min((lanes[0][1], *(workloads.get(name, NEVER) for name in each.workloads)))
+        taken = lanes[0][1]
+        for name in each.workloads:
+            taken = min(taken, workloads.get(name, NEVER))
         slot = capacity.last_open(min(each.latest, add_clamped(taken, -each.lane_time)), reserve)
         if slot is not None:
             heapreplace(lanes, (NEVER - slot.start, slot.start))
-            workloads |= dict.fromkeys(each.workloads, slot.start)
+            for name in each.workloads:
+                workloads[name] = slot.start
             slots[each.name] = slot
     return slots
