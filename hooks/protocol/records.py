@@ -35,7 +35,7 @@ def parse_record(kind: type[Record], text: str | None) -> Record | Malformed | N
 @lru_cache(maxsize=128)
 def _parse(kind: type, text: str) -> Any:  # noqa: ANN401 - the cache cannot be generic
     try:
-        record = adapter_for(kind).validate_json(text, strict=True)
+        record: object = adapter_for(kind).validate_json(text, strict=True)
     except ValidationError:
         return Malformed(text)
     return record if _has_valid_times(record) else Malformed(text)
