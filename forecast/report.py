@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from forecast.model.alone import build_alone
+from forecast.model.comparison import Comparison, compare
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.plan import Plan, build_plan
@@ -40,6 +42,9 @@ class Report:
     plan: Plan
     findings: Sequence[check_report.Row]
     notes: Sequence[str]
+    alone: Plan
+    """What Karpenter does without noderotation, in all NodePools."""
+    comparison: Comparison
 
     @property
     def is_bad(self) -> bool:
@@ -92,7 +97,10 @@ def build_report(
         if omitted_count
         else []
     )
-    return Report(cluster.fleet, forecast, findings, [*check_result.notes, *notes])
+    alone = build_alone(cluster.fleet, now, assumed)
+    comparison = compare(cluster.fleet, forecast, alone)
+    notes = [*check_result.notes, *notes]
+    return Report(cluster.fleet, forecast, findings, notes, alone, comparison)
 
 
 def _safety_findings(plan: Plan) -> Iterator[check_report.Row]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from http import HTTPStatus
@@ -45,6 +45,7 @@ KINDS: Final = {
 }
 REQUIRED_KINDS: Final = frozenset({names.POLICY_KIND, "NodePool", "NodeClaim"})
 UNFINISHED: Final = "status.phase!=Succeeded,status.phase!=Failed"
+_NOT_INSTALLED: Final = "noderotation is not installed: the cluster has no RotationPolicy CRD."
 _REQUEST_COST: Final = 5_000
 """What one more request is considered to cost, in bytes on the wire."""
 _COMPRESSED_FROM: Final = 128 * 1024
@@ -81,11 +82,19 @@ class Listing:
     """Reads objects from one cluster into ``objects``, and remembers which queries it has answered.
 
     A kind that is not ``required`` is skipped if the cluster does not serve it. It is also skipped if the
-    user may not list it, and a message is then appended to ``notes``.
+    user may not list it, and a message is then appended to ``notes``. With ``before_install``, the
+    cluster may lack the RotationPolicy CRD.
     """
 
-    def __init__(self, connection: Connection, notes: list[str], required: Container[str]) -> None:
-        self.objects = SnapshotBuilder()
+    def __init__(
+        self,
+        connection: Connection,
+        notes: list[str],
+        required: Container[str],
+        *,
+        before_install: bool = False,
+    ) -> None:
+        self.objects, self._before_install = SnapshotBuilder(), before_install
         self._connection, self._notes, self._required = connection, notes, required
         self._answered: set[Query] = set()
         self._counts: dict[Query, float] = {}
@@ -194,19 +203,35 @@ class Listing:
                 )
         return count
 
+    def _serves(self, kind: str) -> bool:
+        """Return whether the cluster has the kind's API group, or may have it."""
+        # The API server checks permissions first, so it also refuses to list a kind that does not exist.
+        try:
+            with suppress(Refused):
+                self._connection.page(KINDS[kind].group_path, {})
+        except NotServed:
+            return False
+        return True
+
     @contextmanager
     def _if_permitted(self, query: Query) -> Iterator[None]:
         kind, plural = query.kind, KINDS[query.kind].plural
         try:
             yield
         except NotServed as error:
-            if kind in self._required:
+            if kind == names.POLICY_KIND and self._before_install:
+                self._notes.append(_NOT_INSTALLED)
+            elif kind in self._required:
                 raise NotServed(
                     f"The cluster does not serve {plural} in {_version(kind)}. Check that the"
                     " CustomResourceDefinition is installed."
                 ) from error
             self._answered.add(Query(kind))
         except Refused as error:
+            if kind == names.POLICY_KIND and self._before_install and not self._serves(kind):
+                self._notes.append(_NOT_INSTALLED)
+                self._answered.add(Query(kind))
+                return
             if kind in self._required or error.status != HTTPStatus.FORBIDDEN:
                 raise
             self._notes.append(

@@ -15,7 +15,6 @@ from forecast.cli.cluster_reading import gc_disabled, read_all_pools
 from forecast.cli.listing import REQUIRED_KINDS, Listing
 from forecast.output.words import roughly
 from forecast.snapshot import Snapshot, parse_snapshot
-from hooks import names
 from hooks.cli.access import open_cluster
 from hooks.cli.documents import STDIN, InputError, files_of, read_documents, subfolders
 from hooks.cli.inputs import parse_at_flag
@@ -106,16 +105,11 @@ class Source:
                 for path, listed in files_of(self.files, recursive=self.recursive)
                 for document in read_documents(path, listed=listed, limited=True)
             )
-        for kind, found in (
-            ("NodePool", loaded.inputs.pools),
-            (names.POLICY_KIND, loaded.inputs.policies),
-        ):
-            if not found:
-                where = ", ".join(self.files)
-                raise InputError(
-                    f"No {kind} was found in {where}. Add a file that contains a {kind}, such as the"
-                    f" output of `{DUMP_COMMAND}`."
-                )
+        if not loaded.inputs.pools:
+            raise InputError(
+                f"No NodePool was found in {', '.join(self.files)}. Add a file that contains a"
+                f" NodePool, such as the output of `{DUMP_COMMAND}`."
+            )
         if not self.recursive:
             notes += [
                 f"The subfolder {folder} was not read. Add -R to read it."
@@ -134,7 +128,7 @@ class Source:
             raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
         with open_cluster(self.kubeconfig, self.context) as cluster:
             try:
-                yield Listing(cluster.connection, notes, REQUIRED_KINDS)
+                yield Listing(cluster.connection, notes, REQUIRED_KINDS, before_install=True)
             except InputError as error:
                 raise click.ClickException(error.message) from error
 

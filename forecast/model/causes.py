@@ -23,6 +23,7 @@ ATTEMPTS_FAILED: Final = "AttemptsFailed"
 OPTED_OUT: Final = "OptedOut"
 NOT_READY: Final = "NodeNotReady"
 OVERDUE: Final = "Overdue"
+KARPENTER_ALONE: Final = "KarpenterAlone"
 
 _AS_IF_ACTIVE_HINT: Final = (
     " To preview the rotations first, run `noderotation plan --as-if-active`."
@@ -65,6 +66,10 @@ EXPLANATIONS: Final = MappingProxyType(
                 "Run `noderotation plan` again with current data. If the node still exists, check "
                 "that Karpenter is running."
             ),
+        ),
+        KARPENTER_ALONE: (
+            "no RotationPolicy applies to the NodePool",
+            "Run `noderotation suggest` to get a RotationPolicy for the NodePool.",
         ),
         Reason.NO_SUCCESSOR_POSSIBLE: (
             "the NodePool cannot provision a new node that could run the old node's Pods",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from itertools import islice
@@ -49,6 +49,8 @@ class Fleet:
     suspended: bool = False
     controllers: Mapping[ControllerKey, Controller] = field(default_factory=dict)
     """The Deployments, ReplicaSets, StatefulSets and Jobs in the input."""
+    run_limits: Mapping[ControllerKey, datetime] = field(default_factory=dict)
+    """When ``activeDeadlineSeconds`` stops a running Job or Pod, by namespace, kind and name."""
     pod_index: PodIndex = field(default_factory=lambda: PodIndex({}), compare=False, repr=False)
     """The index of ``pods``. Copies that keep ``pods`` share the index, and other copies get a new one."""
 
@@ -85,8 +87,11 @@ class Fleet:
     def with_pdbs_for_node(self, node: str) -> Fleet:
         """Return a copy of the cluster's objects, keeping only the PDBs that might match the Node's Pods."""
         # Fewer PDBs save time: the checks before a rotation compare every PDB with every Pod on the Node.
-        relevant = self._budget_index.possibly_selecting(self.pods_on(node))
-        return replace(self, disruption_budgets=relevant)
+        return replace(self, disruption_budgets=self.pdbs_near(self.pods_on(node)))
+
+    def pdbs_near(self, pods: Iterable[Pod]) -> tuple[Budget, ...]:
+        """Return the PDBs that might match one of the Pods."""
+        return self._budget_index.possibly_selecting(pods)
 
     def briefly(self) -> Fleet:
         """Return this object unchanged, because reading from memory needs no request timeout."""

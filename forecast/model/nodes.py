@@ -49,8 +49,8 @@ The forecast assumes that a younger node that is not Ready is still starting.
 """
 _BEING_REMOVED: Final = frozenset({SkipReason.DELETING, SkipReason.DISRUPTED})
 _NOT_RUNNING: Final = frozenset({SkipReason.NOT_READY, SkipReason.NO_NODE})
-_DEFAULT_POLICY: Final = Policy("", Selector(), ())
-"""The start checks run under this policy when the NodePool's policies conflict or are invalid."""
+DEFAULT_POLICY: Final = Policy("", Selector(), ())
+"""The policy whose settings the forecast uses for a NodePool to which no valid policy applies."""
 
 
 def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode, ...]:
@@ -60,7 +60,7 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
     that a user or another controller is removing are left out.
     """
     rotating = {rotation.claim.name for rotation in active_rotations_of(obs)}
-    policy = resolve_governance(obs.policies, obs.pool.labels).policy or _DEFAULT_POLICY
+    policy = resolve_governance(obs.policies, obs.pool.labels).policy or DEFAULT_POLICY
     situation = Situation(obs.now, obs.pool, policy, obs.suspended, None)
     waits = job_waits(snapshot, obs, policy)
     snapshot = without_awaited_pods(snapshot, policy, waits)
@@ -99,6 +99,7 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
             claim, ready=True, node_name=claim.node_name or claim.name, state=state
         )
         node = SimulatedNode(ready_claim, claim.name, deadline(claim), load, skip_cause=skip_cause)
+        node.node_name = claim.node_name
         if policy.fallback and surging and skip_cause is None:
             fallback_blocker = candidate_blocker(
                 replace(candidate, mode=Mode.FALLBACK), SNAPSHOT_CHECKS

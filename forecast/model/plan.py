@@ -93,7 +93,7 @@ def build_plan(
     pools = []
     for state in initial_states:
         pool, policy = state.obs.pool, state.governance.policy
-        all_nodes = _sort_by_rotation_time(results[pool.name], until)
+        all_nodes = sort_by_rotation_time(results[pool.name], until)
         existing = [node for node in all_nodes if not node.generation]
         pools.append(
             PoolPlan(
@@ -112,9 +112,10 @@ def build_plan(
                 remedies_tested=pool.name in remedies_by_pool,
             )
         )
-    nodes = _sort_by_rotation_time([node for pool_plan in pools for node in pool_plan.lives], until)
+    nodes = sort_by_rotation_time([node for pool_plan in pools for node in pool_plan.lives], until)
     return Plan(now, until, assumed, pools, nodes)
 
 
-def _sort_by_rotation_time(nodes: Sequence[SimulatedNode], until: datetime) -> list[SimulatedNode]:
+def sort_by_rotation_time(nodes: Sequence[SimulatedNode], until: datetime) -> list[SimulatedNode]:
+    """Return the nodes in the order in which they are rotated or expire. Nodes that stay come last."""
     return sorted(nodes, key=lambda node: (node.turn or until, order_key(node.claim)))

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Literal
 
+from forecast.model.working_hours import WorkingHours
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.objects import Claim, Mode, ParsedDuration, Policy, Resources
@@ -31,6 +32,11 @@ class Assumptions:
     failure_rate: float = 0.0
     # The random seed that picks the attempts that fail.
     seed: int = 0
+    # How long the Jobs that run now keep running. See `forecast.model.job_ends` for the meaning of None.
+    job_time: timedelta | None = None
+    working_hours: WorkingHours = field(default_factory=WorkingHours)
+    # The time zone of the working hours. None means the zone of the first maintenance window, or else UTC.
+    working_zone: str | None = None
 
     def surge_time(self, policy: Policy) -> timedelta:
         """Return the assumed time from the start of a rotation until the new node is Ready."""
@@ -157,6 +163,8 @@ class SimulatedNode:
     missed: bool = False
     cause: Cause | None = None
     """The reason, if any, why the node misses its deadline or needs a fallback rotation (no successor)."""
+    node_name: str = ""
+    """The name of the Node, or "" for a future node and for a NodeClaim that has no Node yet."""
 
     @property
     def rotation(self) -> Attempt | None:

@@ -15,6 +15,7 @@ them. ``python -m tests.forecast.large_fleet`` prints the dump.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from itertools import count
@@ -160,7 +161,7 @@ class _Cluster:
         self, kind: str, namespace: str, name: str, nodes: Sequence[Object]
     ) -> list[Object]:
         """Add a controller and one Pod on each of the nodes, and return the Pods."""
-        labels, owner = {"app": name}, {"apiVersion": "apps/v1", "kind": kind, "name": name}
+        labels, owner = {"app": name}, {"kind": kind, "name": name}
         owner["apiVersion"] = {"Job": "batch/v1", "Cluster": "postgresql.cnpg.io/v1"}.get(
             kind, "apps/v1"
         )
@@ -212,4 +213,4 @@ class _Cluster:
 
 
 if __name__ == "__main__":
-    print(dump(*large_fleet()))
+    sys.stdout.write(dump(*large_fleet()))

@@ -1,0 +1,146 @@
+"""Compare a plan with what Karpenter does alone, by applying the same measures to both."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import NamedTuple
+
+from forecast.model.drains import Drain, busiest_moment, drains_of
+from forecast.model.fleet import Fleet
+from forecast.model.moves import Outage, PodMove, moves_of, outages_of
+from forecast.model.plan import Plan
+from forecast.model.replicas import Replicas, replicas_of
+from forecast.model.working_hours import WorkingHours
+from hooks.rotation.model.records import Workload
+
+
+class Measures(NamedTuple):
+    """How much the drains of one NodePool, or of all NodePools, disturb. Lower is better for each number."""
+
+    # The nodes that are drained, whether they are rotated or expire. Future nodes count too.
+    drained: int
+    expired: int
+    # The drains that begin before a new node is Ready.
+    without_new_node: int
+    # The drains that begin in working hours.
+    in_working_hours: int
+    most_at_once: int
+    most_at_once_at: datetime | None
+    # The drains that force-delete a Pod or never end. Pods that run to completion are not counted.
+    blocked: int
+    # The workloads that have no Ready Pod at some time, by their number of replicas.
+    several_replicas_down: int
+    single_replicas_down: int
+    # The workloads of both kinds that go down in working hours.
+    down_in_working_hours: int
+    # The time without a Ready Pod, summed over all workloads whose Pods are created again.
+    downtime: timedelta
+
+    @property
+    def workloads_down(self) -> int:
+        """The number of workloads that lose all their replicas at some time."""
+        return self.several_replicas_down + self.single_replicas_down
+
+
+class Side(NamedTuple):
+    """What happens to the nodes and Pods of all NodePools, either with or without noderotation."""
+
+    total: Measures
+    pools: Mapping[str, Measures]
+    # The drains and the outages are ordered by time.
+    drains: Sequence[Drain]
+    outages: Sequence[Outage]
+    moves: Mapping[Workload, Sequence[PodMove]]
+
+
+class Comparison(NamedTuple):
+    """The effects of a plan beside those of Karpenter alone. Both sides cover all NodePools."""
+
+    hours: WorkingHours
+    alone: Side
+    # None if the input has no RotationPolicy. A NodePool without a valid policy has the drains of `alone`.
+    planned: Side | None
+    replicas: Replicas
+
+    @property
+    def expected(self) -> Side:
+        """The side that shows what will happen with the policies in the input, if there are any."""
+        return self.planned or self.alone
+
+
+def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
+    """Measure the plan and Karpenter alone, over the period that ``alone`` covers."""
+    governed = {each.pool.name: each for each in plan.pools if each.policy is not None}
+    policies = {name: each.policy for name, each in governed.items() if each.policy}
+    zones = (window.timezone for policy in policies.values() for window in policy.windows)
+    zone = plan.assumed.working_zone or next(zones, "UTC")
+    hours = plan.assumed.working_hours._replace(timezone=zone)
+    replicas = replicas_of(fleet, {name: policy.safety for name, policy in policies.items()})
+    expiries, rotations = {}, {}
+    for each in alone.pools:
+        name, policy = each.pool.name, policies.get(each.pool.name)
+        expiries[name] = list(drains_of(each.lives, alone, policy))
+        if name in governed:
+            rotations[name] = list(drains_of(governed[name].lives, alone, policy))
+    without = _side(expiries, replicas, hours, graceful_drain=False)
+    if not fleet.policies:
+        return Comparison(hours, without, None, replicas)
+    planned = _side(expiries | rotations, replicas, hours, graceful_drain=fleet.graceful_drain)
+    return Comparison(hours, without, planned, replicas)
+
+
+def _side(
+    by_pool: Mapping[str, Sequence[Drain]],
+    replicas: Replicas,
+    hours: WorkingHours,
+    *,
+    graceful_drain: bool,
+) -> Side:
+    drains = sorted((d for each in by_pool.values() for d in each), key=lambda drain: drain.start)
+    by_origin = defaultdict(list)
+    for drain in drains:
+        by_origin[drain.life.origin].append(drain)
+    moves = {
+        workload: moves_of(workload, pods, by_origin, graceful_drain=graceful_drain)
+        for workload, pods in replicas.items()
+    }
+    outages = sorted(
+        (each for key, own in moves.items() for each in outages_of(key, replicas[key], own)),
+        key=lambda outage: outage.start,
+    )
+    blocked = {
+        move.drain.life
+        for workload, own in moves.items()
+        for move in own
+        if move.how in {"forced", "stuck"} and not workload.finite
+    }
+    by_day = {drain.life for drain in drains if hours.include(drain.start)}
+
+    def measure(some: Sequence[Drain], down: Sequence[Outage]) -> Measures:
+        most, most_at = busiest_moment(some)
+        return Measures(
+            drained=len(some),
+            expired=sum(drain.life.missed for drain in some),
+            without_new_node=sum(not drain.has_new_node_first for drain in some),
+            in_working_hours=sum(drain.life in by_day for drain in some),
+            most_at_once=most,
+            most_at_once_at=most_at,
+            blocked=sum(drain.life in blocked for drain in some),
+            several_replicas_down=len({each.workload for each in down if each.replicas > 1}),
+            single_replicas_down=len({each.workload for each in down if each.replicas == 1}),
+            down_in_working_hours=len({o.workload for o in down if hours.include(o.start)}),
+            downtime=downtime_of(down),
+        )
+
+    pools = {
+        name: measure(some, [outage for outage in outages if outage.pool == name])
+        for name, some in by_pool.items()
+    }
+    return Side(measure(drains, outages), pools, drains, outages, moves)
+
+
+def downtime_of(outages: Iterable[Outage]) -> timedelta:
+    """Return the total length of the outages that end."""
+    return sum((each.end - each.start for each in outages if each.end), timedelta())

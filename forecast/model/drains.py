@@ -1,0 +1,61 @@
+"""Describe how each node of a plan is drained, in the same terms for a rotation and for an expiry."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime, timedelta
+from itertools import accumulate
+from typing import NamedTuple
+
+from forecast.model.attempts import TICK
+from forecast.model.nodes import DEFAULT_POLICY
+from forecast.model.plan import Plan
+from forecast.model.simulated_node import SimulatedNode
+from hooks.rotation.model.objects import Mode, Policy
+from hooks.rotation.policy.schedule import duration_or_none
+
+
+class Drain(NamedTuple):
+    """The drain of one existing or future node."""
+
+    life: SimulatedNode
+    start: datetime
+    # When the drain ends if no Pod blocks it.
+    end: datetime
+    # When the node that takes over the Pods is Ready.
+    capacity_at: datetime
+    # The NodeClaim's terminationGracePeriod.
+    grace: timedelta | None
+
+    @property
+    def has_new_node_first(self) -> bool:
+        """Whether the new node is Ready before the drain begins."""
+        return self.life.rotation is not None and self.life.rotation.mode is Mode.SURGE
+
+
+def drains_of(lives: Iterable[SimulatedNode], plan: Plan, policy: Policy | None) -> Iterator[Drain]:
+    """Yield the drain of each node that is rotated or expires within the plan.
+
+    The estimates of ``policy`` determine how long a new node and a drain take.
+    """
+    policy = policy or DEFAULT_POLICY
+    provisioning = plan.assumed.surge_time(policy)
+    for life in lives:
+        rotation, grace = life.rotation, life.claim.termination_grace_period
+        begin = life.turn if rotation is None else rotation.deleted
+        # A drain that is already in progress is not part of the forecast.
+        if begin is None or life.claim.deleting or (life.turn or begin) >= plan.until:
+            continue
+        start = max(begin, plan.now)
+        is_surge = rotation is not None and rotation.mode is Mode.SURGE
+        end = start + max(plan.assumed.drain_time(policy, grace), TICK)
+        capacity_at = start if is_surge else start + provisioning
+        yield Drain(life, start, end, capacity_at, duration_or_none(grace))
+
+
+def busiest_moment(drains: Iterable[Drain]) -> tuple[int, datetime | None]:
+    """Return the highest number of nodes that are drained at once, and when that first happens."""
+    edges = sorted(edge for drain in drains for edge in ((drain.start, 1), (drain.end, -1)))
+    counts = list(accumulate(step for _, step in edges))
+    most = max(counts, default=0)
+    return most, edges[counts.index(most)][0] if most else None

@@ -1,0 +1,43 @@
+"""Estimate when a running Pod that is meant to finish, such as the Pod of a Job, will finish."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Final
+
+from forecast.model.fleet import Fleet
+from hooks.rotation.model.durations import ZERO, add_clamped, parse_duration
+from hooks.rotation.model.objects import Pod
+
+SHORTEST_REST: Final = timedelta(hours=1)
+"""How long a Job is assumed to keep running, at least, if nothing is known about its end."""
+
+
+def protection_period(pod: Pod) -> timedelta | None:
+    """Return the duration in the Pod's ``do-not-disrupt`` annotation, or None if it has no duration."""
+    try:
+        period = parse_duration(pod.do_not_disrupt) if pod.do_not_disrupt else ZERO
+    except ValueError:
+        return None
+    return period if period > ZERO else None
+
+
+def latest_end(fleet: Fleet, pod: Pod) -> datetime | None:
+    """Return when ``activeDeadlineSeconds`` of the Pod or of its Job stops the Pod, or None if unset."""
+    keys = (pod.namespace, "Pod", pod.name), (pod.namespace, "Job", pod.controller_name)
+    limits = (fleet.run_limits.get(key) for key in keys[: 1 + (pod.controller_kind == "Job")])
+    return min(filter(None, limits), default=None)
+
+
+def expected_end(fleet: Fleet, pod: Pod, now: datetime, rest: timedelta | None) -> datetime:
+    """Return when the Pod is assumed to finish. ``rest`` is the user's estimate of the remaining time.
+
+    Without an estimate, the Pod runs until its ``activeDeadlineSeconds``. Without that field too, the Pod
+    runs for as long again as it has already run.
+    """
+    limit = latest_end(fleet, pod)
+    if rest is None and limit is None:
+        age = now - pod.started if isinstance(pod.started, datetime) else ZERO
+        rest = max(age, SHORTEST_REST)
+    ends = filter(None, (limit, None if rest is None else add_clamped(now, rest)))
+    return max(min(ends), now + timedelta(seconds=1))

@@ -1,0 +1,170 @@
+"""Predict when the drains of a forecast move each Pod of a workload, and when no replica is Ready.
+
+The rules are those of Karpenter's drain. Karpenter evicts all Pods of a node at once, as far as
+PodDisruptionBudgets (PDBs) and ``do-not-disrupt`` allow. If the NodeClaim has a ``terminationGracePeriod``,
+Karpenter deletes each remaining Pod so early that the Pod's own grace period ends with that of the node.
+
+As in the rest of the forecast, a Pod moves to the node that replaces its node.
+"""
+
+from __future__ import annotations
+
+from bisect import insort
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import Final, Literal, NamedTuple
+
+from forecast.model.drains import Drain
+from forecast.model.job_ends import protection_period
+from forecast.model.replicas import Replica
+from hooks import names
+from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.records import Workload
+
+POD_START: Final = timedelta(minutes=1)
+"""How long a new Pod is assumed to take to become Ready once it has a node."""
+
+
+class PodMove(NamedTuple):
+    """What one drain does to one Pod, or to the Pod that has replaced it."""
+
+    replica: Replica
+    drain: Drain
+    # "rolled" means that the graceful drain starts the new Pod first. "stuck" means that the Pod blocks the
+    # drain forever.
+    how: Literal["evicted", "forced", "rolled", "stuck"]
+    # When the Pod stops, or None if the drain is stuck.
+    left: datetime | None = None
+    # When the new Pod is Ready, or None if no new Pod is created.
+    back: datetime | None = None
+
+
+class Outage(NamedTuple):
+    """A period in which a workload has no Ready Pod."""
+
+    workload: Workload
+    # The number of the workload's Pods that are Ready now.
+    replicas: int
+    start: datetime
+    # None if the Pod has no owner that would create it again.
+    end: datetime | None
+    # The NodePool of the node whose drain stops the last replica.
+    pool: str
+
+
+def moves_of(
+    workload: Workload,
+    replicas: Sequence[Replica],
+    drains: Mapping[str, Sequence[Drain]],
+    *,
+    graceful_drain: bool,
+) -> list[PodMove]:
+    """Return the moves of a workload's Pods, in the order of the drains.
+
+    ``drains`` has the drains of each existing node and of its replacements, by NodeClaim name.
+    """
+    is_single = workload.kind in {"Deployment", "ReplicaSet"} and len(replicas) == 1
+    # The eviction webhook is not called for kube-system.
+    is_rolled = graceful_drain and is_single and workload.namespace != "kube-system"
+    turns = sorted(
+        (
+            (drain, replica)
+            for replica in replicas
+            if replica.claim is not None
+            for drain in drains.get(replica.claim.name, ())
+        ),
+        key=lambda turn: turn[0].start,
+    )
+    moves: list[PodMove] = []
+    last: dict[str, PodMove] = {}
+    returns: defaultdict[str, list[datetime]] = defaultdict(list)
+    for drain, replica in turns:
+        before = last.get(replica.pod.name)
+        if before is not None and (before.back is None or workload.finite):
+            continue
+        started = replica.pod.started if before is None else before.back
+        budget_returns = returns[replica.budgets[0].name] if replica.budgets else []
+        evictable = _protection_end(replica, drain, started)
+        if evictable is not None and is_rolled and replica.pod.ready:
+            ready = max(evictable, drain.capacity_at) + POD_START
+            move = _move(replica, drain, ready)
+            move = move._replace(how="rolled", back=ready) if move.how == "evicted" else move
+        else:
+            allowed = evictable and _pdb_opening(replica, drain, evictable, budget_returns)
+            move = _move(replica, drain, allowed)
+        if move.back is not None:
+            insort(budget_returns, move.back)
+        moves.append(move)
+        last[replica.pod.name] = move
+    return moves
+
+
+def _protection_end(replica: Replica, drain: Drain, started: object) -> datetime | None:
+    """Return when ``do-not-disrupt`` lets the drain evict the Pod, or None if it never does."""
+    if replica.pod.do_not_disrupt == names.TRUE:
+        return None
+    period = protection_period(replica.pod)
+    if period is None or not isinstance(started, datetime):
+        return drain.start
+    return max(drain.start, add_clamped(started, period))
+
+
+def _pdb_opening(
+    replica: Replica, drain: Drain, earliest: datetime, returns: Sequence[datetime]
+) -> datetime | None:
+    """Return when the Pod's PDB allows the eviction, or None if the PDB never does.
+
+    ``returns`` are the sorted times at which the PDB's previously evicted Pods are Ready again.
+    """
+    if not replica.budgets:
+        return earliest
+    # As in the plan, a PDB that is exhausted now still blocks the drain of the existing nodes.
+    is_exhausted = replica.exhausted_budget and not drain.life.generation and drain.grace
+    if replica.lasting_blocker or is_exhausted:
+        return None
+    allowed = max(replica.budgets[0].allowed, 1)
+    return max(earliest, returns[-allowed]) if len(returns) >= allowed else earliest
+
+
+def _move(replica: Replica, drain: Drain, evicted: datetime | None) -> PodMove:
+    """Return the move of a Pod that can be evicted at ``evicted``, unless Karpenter deletes it earlier."""
+    pod, how = replica.pod, "evicted"
+    if drain.grace is not None:
+        deleted = add_clamped(drain.start, max(drain.grace - pod.grace, ZERO))
+        if evicted is None or deleted < evicted or pod.grace >= drain.grace:
+            evicted, how = deleted, "forced"
+    if evicted is None:
+        return PodMove(replica, drain, "stuck")
+    back = add_clamped(max(evicted, drain.capacity_at), POD_START) if pod.controller_kind else None
+    return PodMove(replica, drain, "forced" if how == "forced" else "evicted", evicted, back)
+
+
+def outages_of(
+    workload: Workload, replicas: Sequence[Replica], moves: Sequence[PodMove]
+) -> Iterator[Outage]:
+    """Yield the periods in which the moves leave the workload without a Ready Pod."""
+    ready = sum(replica.pod.ready for replica in replicas)
+    gaps = [m for m in moves if m.replica.pod.ready and m.left and m.left != m.back]
+    if workload.finite or not ready or len(gaps) < ready:
+        return
+    edges = sorted(
+        (at, step, move.replica.pod.name, move.drain.life.claim.pool)
+        for move in gaps
+        for at, step in ((move.left, 1), (move.back, -1))
+        if at is not None
+    )
+    # The gaps of one Pod can overlap, if its new node is drained before the Pod is Ready there.
+    away: dict[str, int] = {}
+    current: Outage | None = None
+    for at, step, pod, pool in edges:
+        away[pod] = away.get(pod, 0) + step
+        if not away[pod]:
+            del away[pod]
+        if current is None and len(away) == ready:
+            current = Outage(workload, ready, at, None, pool)
+        elif current is not None and len(away) < ready:
+            yield current._replace(end=at)
+            current = None
+    if current is not None:
+        yield current

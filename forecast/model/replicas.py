@@ -1,0 +1,87 @@
+"""Group the Pods of a snapshot by workload, and find out what limits the eviction of each Pod."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from forecast.model.fleet import Fleet
+from hooks import names
+from hooks.rotation.checks.budgets import is_operator_managed, is_role_pdb
+from hooks.rotation.health.controllers import workload_of
+from hooks.rotation.model.objects import Budget, Claim, Pod, Safety
+from hooks.rotation.model.records import Workload
+from hooks.rotation.model.selectors import pdb_selects_pod
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES
+
+
+class Replica(NamedTuple):
+    """One Pod of a workload, with its node and its PodDisruptionBudgets (PDBs)."""
+
+    pod: Pod
+    # None if the Pod has no node, or if Karpenter does not manage the node.
+    claim: Claim | None
+    # The PDBs that limit the Pod's eviction. PDBs that an operator opens during a drain are left out.
+    budgets: tuple[Budget, ...] = ()
+    # Whether a PDB protects this Pod and none of its peers, as is usual for the primary of a database.
+    has_role_pdb: bool = False
+
+    @property
+    def lasting_blocker(self) -> str:
+        """What refuses every eviction of the Pod, however long the drain waits, or "" if nothing does."""
+        if self.pod.do_not_disrupt == names.TRUE:
+            return names.DO_NOT_DISRUPT
+        if len(self.budgets) > 1:
+            return f"{len(self.budgets)} overlapping PodDisruptionBudgets"
+        if self.budgets and self.budgets[0].never_allows:
+            return f"PodDisruptionBudget {self.budgets[0].name}"
+        return ""
+
+    @property
+    def exhausted_budget(self) -> Budget | None:
+        """The Pod's PDB if it allows no eviction now, but would allow one if all its Pods were healthy."""
+        budget = self.budgets[0] if len(self.budgets) == 1 else None
+        is_exhausted = budget and budget.allowed <= 0 and not (budget.never_allows or budget.stale)
+        return budget if is_exhausted else None
+
+
+Replicas = Mapping[Workload, Sequence[Replica]]
+
+
+def replicas_of(fleet: Fleet, safety: Mapping[str, Safety]) -> Replicas:
+    """Return the running and pending Pods of each workload. A Pod without an owner is its own workload.
+
+    ``safety`` has the ``spec.safety`` of each NodePool's RotationPolicy. Pods that belong to their node,
+    such as those of DaemonSets, are left out.
+    """
+    groups: defaultdict[tuple[str, str, str], list[Pod]] = defaultdict(list)
+    for pods in fleet.pods.values():
+        for pod in pods:
+            is_over = pod.deleting or pod.phase in FINISHED_PHASES
+            if not (is_over or pod.is_daemon or pod.mirror or pod.surge_for or pod.unreadable):
+                owner = workload_of(pod)
+                groups[owner.identity if owner else (pod.namespace, "Pod", pod.name)].append(pod)
+    claims = {claim.node_name: claim for claim in fleet.claims.values() if claim.node_name}
+    return {
+        Workload(*identity, finite=pods[0].runs_to_completion): tuple(
+            _with_budgets(fleet, pods, claims, safety)
+        )
+        for identity, pods in sorted(groups.items())
+    }
+
+
+def _with_budgets(
+    fleet: Fleet, pods: Sequence[Pod], claims: Mapping[str, Claim], safety: Mapping[str, Safety]
+) -> Iterator[Replica]:
+    near = fleet.pdbs_near(pods)
+    for pod in pods:
+        claim = claims.get(pod.node_name)
+        # Kubernetes normally evicts a Pod that is not Ready regardless of its PDB.
+        budgets = tuple(pdb for pdb in near if pod.ready and pdb_selects_pod(pdb, pod))
+        if len(budgets) != 1 or claim is None:
+            yield Replica(pod, claim, budgets)
+            continue
+        has_role = budgets[0].never_allows and is_role_pdb(fleet, budgets[0], pod)
+        is_managed = claim.pool in safety and is_operator_managed(safety[claim.pool], budgets[0])
+        yield Replica(pod, claim, () if has_role or is_managed else budgets, has_role)
