@@ -100,6 +100,12 @@ def build_report(
     alone = build_alone(cluster.fleet, now, assumed)
     comparison = compare(cluster.fleet, forecast, alone)
     notes = [*check_result.notes, *notes]
+    if untested:
+        notes.append(
+            "The plan has too many nodes to test policy changes for these NodePools: "
+            f"{', '.join(sorted(pool for _, pool in untested))}. Use a shorter --for, or run"
+            " `noderotation suggest`."
+        )
     return Report(cluster.fleet, forecast, findings, notes, alone, comparison)
 
 

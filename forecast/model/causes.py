@@ -28,29 +28,28 @@ KARPENTER_ALONE: Final = "KarpenterAlone"
 _AS_IF_ACTIVE_HINT: Final = (
     " To preview the rotations first, run `noderotation plan --as-if-active`."
 )
+_ASK_SUGGEST: Final = (
+    "Run `noderotation suggest` with the hours that you can allow. That command tests several"
+    " settings together."
+)
+"""The advice about timing when no single change has helped in a simulation."""
 EXPLANATIONS: Final = MappingProxyType(
     {
         WINDOWS_FULL: (
             "more nodes are due for rotation than fit into the maintenance windows",
-            "In the RotationPolicy, lengthen maintenanceWindows or raise surge.parallelism.",
+            _ASK_SUGGEST,
         ),
         NO_WINDOW: (
             "no maintenance window opens early enough before the node expires",
-            "In the RotationPolicy, add an entry to maintenanceWindows that opens earlier.",
+            _ASK_SUGGEST,
         ),
         DUE_TOO_LATE: (
             "the node does not become due for rotation before it expires",
-            (
-                "Lower ageThreshold in the RotationPolicy, or request the rotation now with"
-                " `noderotation rotate --claim NAME`."
-            ),
+            "Request the rotation now with `noderotation rotate --claim NAME`.",
         ),
         ATTEMPTS_FAILED: (
             "failed rotation attempts use up the time in the maintenance windows",
-            (
-                "In the RotationPolicy, raise surge.readyTimeout, or shorten surge.retryBackoff and"
-                " surge.failurePause."
-            ),
+            _ASK_SUGGEST,
         ),
         OPTED_OUT: (
             f"the Node has the annotation {names.DO_NOT_DISRUPT}",
@@ -88,7 +87,7 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         Reason.WORKLOAD_BUSY: (
             "the node has to wait for rotations of other nodes that run the same workload",
-            "In the RotationPolicy, lengthen maintenanceWindows or shorten surge.cooldownAfter.",
+            _ASK_SUGGEST,
         ),
         Reason.JOB_PROTECTED: (
             "a Pod that runs to completion, such as a Job's Pod, is protected from eviction",
@@ -127,10 +126,7 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         Reason.JOB_RUNNING: (
             "the node's rotation waits for its Jobs to finish",
-            (
-                "In the RotationPolicy, raise jobs.maxClosedNodes or lower ageThreshold, so that the"
-                " node can be closed earlier."
-            ),
+            _ASK_SUGGEST,
         ),
         Reason.HALTED: (
             "the NodePool was halted after a rotation left workloads or the new node unhealthy",
@@ -146,8 +142,8 @@ EXPLANATIONS: Final = MappingProxyType(
                 " (spec.replicas)"
             ),
             (
-                "Set `strategy: Recreate` in the RotationPolicy. Each node is then drained in a"
-                " maintenance window, without waiting for a new node."
+                "Give this NodePool a separate RotationPolicy with `strategy: Recreate`, which drains"
+                " each node without waiting for a new node. `noderotation suggest` prints one."
             ),
         ),
         Reason.FROZEN: (
@@ -222,6 +218,11 @@ def advice(code: str) -> str:
     return (
         EXPLANATIONS[code][1] if code in EXPLANATIONS else "Run `noderotation status` for details."
     )
+
+
+def advice_for(cause: Cause) -> str:
+    """Return the change that helped a late node in a simulation, or else the general advice for its cause."""
+    return cause.advice or advice(cause.code)
 
 
 def with_period(text: str) -> str:

@@ -35,7 +35,7 @@ class PoolPlan:
     obstacles: Sequence[Obstacle]
     remedies: Sequence[Remedy]
     remedies_tested: bool = True
-    """False if no policy change was tested, for example because the forecast is too large."""
+    """False if nodes are late, but the forecast is too large to test policy changes."""
 
     @property
     def halt(self) -> Failures | None:
@@ -87,7 +87,7 @@ def build_plan(
     initial_states, until = initial_states_of(fleet, now), now + assumed.span
     results = simulate(initial_states, now, assumed, progress)
     remedies_by_pool, single_replica_pods = (
-        find_remedies(initial_states, results, assumed),
+        find_remedies(fleet, initial_states, results, assumed),
         single_replicas(fleet),
     )
     pools = []

@@ -1,37 +1,41 @@
-"""Suggest RotationPolicy changes when the maintenance windows are too short or rare to rotate all nodes.
+"""Find changes to a RotationPolicy that keep nodes from expiring, by simulating each change.
 
-This module tests each change, such as a higher parallelism, by running the simulation again.
+A change is reported only if the simulation shows that it helps one NodePool and harms no other.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import timedelta
-from typing import Final
+from typing import Final, TypeAlias
 
-from forecast.model import causes
 from forecast.model.event_queue import ForecastTooLarge
+from forecast.model.fleet import Fleet
+from forecast.model.nodes import existing_nodes_of
+from forecast.model.policy_changes import (
+    SHORT_OF_TIME,
+    TESTED_CAUSES,
+    PolicyChange,
+    changes_of,
+    own_recreate_policy,
+)
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import InitialPoolState, simulate
-from hooks.rotation.model.durations import format_manifest_duration
-from hooks.rotation.model.objects import Policy, Window
-from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.objects import Policy, Selector
+from hooks.rotation.policy.findings import findings
+from hooks.rotation.policy.schedule import compute_schedule
 
-SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
-_DUE_TOO_LATE: Final = SHORT_OF_TIME | {causes.DUE_TOO_LATE, Reason.EXCLUDED, Reason.FROZEN}
-"""The causes that an earlier start can remove."""
-MAX_REMEDY_SEARCH_SIZE: Final = 2000
-"""The size above which no policy changes are tested, because each test repeats the simulation.
+__all__ = ["SHORT_OF_TIME", "Remedy", "Results", "find_remedies", "linked_groups", "with_policy"]
 
-The size is the number of simulated nodes multiplied by the number of NodePools that are short of time.
-"""
-_MINUTES_PER_DAY: Final = 24 * 60
-_MAX_SUGGESTED_PARALLELISM: Final = 10
-"""The highest ``surge.parallelism`` that is suggested."""
-_ROTATE_AHEAD: Final = "set rotateAhead to true"
-_SHORT_COOLDOWN: Final = timedelta(minutes=2)
+Results: TypeAlias = Mapping[str, list[SimulatedNode]]
+"""The simulated nodes of each NodePool, by NodePool name."""
+
+_MAX_NODES_PER_POLICY: Final = 2000
+"""The most simulated nodes for which the changes of one policy are tested."""
+_MAX_NODES_IN_TOTAL: Final = 8000
+"""The most simulated nodes, added up over all policies, for which changes are tested."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,8 +46,7 @@ class Remedy:
     """
 
     change: str
-    # The number of nodes in one NodePool that are not rotated in time because the maintenance windows leave
-    # too little time.
+    # The number of nodes in one NodePool that are not rotated in time for one of the causes `codes`.
     before: int
     # The same number with the change applied.
     after: int
@@ -52,110 +55,131 @@ class Remedy:
 
 
 def find_remedies(
-    initial_states: Sequence[InitialPoolState],
-    results: Mapping[str, list[SimulatedNode]],
-    assumed: Assumptions,
+    fleet: Fleet, states: Sequence[InitialPoolState], results: Results, assumed: Assumptions
 ) -> dict[str, list[Remedy]]:
-    """Return, by NodePool name, RotationPolicy changes that get more nodes rotated well before they expire.
+    """Return, by NodePool name, the tested changes that help, with the most effective change first.
 
-    ``results`` holds the simulated nodes of each NodePool under the current policies.
+    ``results`` holds the simulated nodes under the current policies. The cause of each late node gets the
+    best change as its advice. A NodePool is left out if it needs a change but is too large for the tests.
     """
-    late = [s for s in initial_states if _count(results[s.obs.pool.name], _DUE_TOO_LATE)]
-    short_of_time = [s for s in late if _count(results[s.obs.pool.name], SHORT_OF_TIME)]
-    # Each change is tested with another simulation, so suggest nothing if the forecast is too large.
-    most = MAX_REMEDY_SEARCH_SIZE // max(sum(map(len, results.values())), 1)
-    if len(short_of_time) > most:
-        return {}
-    return {
-        # The most effective change comes first.
-        state.obs.pool.name: sorted(
-            _try_changes(state, initial_states, results, assumed), key=lambda remedy: remedy.after
-        )
-        for state in (late if len(late) <= most else short_of_time)
-    }
-
-
-def _try_changes(
-    target: InitialPoolState,
-    initial_states: Sequence[InitialPoolState],
-    results: Mapping[str, list[SimulatedNode]],
-    assumed: Assumptions,
-) -> Iterator[Remedy]:
-    """Simulate several RotationPolicy changes, and yield those that help the NodePool ``target``.
-
-    A change helps if fewer nodes expire or have to be drained before their replacement exists. ``results``
-    holds the simulated nodes of each NodePool under the current policies.
-    """
-    name, policy = target.obs.pool.name, target.governance.policy
-    for change, changed_policy in () if policy is None else _policy_changes(policy):
-        codes = SHORT_OF_TIME if change != _ROTATE_AHEAD else _DUE_TOO_LATE
-        before = _count(results[name], codes)
-        if not before:
+    remedies: dict[str, list[Remedy]] = {state.obs.pool.name: [] for state in states}
+    late: defaultdict[Policy, list[InitialPoolState]] = defaultdict(list)
+    for state in states:
+        if state.governance.policy and _count(results[state.obs.pool.name], TESTED_CAUSES):
+            late[state.governance.policy].append(state)
+    groups, allowance = linked_groups(states) if late else [], _MAX_NODES_IN_TOTAL
+    for policy, targets in late.items():
+        affected = _linked_to(groups, [s for s in states if s.governance.policy == policy])
+        size = sum(len(results[state.obs.pool.name]) for state in affected)
+        if size > min(_MAX_NODES_PER_POLICY, allowance):
+            for state in targets:
+                del remedies[state.obs.pool.name]
             continue
-        changed = [
-            replace(other_state, governance=replace(other_state.governance, policy=changed_policy))
-            if other_state.governance.policy is policy
-            else other_state
-            for other_state in initial_states
-        ]
+        allowance -= size
+        for name, remedy in _test_policy(fleet, policy, affected, results, assumed):
+            remedies[name].append(remedy)
+        for name in (state.obs.pool.name for state in targets):
+            remedies[name].sort(key=lambda remedy: remedy.after - remedy.before)
+            _advise(results[name], policy, remedies[name])
+    return remedies
+
+
+def linked_groups(states: Sequence[InitialPoolState]) -> list[list[InitialPoolState]]:
+    """Split the NodePools into groups that share no workload, and can therefore be simulated separately."""
+    groups: list[tuple[set[str], set[int]]] = []
+    for index, state in enumerate(states):
+        workloads, members = set[str]().union(*(n.load.workloads for n in state.lives)), {index}
+        for lane in (state.obs.pool, *state.obs.pool.siblings):
+            workloads |= lane.workloads | lane.last_workloads
+        for group in [group for group in groups if not workloads.isdisjoint(group[0])]:
+            groups.remove(group)
+            workloads |= group[0]
+            members |= group[1]
+        groups.append((workloads, members))
+    return [[states[index] for index in sorted(members)] for _, members in groups]
+
+
+def with_policy(state: InitialPoolState, policy: Policy) -> InitialPoolState:
+    """Return the NodePool under a policy that differs from its current one only in timing."""
+    return replace(state, governance=replace(state.governance, policy=policy))
+
+
+def _linked_to(
+    groups: Iterable[Sequence[InitialPoolState]], states: Iterable[InitialPoolState]
+) -> list[InitialPoolState]:
+    names = {state.obs.pool.name for state in states}
+    return [s for group in groups if any(s.obs.pool.name in names for s in group) for s in group]
+
+
+def _test_policy(
+    fleet: Fleet,
+    policy: Policy,
+    affected: Sequence[InitialPoolState],
+    results: Results,
+    assumed: Assumptions,
+) -> Iterator[tuple[str, Remedy]]:
+    """Simulate each change of ``policy`` once, and yield it for every NodePool that it helps."""
+    governed = [state for state in affected if state.governance.policy == policy]
+    largest = max(len(state.lives) for state in governed)
+    trials = [(change, governed) for change in changes_of(policy, assumed, largest)]
+    trials += [(own_recreate_policy(policy), [s]) for s in governed if s.obs.pool.static]
+    for change, targets in trials:
+        names = [state.obs.pool.name for state in targets]
+        before = {name: _count(results[name], change.codes) for name in names}
+        if not any(before.values()) or any(_adds_finding(s, policy, change) for s in targets):
+            continue
+        changed = [_apply(fleet, s, change) if s.obs.pool.name in before else s for s in affected]
         with suppress(ForecastTooLarge):
-            new_results = simulate(changed, target.obs.now, assumed)
-            after = _count(new_results[name], codes)
-            # A change must help the cluster as a whole. Drop the change if it increases the number of other
-            # nodes that are not rotated in time.
-            if after < before and _count_late(new_results) <= _count_late(results) - (
-                before - after
-            ):
-                yield Remedy(change, before, after, codes)
+            new = simulate(changed, affected[0].obs.now, assumed)
+            saved = {name: _count(results[name]) - _count(nodes) for name, nodes in new.items()}
+            for name in names if min(saved.values()) >= 0 else ():
+                # A node that is still late for another cause does not count as helped.
+                after = max(_count(new[name], change.codes), before[name] - saved[name])
+                if after < before[name]:
+                    yield name, Remedy(change.description, before[name], after, change.codes)
 
 
-def _policy_changes(policy: Policy) -> Iterator[tuple[str, Policy]]:
-    """Yield changes to ``policy`` that make rotations start earlier or more often, such as longer windows.
-
-    Each item is a description for the user and a copy of the policy with that one change.
-    """
-    if not policy.rotate_ahead:
-        yield _ROTATE_AHEAD, replace(policy, rotate_ahead=True)
-    if not policy.recreate and policy.parallelism < _MAX_SUGGESTED_PARALLELISM:
-        lanes = min(2 * policy.parallelism, _MAX_SUGGESTED_PARALLELISM)
-        yield f"set surge.parallelism to {lanes}", replace(policy, parallelism=lanes)
-    if policy.age_threshold is None:
-        chances = policy.chances + 1
-        yield f"set minRotationChances to {chances}", replace(policy, chances=chances)
-    else:
-        age = timedelta(minutes=policy.age_threshold / 2 // timedelta(minutes=1))
-        yield (
-            f"set ageThreshold to {format_manifest_duration(age)}",
-            replace(policy, age_threshold=age),
-        )
-    if policy.cooldown_after > _SHORT_COOLDOWN:
-        with_short_cooldown = replace(policy, cooldown_after=_SHORT_COOLDOWN)
-        yield (
-            f"set surge.cooldownAfter to {format_manifest_duration(_SHORT_COOLDOWN)}",
-            with_short_cooldown,
-        )
-    longer = tuple(map(_double_length, policy.windows))
-    if longer != policy.windows:
-        ends = ", ".join(f"{window.end // 60:02}:{window.end % 60:02}" for window in longer)
-        yield f"extend maintenanceWindows to end at {ends}", replace(policy, windows=longer)
+def _adds_finding(state: InitialPoolState, policy: Policy, change: PolicyChange) -> bool:
+    """Return whether ``check`` would report a new problem, which may lie beyond the end of the forecast."""
+    pool, now = state.obs.pool, state.obs.now
+    old, new = (
+        {finding.code for finding in findings(p, pool, (), compute_schedule(p, pool, now), now)}
+        for p in (policy, change.policy)
+    )
+    return not new <= old
 
 
-def _double_length(window: Window) -> Window:
-    """Return the maintenance window at twice its length, or unchanged if that would be 24 hours or more."""
-    length = (window.end - window.start) % _MINUTES_PER_DAY or _MINUTES_PER_DAY
-    if 2 * length >= _MINUTES_PER_DAY:
-        return window
-    return replace(window, end=(window.end + length) % _MINUTES_PER_DAY or _MINUTES_PER_DAY)
+def _apply(fleet: Fleet, state: InitialPoolState, change: PolicyChange) -> InitialPoolState:
+    changed = with_policy(state, change.policy)
+    if not change.affects_nodes:
+        return changed
+    obs = replace(state.obs, policies=(replace(change.policy, selector=Selector()),))
+    return replace(changed, obs=obs, lives=existing_nodes_of(fleet, obs))
 
 
-def _count(nodes: Iterable[SimulatedNode], codes: frozenset[str]) -> int:
-    """Count the nodes that are not rotated in time for one of the causes ``codes``.
+def _advise(nodes: Iterable[SimulatedNode], policy: Policy, remedies: Sequence[Remedy]) -> None:
+    """Replace the general advice of each late node with the most effective change for its cause."""
+    for node in nodes:
+        cause = node.cause
+        best = next((r for r in remedies if cause and cause.code in r.codes), None)
+        if cause is None or best is None:
+            continue
+        if best.change == own_recreate_policy(policy).description:
+            advice = (
+                f"{best.change[0].upper()}{best.change[1:]}. `noderotation suggest` prints one."
+            )
+        else:
+            advice = f'In RotationPolicy "{policy.name}", {best.change}.'
+        if best.after:
+            advice += (
+                " To save more nodes, run `noderotation suggest`, which combines several changes."
+            )
+        node.cause = replace(cause, advice=advice)
+
+
+def _count(nodes: Iterable[SimulatedNode], codes: frozenset[str] | None = None) -> int:
+    """Count the nodes that are not rotated in time, for any cause or for one of the causes ``codes``.
 
     Such a node expires, or has to be drained before its replacement exists.
     """
-    return sum(node.cause is not None and node.cause.code in codes for node in nodes)
-
-
-def _count_late(results: Mapping[str, list[SimulatedNode]]) -> int:
-    """Count the nodes in all NodePools that expire, or have to be drained before a new node exists."""
-    return sum(node.cause is not None for nodes in results.values() for node in nodes)
+    return sum(n.cause is not None and (codes is None or n.cause.code in codes) for n in nodes)

@@ -119,7 +119,7 @@ def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[st
     yield from (
         finding.message
         for finding in unrotatable_findings(policy, pool)
-        if finding.code != ObjectCode.DRIFT_OUTSIDE_WINDOWS
+        if finding.code not in {ObjectCode.DRIFT_OUTSIDE_WINDOWS, ObjectCode.RECREATE_UNNEEDED}
     )
     if pool.static and policy.fallback and not policy.recreate:
         yield (

@@ -65,6 +65,8 @@ class Cause:
 
     code: str
     detail: str = ""
+    advice: str = ""
+    """The change that helped in a simulation, or "" if the general advice for ``code`` applies."""
 
 
 @dataclass(frozen=True, slots=True)

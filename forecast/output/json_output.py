@@ -113,7 +113,7 @@ def _reason_fields(life: SimulatedNode) -> JsonObject:
     return {
         "reason": cause.code,
         "message": causes.describe_cause(cause),
-        "advice": causes.advice(cause.code),
+        "advice": causes.advice_for(cause),
     }
 
 

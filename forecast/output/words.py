@@ -117,7 +117,7 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
             code = life.cause.code
             key = (fate(life), causes.meaning(code))
             group = Trouble(
-                *key, causes.advice(code), [text for text in tried if code in tried[text]]
+                *key, causes.advice_for(life.cause), [text for text in tried if code in tried[text]]
             )
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
     # Other warnings come last.

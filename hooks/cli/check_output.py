@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from itertools import groupby
@@ -12,8 +13,11 @@ from hooks.cli.consolidation_advice import Advice
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.policy.windows import HORIZON, occurrences
 
 _SECOND: Final = timedelta(seconds=1)
+_CLOCK_CHANGES: Final = 4
+"""The most windows in a year whose length changes in the same way because of daylight saving time."""
 _SEVERITY_LABELS: Final = {"fatal": "FATAL  ", "warning": "warning"}
 _TOO_FEW_WINDOWS: Final = frozenset({Code.A_NON_POSITIVE, Code.OVERRIDE_G_BELOW_ONE})
 """The fatal findings that mean that a node is not guaranteed its maintenance windows."""
@@ -86,7 +90,7 @@ def _nodepool_lines(entry: PoolSchedule, rows: list[Row]) -> list[str]:
     sentences = (
         _describe_sufficiency(entry, {row.finding.code for row in own_rows}),
         *_describe_age(entry),
-        _describe_capacity(entry.schedule),
+        _describe_capacity(entry),
     )
     return [
         f'NodePool "{entry.pool}" uses RotationPolicy "{entry.policy}".',
@@ -129,14 +133,38 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
     yield f"{sentence}."
 
 
-def _describe_capacity(schedule: Schedule) -> str:
+def _describe_capacity(entry: PoolSchedule) -> str:
     """Return sentences about how many rotations fit in a window, and how often a window opens."""
+    schedule = entry.schedule
     rotations = _pluralize(schedule.capacity, "rotation")
     longest = f"One rotation can take up to {format_human_duration(schedule.max_rotation_time)}."
     if schedule.continuous:
         return f"The windows never close, and {rotations} can start each day. {longest}"
     period = format_human_duration(schedule.period)
-    return f"{rotations} can start in each window. Windows open at most {period} apart. {longest}"
+    return f"{_describe_starts(entry)} Windows open at most {period} apart. {longest}"
+
+
+def _describe_starts(entry: PoolSchedule) -> str:
+    """Return how many rotations can start in a window, with the range if the windows differ in length."""
+    schedule, now = entry.schedule, entry.computed_at
+    lengths = Counter(w.end - w.start for w in occurrences(entry.windows, now, now + HORIZON))
+    usual = [_starts_in(length, schedule) for length, n in lengths.items() if n > _CLOCK_CHANGES]
+    fewest, most = min(usual, default=schedule.capacity), max(usual, default=schedule.capacity)
+    text = (
+        f"{_pluralize(most, 'rotation')} can start in each window"
+        if fewest == most
+        else f"{fewest} to {most} rotations can start in a window, depending on its length"
+    )
+    if schedule.capacity < fewest:
+        shortest = format_human_duration(schedule.shortest)
+        text += (
+            f", but only {schedule.capacity} when daylight saving time shortens one to {shortest}"
+        )
+    return f"{text}."
+
+
+def _starts_in(length: timedelta, schedule: Schedule) -> int:
+    return -(-length // schedule.start_interval) * schedule.lanes
 
 
 def _subject_of(row: Row) -> str:

@@ -14,7 +14,7 @@ from datetime import datetime
 
 from hooks.cli.inputs import Inputs
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
-from hooks.rotation.model.objects import Claim, InvalidPolicy, Malformed, Policy, Pool
+from hooks.rotation.model.objects import Claim, InvalidPolicy, Malformed, Policy, Pool, Window
 from hooks.rotation.model.selectors import matches
 from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.findings import findings, policy_findings, short_lead
@@ -46,6 +46,8 @@ class PoolSchedule:
     schedule: Schedule
     expire_after_valid: bool
     """Whether the NodePool's ``expireAfter`` could be parsed."""
+    windows: tuple[Window, ...]
+    computed_at: datetime
 
 
 @dataclass(slots=True)
@@ -77,6 +79,7 @@ def build_check_report(inputs: Inputs, now: datetime) -> Report:
     for policy in inputs.policies:
         if isinstance(policy, InvalidPolicy):
             result.rows += [Row(finding, policy.name) for finding in policy_findings(policy, now)]
+    result.rows += [Row(finding, name) for name, finding in inputs.policy_warnings]
     used_policies: set[str] = set()
     for pool in inputs.pools:
         governance = resolve_governance(inputs.policies, pool.labels)
@@ -145,7 +148,9 @@ def _report_governed_pool(
     """Add a NodePool's rotation schedule under ``policy``, and any configuration problems, to the report."""
     schedule = compute_schedule(policy, pool, now)
     readable = not isinstance(pool.expire_after, Malformed)
-    result.figures.append(PoolSchedule(pool.name, policy.name, schedule, readable))
+    result.figures.append(
+        PoolSchedule(pool.name, policy.name, schedule, readable, policy.windows, now)
+    )
     pool_findings = [
         *findings(policy, pool, claims, schedule, now),
         *unrotatable_findings(policy, pool),

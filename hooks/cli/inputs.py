@@ -28,6 +28,7 @@ from hooks.cli.documents import (
     subfolders,
 )
 from hooks.cli.nodepool_budgets import Disruption, parse_disruption
+from hooks.cli.policy_manifest import ignored_settings
 from hooks.cli.shared_flags import parse_time_flag, time_flag
 from hooks.cluster.parsing import parse_api_object
 from hooks.protocol.errors import ShapeError
@@ -69,6 +70,8 @@ class Inputs:
     """Whether the hook server is configured to start no rotations. See :func:`is_suspended`."""
     disruptions: tuple[Disruption, ...] = ()
     """The ``spec.disruption`` of each NodePool, in the order of ``pools``."""
+    policy_warnings: tuple[tuple[str, Finding], ...] = ()
+    """The problems found in RotationPolicy manifests, as pairs of the policy's name and a finding."""
 
     def manifest_findings_of(self, pool: str) -> Iterator[Finding]:
         """Return the problems found in the manifest of the NodePool with the given name."""
@@ -206,16 +209,28 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[str]) -> Inputs:
         ),
         suspended=is_suspended(document.value for document in policies),
         disruptions=tuple(parse_disruption(document.value) for document in pools),
+        policy_warnings=tuple(
+            (_metadata_name(d.value), found)
+            for d in policies
+            for found in ignored_settings(d.value)
+        ),
     )
 
 
 def _add_unique(by_name: dict[str, Document], document: Document, kind: str) -> None:
     name = _required_name(document, kind)
     existing = by_name.setdefault(name, document)
-    if existing is not document:
+    if kind == names.POLICY_KIND and existing.source != document.source and _is_stored(existing):
+        # A manifest that follows a dump of the cluster previews a change to the policy.
+        by_name[name] = document
+    elif existing is not document:
         raise InputError(
             f"{document.source}: {kind} {name} is already defined in {existing.source}."
         )
+
+
+def _is_stored(document: Document) -> bool:
+    return bool(document.value["metadata"].get("uid"))
 
 
 def _ignored_kind_note(kind: str, count: int) -> str:

@@ -61,6 +61,7 @@ _SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
         "model_type": suggestions.no_hint,
         "size": suggestions.no_hint,
         "only": suggestions.no_hint,
+        "name": suggestions.no_hint,
         "clock": suggestions.time_of_day_hint,
         "duration": suggestions.duration_hint,
         "age": suggestions.age_threshold_hint,
@@ -72,6 +73,27 @@ _SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
 
 The messages for these error types also quote the invalid value.
 """
+
+_SELECTOR_EXAMPLE: Final = "{matchLabels: {team: shop}}"
+_EXAMPLES: Final[Mapping[str, str]] = MappingProxyType(
+    {
+        "nodePoolSelector": _SELECTOR_EXAMPLE,
+        "podSelector": _SELECTOR_EXAMPLE,
+        "operatorManagedBudgets": _SELECTOR_EXAMPLE,
+        "matchLabels": "{team: shop}",
+        "matchExpressions": "[{key: team, operator: In, values: [shop]}]",
+        "maintenanceWindows": '[{timezone: UTC, days: [Sat], start: "02:00", end: "06:00"}]',
+        "exclusions": '[{start: "2026-12-24T00:00:00Z", end: "2026-12-27T00:00:00Z"}]',
+        "surge": "{parallelism: 2}",
+        "matchNodeRequirements": "{required: [kubernetes.io/arch]}",
+        "forcefulFallback": "{enabled: true}",
+        "safety": "{recoveryTimeout: 30m}",
+        "prePull": "{enabled: true}",
+        "imagePullSecrets": "[{name: registry-credentials}]",
+        "jobs": "{}",
+    }
+)
+"""A valid value for each field of a RotationPolicy that holds an object or a list of objects."""
 
 
 def validation_findings(
@@ -129,11 +151,16 @@ def metadata_findings(
 def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) -> str:
     """Return the user-facing message for one pydantic error, without the path of the field."""
     context, value = detail.get("ctx", {}), detail["input"]
+    *parents, name = (*root, *(step for step in detail["loc"] if isinstance(step, str))) or ("",)
     if detail["type"] == "extra_forbidden":
-        *parents, name = (step for step in detail["loc"] if isinstance(step, str))
-        return unknown_field_message(name, ".".join((*root, *parents)), fields)
+        return unknown_field_message(name, ".".join(parents), fields, value)
     template = _MESSAGE_TEMPLATES.get(detail["type"])
     message = detail["msg"] if template is None else template.format(**context)
+    if detail["type"] in {"model_type", "dict_type", "list_type"} and name in _EXAMPLES:
+        hint = "remove the field" if value is False else _example_hint(name)
+        return invalid_value_message(message, value, hint)
+    if detail["type"] == "missing" and parents[-1:] == ["imagePullSecrets"]:
+        message += suggestions.as_sentence(_example_hint(parents[-1]))
     if detail["type"] == "literal_error":
         return invalid_value_message(
             message, value, suggestions.choice_hint(value, context["expected"].split("'")[1::2])
@@ -144,6 +171,10 @@ def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) 
         return _invalid_label_message(message, value)
     suggest = _SUGGESTERS.get(detail["type"])
     return message if suggest is None else invalid_value_message(message, value, suggest(value))
+
+
+def _example_hint(field: str) -> str:
+    return f"for example, write `{field}: {_EXAMPLES[field]}`"
 
 
 def _invalid_label_message(message: str, value: object) -> str:

@@ -54,11 +54,15 @@ def misplaced_field_advice(name: str, place: str, fields: Fields) -> str:
     return f"is not a known field{suggestions.as_sentence(hint)} instead" if hint else ""
 
 
-def unknown_field_message(name: str, place: str, fields: Fields) -> str:
+def unknown_field_message(name: str, place: str, fields: Fields, value: object = None) -> str:
     """Return the error message for the field ``name``, which is not allowed at the path ``place``.
 
-    The message suggests the correct path or spelling if possible.
+    The message suggests the correct path or spelling if possible. ``value`` is the field's value.
     """
+    if "matchLabels" in fields.get(place, ()) and isinstance(value, (str, int)):
+        text = value if isinstance(value, str) else suggestions.format_value(value)
+        label = f"{name[:64]}: {suggestions.format_value(text)}"
+        return f"is not a known field. To select by this label, write `matchLabels: {{{label}}}`"
     return (
         misplaced_field_advice(name, place, fields)
         or "is not a known field. Check the spelling, or remove the field"

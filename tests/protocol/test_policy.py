@@ -236,7 +236,13 @@ def test_a_safety_field_in_another_section_is_pointed_to_its_place() -> None:
             {"nodePoolSelector": {"matchLabels": {"a b": "c"}}},
             "has the invalid key 'a b'. Use a label key such as example.com/team.",
         ),
-        ({"nodePoolSelector": "all"}, "must be an object with fields, but is 'all'."),
+        (
+            {"nodePoolSelector": "all"},
+            (
+                "must be an object with fields, but is 'all'. For example, write"
+                " `nodePoolSelector: {matchLabels: {team: shop}}`."
+            ),
+        ),
         (
             {"nodePoolSelector": {"matchExpressions": [{"key": "a", "operator": "In"}]}},
             "must list at least one value, because the operator is In.",

@@ -79,8 +79,8 @@ Kubernetes allows 256 KiB. The rest is left for Pods that arrive on a node after
 
 STATIC_POOL_MESSAGE: Final = (
     "The NodePool has a fixed number of nodes (spec.replicas), so Karpenter cannot add a "
-    "replacement node before the drain. To rotate its nodes, set strategy: Recreate in the "
-    "RotationPolicy, or enable surge.forcefulFallback"
+    "replacement node before the drain. To rotate its nodes, give the NodePool a separate "
+    "RotationPolicy with strategy: Recreate"
 )
 """The explanation of the reason ``StaticNodePool``."""
 

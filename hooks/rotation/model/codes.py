@@ -27,6 +27,8 @@ class ObjectCode(StrEnum):
     DRIFT_OUTSIDE_WINDOWS = "DriftOutsideWindows"
     NODES_OPT_OUT = "NodesOptOut"
     MIN_VALUES_CONFLICT = "MinValuesConflict"
+    RECREATE_UNNEEDED = "RecreateUnneeded"
+    SETTING_IGNORED = "SettingIgnored"
 
 
 class Code(StrEnum):

@@ -1,4 +1,4 @@
-"""Warns about NodePool settings that prevent rotation regardless of node ages and maintenance windows.
+"""Warns about NodePool settings that do not suit the policy, whatever the node ages and the windows are.
 
 The warnings themselves block nothing, because the settings may be intentional.
 :mod:`hooks.rotation.selection.candidates` and :mod:`hooks.rotation.steps.start` decide whether a
@@ -12,11 +12,32 @@ from collections.abc import Iterator
 from hooks import names
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.successor.nodepool_limits import exceeded_limits
 from hooks.rotation.successor.requirements import is_determined_by
 
 
+def could_surge(pool: Pool) -> bool:
+    """Return whether the NodePool's own settings allow one more node of its average size.
+
+    A NodePool that allows only reserved capacity may have used up its reservation, so it does not count.
+    """
+    count = max(pool.used.get("nodes", 0), 1)
+    average = {name: amount / count for name, amount in pool.used.items()}
+    return not (
+        pool.static or allows_only_reserved_capacity(pool) or exceeded_limits(pool, average)
+    )
+
+
+def allows_only_reserved_capacity(pool: Pool) -> bool:
+    """Return whether the NodePool's template allows no capacity type other than ``reserved``."""
+    return any(
+        (each.key, each.operator, each.values) == (names.CAPACITY_TYPE_LABEL, "In", ("reserved",))
+        for each in pool.requirements
+    )
+
+
 def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
-    """Yield a warning for each setting of the NodePool that keeps the policy from rotating its nodes."""
+    """Yield a warning for each setting of the NodePool that prevents rotations or needs another policy."""
     if pool.built_in:
         yield warning(
             ObjectCode.BUILT_IN_NODEPOOL,
@@ -35,9 +56,18 @@ def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
         yield warning(
             ObjectCode.STATIC_NODEPOOL,
             "The NodePool has a fixed number of nodes (spec.replicas), so a replacement node "
-            "cannot be provisioned first and no node is rotated. In the policy, set strategy: "
-            "Recreate or enable surge.forcefulFallback. Otherwise Karpenter expires the nodes.",
+            "cannot be provisioned first and no node is rotated. Give this NodePool a separate "
+            "policy with strategy: Recreate, which `noderotation suggest` prints. Otherwise "
+            "Karpenter expires the nodes.",
             "spec.replicas",
+        )
+    if policy.recreate and could_surge(pool):
+        yield warning(
+            ObjectCode.RECREATE_UNNEEDED,
+            "The policy has strategy: Recreate, so evicted Pods stay Pending until a new node is "
+            "ready. This NodePool could get the new node first. Unless its instance types are "
+            "scarce, select it with a policy that has the default strategy, Surge.",
+            "spec.strategy",
         )
     if policy.rotate_drifted and not pool.drift_is_held:
         yield warning(

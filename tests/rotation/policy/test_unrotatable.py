@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from fractions import Fraction
 
 import pytest
 
 from hooks.protocol.karpenter import parse_nodepool
-from hooks.rotation.model.objects import Policy, Pool, Selector
+from hooks.rotation.model.objects import Policy, Pool, Requirement, Selector
 from hooks.rotation.policy.unrotatable import unrotatable_findings
 
 POLICY = Policy("api", Selector(), ())
 POOL = Pool("api")
+RECREATE = replace(POLICY, recreate=True)
+USED = {"cpu": Fraction(8), "nodes": Fraction(2)}
+RESERVED = Requirement("karpenter.sh/capacity-type", "In", ("reserved",))
 
 
 @pytest.mark.parametrize(
@@ -22,6 +26,11 @@ POOL = Pool("api")
         (POLICY, replace(POOL, nodes_opt_out=True), ["NodesOptOut"]),
         (POLICY, replace(POOL, static=True), ["StaticNodePool"]),
         (replace(POLICY, fallback=True), replace(POOL, static=True), []),
+        (RECREATE, POOL, ["RecreateUnneeded"]),
+        (RECREATE, replace(POOL, limits={"cpu": Fraction(12)}, used=USED), ["RecreateUnneeded"]),
+        (RECREATE, replace(POOL, limits={"cpu": Fraction(11)}, used=USED), []),
+        (RECREATE, replace(POOL, static=True), []),
+        (RECREATE, replace(POOL, requirements=(RESERVED,)), []),
     ],
 )
 def test_unrotatable(policy: Policy, pool: Pool, codes: list[str]) -> None:

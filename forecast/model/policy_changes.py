@@ -1,0 +1,139 @@
+"""List the single changes to a RotationPolicy that ``noderotation plan`` tests when nodes are late."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import timedelta
+from typing import Final, NamedTuple
+
+from forecast.model import causes
+from forecast.model.simulated_node import Assumptions
+from hooks.rotation.model.durations import format_manifest_duration
+from hooks.rotation.model.objects import Jobs, Policy, Window
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.backlog import max_closed_nodes
+from hooks.rotation.policy.schedule import failure_pause
+
+SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
+_DUE_TOO_LATE: Final = SHORT_OF_TIME | {causes.DUE_TOO_LATE, Reason.EXCLUDED, Reason.FROZEN}
+"""The causes that an earlier start can remove."""
+_JOBS: Final = frozenset[str]({Reason.JOB_PROTECTED, Reason.JOB_RUNNING})
+_FAILURES: Final = frozenset({causes.ATTEMPTS_FAILED})
+_STATIC: Final = frozenset[str]({Reason.STATIC_NODE_POOL})
+TESTED_CAUSES: Final = _DUE_TOO_LATE | _JOBS | _FAILURES | _STATIC
+"""The causes of a late node for which a change is tested."""
+
+_MINUTES_PER_DAY: Final = 24 * 60
+_EVERY_DAY: Final = frozenset(range(7))
+_MAX_PARALLELISM: Final = 10
+_SHORT_PAUSE: Final = timedelta(minutes=2)
+
+
+class PolicyChange(NamedTuple):
+    """One change to a RotationPolicy."""
+
+    description: str
+    """The change as an instruction, such as "set rotateAhead to true"."""
+    policy: Policy
+    codes: frozenset[str] = SHORT_OF_TIME
+    """The causes of a late node that the change may remove."""
+    affects_nodes: bool = False
+    """Whether the change alters which Pods block a rotation, so that the nodes must be examined again."""
+
+
+def changes_of(policy: Policy, assumed: Assumptions, pool_size: int) -> Iterator[PolicyChange]:
+    """Yield the changes that may help a policy whose largest NodePool has ``pool_size`` nodes."""
+    yield from _timing_changes(policy)
+    yield from _window_changes(policy)
+    yield from _failure_changes(policy, assumed.surge_time(policy))
+    if policy.jobs is None:
+        with_jobs = replace(policy, jobs=Jobs())
+        yield PolicyChange("add `jobs: {}` to spec", with_jobs, _JOBS, affects_nodes=True)
+    elif (closed := max_closed_nodes(policy.jobs, pool_size)) < pool_size:
+        jobs = replace(policy.jobs, max_closed=2 * closed, is_percentage=False)
+        description = f"set jobs.maxClosedNodes to {jobs.max_closed}"
+        yield PolicyChange(description, replace(policy, jobs=jobs), _JOBS)
+
+
+def own_recreate_policy(policy: Policy) -> PolicyChange:
+    """Return the change that gives one static NodePool a copy of ``policy`` with the Recreate strategy."""
+    return PolicyChange(
+        "give this NodePool a separate RotationPolicy with `strategy: Recreate`",
+        replace(policy, recreate=True, parallelism=1, pre_pull=None),
+        _STATIC,
+        affects_nodes=True,
+    )
+
+
+def _timing_changes(policy: Policy) -> Iterator[PolicyChange]:
+    if not policy.rotate_ahead:
+        ahead = replace(policy, rotate_ahead=True)
+        yield PolicyChange("set rotateAhead to true", ahead, _DUE_TOO_LATE)
+    if not policy.recreate and policy.parallelism < _MAX_PARALLELISM:
+        lanes = min(2 * policy.parallelism, _MAX_PARALLELISM)
+        yield PolicyChange(f"set surge.parallelism to {lanes}", replace(policy, parallelism=lanes))
+    if policy.age_threshold is None:
+        count = policy.chances + 1
+        yield PolicyChange(f"set minRotationChances to {count}", replace(policy, chances=count))
+    else:
+        age = timedelta(minutes=policy.age_threshold / 2 // timedelta(minutes=1))
+        yield PolicyChange(
+            f"set ageThreshold to {format_manifest_duration(age)}",
+            replace(policy, age_threshold=age),
+            SHORT_OF_TIME | {causes.DUE_TOO_LATE},
+        )
+    if policy.cooldown_after > _SHORT_PAUSE:
+        yield PolicyChange(
+            f"set surge.cooldownAfter to {format_manifest_duration(_SHORT_PAUSE)}",
+            replace(policy, cooldown_after=_SHORT_PAUSE),
+        )
+
+
+def _window_changes(policy: Policy) -> Iterator[PolicyChange]:
+    longer = tuple(map(_double_length, policy.windows))
+    if longer != policy.windows:
+        ends = ", ".join(f"{window.end // 60:02}:{window.end % 60:02}" for window in longer)
+        description = f"extend maintenanceWindows to end at {ends}"
+        yield PolicyChange(description, replace(policy, windows=longer))
+    daily = tuple(replace(window, days=_EVERY_DAY) for window in policy.windows)
+    if daily != policy.windows:
+        yield PolicyChange(
+            "list all seven days in maintenanceWindows",
+            replace(policy, windows=daily),
+            frozenset({causes.NO_WINDOW}),
+        )
+
+
+def _failure_changes(policy: Policy, provisioning: timedelta) -> Iterator[PolicyChange]:
+    if provisioning > policy.ready_timeout:
+        timeout = 2 * provisioning
+        text = format_manifest_duration(timeout)
+        fields = " and surge.retryBackoff" if timeout > policy.retry_backoff else ""
+        yield PolicyChange(
+            f"set surge.readyTimeout{fields} to {text}",
+            replace(
+                policy, ready_timeout=timeout, retry_backoff=max(timeout, policy.retry_backoff)
+            ),
+            _FAILURES,
+        )
+    if policy.retry_backoff > policy.ready_timeout:
+        yield PolicyChange(
+            f"set surge.retryBackoff to {format_manifest_duration(policy.ready_timeout)}",
+            replace(policy, retry_backoff=policy.ready_timeout),
+            _FAILURES,
+        )
+    if failure_pause(policy) > _SHORT_PAUSE:
+        yield PolicyChange(
+            f"set surge.failurePause to {format_manifest_duration(_SHORT_PAUSE)}",
+            replace(policy, failure_pause=_SHORT_PAUSE),
+            _FAILURES,
+        )
+
+
+def _double_length(window: Window) -> Window:
+    """Return the maintenance window at twice its length, or unchanged if that would be 24 hours or more."""
+    length = (window.end - window.start) % _MINUTES_PER_DAY or _MINUTES_PER_DAY
+    if 2 * length >= _MINUTES_PER_DAY:
+        return window
+    return replace(window, end=(window.end + length) % _MINUTES_PER_DAY or _MINUTES_PER_DAY)
