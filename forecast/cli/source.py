@@ -13,6 +13,7 @@ import click
 
 from forecast.cli.cluster_reading import gc_disabled, read_all_pools
 from forecast.cli.listing import REQUIRED_KINDS, Listing
+from forecast.cli.partial_input import partial_input_notes
 from forecast.output.words import roughly
 from forecast.snapshot import Snapshot, parse_snapshot
 from hooks.cli.access import open_cluster
@@ -103,13 +104,15 @@ class Source:
             loaded = parse_snapshot(
                 document
                 for path, listed in files_of(self.files, recursive=self.recursive)
-                for document in read_documents(path, listed=listed, limited=True)
+                for document in read_documents(path, listed=listed, note=notes.append)
             )
         if not loaded.inputs.pools:
             raise InputError(
                 f"No NodePool was found in {', '.join(self.files)}. Add a file that contains a"
                 f" NodePool, such as the output of `{DUMP_COMMAND}`."
+                + "".join(f"\nnote: {note}" for note in notes)
             )
+        notes += partial_input_notes(loaded.fleet)
         if not self.recursive:
             notes += [
                 f"The subfolder {folder} was not read. Add -R to read it."

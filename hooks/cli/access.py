@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from hooks.cli.documents import InputError
+from hooks.cli.documents import InputError, print_note
 from hooks.cli.shared_flags import output_flag
 from hooks.cluster.errors import ClusterError, NotConfigured
 
@@ -49,7 +49,7 @@ def open_cluster(kubeconfig: str | None, context: str | None) -> Iterator[AdminC
     # that reads only files.
     operator = importlib.import_module("hooks.cluster.admin")
     try:
-        client: AdminClient = operator.AdminClient(kubeconfig, context, _print_note)
+        client: AdminClient = operator.AdminClient(kubeconfig, context, print_note)
     except NotConfigured as error:
         explicit = kubeconfig is not None or context is not None
         raise (InputError if explicit else click.ClickException)(str(error)) from error
@@ -58,10 +58,6 @@ def open_cluster(kubeconfig: str | None, context: str | None) -> Iterator[AdminC
             yield cluster
     except ClusterError as error:
         raise click.ClickException(str(error)) from error
-
-
-def _print_note(text: str) -> None:
-    click.echo(f"note: {text}", err=True)
 
 
 def print_result(output: str, result: Mapping[str, object], text: str) -> None:

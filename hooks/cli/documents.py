@@ -1,39 +1,31 @@
 """This module reads Kubernetes objects from YAML or JSON files, folders and standard input.
 
-A file may contain several documents and List objects. Each object is returned as a plain dictionary.
-:mod:`hooks.cli.kubectl_yaml` defines how YAML is parsed, and :mod:`hooks.cli.inputs` interprets the
-objects.
+A file may contain several documents, List objects and arrays. Each object is returned as a plain dictionary.
+:mod:`hooks.cli.file_text` decompresses and decodes a file, :mod:`hooks.cli.text_values` parses the text, and
+:mod:`hooks.cli.inputs` interprets the objects.
 """
 
 from __future__ import annotations
 
-import codecs
-import json
-import re
 import sys
-import unicodedata
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final, TypeAlias
 
 import click
-import yaml
 
-from hooks.cli.kubectl_yaml import KubectlLoader, whole_if_possible
+from hooks.cli.file_text import MIB, UnusableText, read_text
+from hooks.cli.text_values import parse_values
 
 Json: TypeAlias = dict[str, Any]
 
 STDIN: Final = "-"
 _SUFFIXES: Final = frozenset({".yaml", ".yml", ".json"})
-_NON_WHITESPACE: Final = re.compile(r"\S")
-_TEMPLATE_MARKER: Final = "{{"
-_MIB: Final = 2**20
-MAX_JSON_BYTES: Final = 512 * _MIB
-"""The maximum size in bytes of a JSON dump of a cluster's objects."""
-MAX_YAML_BYTES: Final = 8 * _MIB
-"""The maximum size of a YAML dump of a cluster's objects. YAML parses a hundred times slower than JSON."""
+_COMPRESSED_SUFFIXES: Final = frozenset({".gz", ".bz2", ".xz", ".zst", ".lz4"})
+MAX_JSON_BYTES: Final = 512 * MIB
+"""The maximum size in bytes of an input file, after decompression."""
 
 
 class InputError(click.ClickException):
@@ -74,8 +66,9 @@ def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tup
 
 
 def has_manifest_suffix(path: str) -> bool:
-    """Return whether the file's name is that of a YAML or JSON file."""
-    return Path(path).suffix in _SUFFIXES
+    """Return whether the file's name is that of a YAML or JSON file, which may be compressed."""
+    file = Path(path)
+    return (Path(file.stem) if file.suffix in _COMPRESSED_SUFFIXES else file).suffix in _SUFFIXES
 
 
 def source_of(path: str) -> str:
@@ -83,23 +76,34 @@ def source_of(path: str) -> str:
     return "standard input" if path == STDIN else path
 
 
-def read_documents(path: str, *, listed: bool = False, limited: bool = False) -> Iterator[Document]:
-    """Yield every Kubernetes object in a file or in standard input, including the items of List objects.
+def print_note(text: str) -> None:
+    """Print a note for the user on standard error."""
+    click.echo(f"note: {text}", err=True)
 
-    Pass ``listed=True`` to record in each result that the file was found by listing a folder. Pass
-    ``limited=True`` to limit the file's size to :data:`MAX_JSON_BYTES` or :data:`MAX_YAML_BYTES`.
+
+def read_documents(
+    path: str, *, listed: bool = False, note: Callable[[str], None] = print_note
+) -> Iterator[Document]:
+    """Yield every Kubernetes object in a file or in standard input, including the items of Lists and arrays.
+
+    Pass ``listed=True`` to record in each result that the file was found by listing a folder. ``note`` is
+    called with a sentence about any text that is skipped, such as a warning from kubectl.
 
     Raise :class:`InputError` with the file's name if the file cannot be opened or parsed, or is too large.
     """
     source = source_of(path)
-    for value in _parse_text(source, _read_text(source, path, limited=limited), limited=limited):
-        if value is None:
-            continue
-        if not isinstance(value, dict):
-            raise InputError(
-                f"{source}: The input contains a document that is not a Kubernetes object."
+    try:
+        with nullcontext(sys.stdin.buffer) if path == STDIN else Path(path).open("rb") as file:
+            values = parse_values(
+                read_text(file, MAX_JSON_BYTES), lambda text: note(f"{source}: {text}")
             )
-        yield from _unpack_lists(Document(source, value, listed))
+        for line, value in values:
+            for each in () if value is None else _objects_in(value, line):
+                yield from _unpack_lists(Document(source, each, listed))
+    except OSError as error:
+        raise InputError(f"{source}: {error.strerror or error}") from None
+    except UnusableText as error:
+        raise InputError(f"{source}: {error}") from None
 
 
 def subfolders(paths: tuple[str, ...]) -> list[str]:
@@ -112,7 +116,9 @@ def subfolders(paths: tuple[str, ...]) -> list[str]:
 
 def _manifest_files(folder: Path, *, recursive: bool) -> Iterator[Path]:
     entries = sorted(_visible_entries(folder))
-    yield from (entry for entry in entries if entry.suffix in _SUFFIXES and not entry.is_dir())
+    yield from (
+        entry for entry in entries if has_manifest_suffix(entry.name) and not entry.is_dir()
+    )
     # Do not follow symbolic links to folders, because they can form a cycle.
     for entry in entries if recursive else ():
         if entry.is_dir() and not entry.is_symlink():
@@ -126,32 +132,24 @@ def _visible_entries(folder: Path) -> list[Path]:
         raise InputError(f"{folder}: {error.strerror or error}") from None
 
 
-def _read_bytes(source: str, path: str, *, limited: bool) -> bytes:
-    with nullcontext(sys.stdin.buffer) if path == STDIN else Path(path).open("rb") as file:
-        data = file.read(MAX_JSON_BYTES + 1 if limited else -1)
-    if limited and len(data) > MAX_JSON_BYTES:
-        advice = "Leave the Pods out of the file, or let the command read the cluster directly."
-        raise InputError(
-            f"{source}: The input is larger than {MAX_JSON_BYTES // _MIB} MiB. {advice}"
+def _objects_in(value: object, line: int) -> Iterator[Json]:
+    if isinstance(value, dict):
+        yield value
+    elif isinstance(value, list):
+        for item in value:
+            yield from _objects_in(item, line)
+    else:
+        raise UnusableText(
+            f"The input contains a document that is not a Kubernetes object: {str(value)[:60]!r}. Remove "
+            "that text, or export the objects with `kubectl get -o json`.",
+            line,
         )
-    return data
-
-
-def _read_text(source: str, path: str, *, limited: bool) -> str:
-    try:
-        data = _read_bytes(source, path, limited=limited)
-    except OSError as error:
-        raise InputError(f"{source}: {error.strerror or error}") from None
-    # PowerShell's ">" redirection writes UTF-16, which starts with a byte order mark.
-    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    try:
-        return data.decode("utf-16" if is_utf16 else "utf-8-sig")
-    except UnicodeDecodeError:
-        raise InputError(f"{source}: The input is not UTF-8 text.") from None
 
 
 def _unpack_lists(document: Document) -> Iterator[Document]:
-    kind, items = document.value.get("kind"), document.value.get("items")
+    kind, items = document.value.get("kind"), document.value.get("items", False)
+    # Go writes a list without items as null.
+    items = [] if items is None else items
     if not isinstance(kind, str) or not kind.endswith("List") or not isinstance(items, list):
         yield document
         return
@@ -164,78 +162,3 @@ def _unpack_lists(document: Document) -> Iterator[Document]:
             )
         complete_item = item if kind == "List" else {**implied, **item}
         yield from _unpack_lists(Document(document.source, complete_item, document.listed))
-
-
-def _parse_text(source: str, text: str, *, limited: bool) -> list[object]:
-    """Return the values of all JSON or YAML documents in ``text``, or raise :class:`InputError`."""
-    json_only = limited and len(text) > MAX_YAML_BYTES
-    try:
-        if text.lstrip().startswith("{"):
-            try:
-                return list(_parse_json_stream(text))
-            except json.JSONDecodeError:
-                # A YAML flow mapping also starts with "{", so try YAML next unless the text is too
-                # large.
-                if json_only:
-                    raise
-        if json_only:
-            advice = "Export the objects with `kubectl get -o json`."
-            raise InputError(
-                f"{source}: Input that is larger than {MAX_YAML_BYTES // _MIB} MiB must be JSON. "
-                f"{advice}"
-            )
-        return list(yaml.load_all(text, Loader=KubectlLoader))
-    except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark
-        position = f" line {mark.line + 1}, column {mark.column + 1}:" if mark else ""
-        problem = f"{source}:{position} {error.problem}{_copy_paste_hint(text, mark.line) if mark else ''}"
-    except (yaml.YAMLError, ValueError) as error:
-        problem = f"{source}: {' '.join(str(error).split())}"
-    except RecursionError:
-        problem = f"{source}: The input is nested too deeply to be parsed"
-    if _TEMPLATE_MARKER in text:
-        problem += (
-            ". The input looks like a template. Render it first, for example with `helm template`."
-        )
-    raise InputError(problem)
-
-
-def _parse_json_stream(text: str) -> Iterator[object]:
-    """Yield each value from a sequence of concatenated JSON objects, as ``kubectl`` and ``jq`` write them."""
-    decoder = json.JSONDecoder(
-        object_pairs_hook=_reject_duplicate_keys,
-        parse_float=lambda number: whole_if_possible(float(number)),
-    )
-    match = _NON_WHITESPACE.search(text)
-    while match is not None:
-        value, end = decoder.raw_decode(text, match.start())
-        yield value
-        match = _NON_WHITESPACE.search(text, end)
-
-
-def _reject_duplicate_keys(pairs: list[tuple[str, object]]) -> Mapping[str, object]:
-    mapping = dict(pairs)
-    if len(mapping) != len(pairs):
-        duplicate = next(key for key in mapping if sum(key == other for other, _ in pairs) > 1)
-        raise ValueError(f"key {duplicate!r} appears twice")
-    return mapping
-
-
-def _copy_paste_hint(text: str, error_line: int) -> str:
-    """Return a hint to append to a YAML syntax error if copying and pasting may have caused the error.
-
-    The function looks for a Markdown code fence, a tab, or an unusual space or invisible character. It
-    searches line ``error_line`` (counted from 0) and the line before it. Return an empty string if neither
-    line contains any of these.
-    """
-    first = max(error_line - 1, 0)
-    for number, line in enumerate(text.splitlines()[first : error_line + 1], first + 1):
-        if line.startswith("```"):
-            return f". Line {number} is a Markdown code fence, which you must remove"
-        for char in line:
-            if char == "\t" or (char != " " and unicodedata.category(char) in {"Zs", "Cf"}):
-                return (
-                    f". Line {number} contains a {unicodedata.name(char, 'tab').lower()}, which you "
-                    "must replace with plain spaces"
-                )
-    return ""

@@ -113,15 +113,21 @@ def parse_at_flag(at: str | None) -> datetime:
 
 
 def read_inputs(
-    files: tuple[str, ...], kubeconfig: str | None, context: str | None, *, recursive: bool = False
+    files: tuple[str, ...],
+    kubeconfig: str | None,
+    context: str | None,
+    *,
+    recursive: bool = False,
+    note: Callable[[str], None] | None = None,
 ) -> Inputs:
     """Return the RotationPolicies, NodePools and NodeClaims from ``files``, or else from the cluster.
 
     The cluster is read only if ``files`` is empty. Raise :class:`InputError` (exit status 2) for
-    an unusable file, and ClickException (exit status 1) if a request to the cluster fails.
+    an unusable file, and ClickException (exit status 1) if a request to the cluster fails. Notes about
+    text that was skipped in a file are passed to ``note``, or else added to the result's notes.
     """
     if files:
-        return _from_files(files, recursive=recursive)
+        return _from_files(files, note, recursive=recursive)
     if recursive:
         raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
     return _from_cluster(kubeconfig, context)
@@ -142,11 +148,13 @@ def is_suspended(policies: Iterable[Json]) -> bool:
     )
 
 
-def _from_files(paths: tuple[str, ...], *, recursive: bool) -> Inputs:
+def _from_files(
+    paths: tuple[str, ...], note: Callable[[str], None] | None, *, recursive: bool
+) -> Inputs:
     objects: list[Document] = []
-    notes = []
+    notes: list[str] = []
     for path, listed in files_of(paths, recursive=recursive):
-        in_file = list(read_documents(path, listed=listed))
+        in_file = list(read_documents(path, listed=listed, note=note or notes.append))
         objects += in_file
         if not in_file:
             notes.append(f"No Kubernetes object was found in {source_of(path)}.")
@@ -165,7 +173,7 @@ def _from_files(paths: tuple[str, ...], *, recursive: bool) -> Inputs:
 def inputs_of(objects: Iterable[Document]) -> Inputs:
     """Parse already loaded objects into RotationPolicies, NodePools and NodeClaims, and return them.
 
-    Raise :class:`InputError` if an object is malformed or appears twice.
+    Raise :class:`InputError` if an object is malformed, or is defined in two different ways.
     """
     return _parse_inputs(*_group_by_kind(objects))
 
@@ -178,15 +186,23 @@ def _group_by_kind(objects: Iterable[Document]) -> tuple[list[list[Document]], l
     """
     by_kind: dict[str, dict[str, Document]] = {kind: {} for kind in _VERSIONS}
     ignored: Counter[str] = Counter()
+    repeated: Counter[str] = Counter()
     for document in objects:
         kind = _checked_kind(document)
         if kind in by_kind:
-            _add_unique(by_kind[kind], document, kind)
+            repeated[kind] += _add(by_kind[kind], document, kind)
         else:
             ignored[kind] += 1
     return (
         [[by_kind[kind][name] for name in sorted(by_kind[kind])] for kind in _VERSIONS],
-        [_ignored_kind_note(kind, ignored[kind]) for kind in sorted(ignored)],
+        [
+            *(_ignored_kind_note(kind, ignored[kind]) for kind in sorted(ignored)),
+            *(
+                f"The input contains the same {kind} more than once. The last copy of each {kind} is used."
+                for kind, count in repeated.items()
+                if count
+            ),
+        ],
     )
 
 
@@ -217,20 +233,20 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[str]) -> Inputs:
     )
 
 
-def _add_unique(by_name: dict[str, Document], document: Document, kind: str) -> None:
+def _add(by_name: dict[str, Document], document: Document, kind: str) -> bool:
+    """Add an object, and return whether it replaces an earlier copy, as dumps that overlap contain them.
+
+    Raise :class:`InputError` if two manifests define the same object.
+    """
     name = _required_name(document, kind)
-    existing = by_name.setdefault(name, document)
-    if kind == names.POLICY_KIND and existing.source != document.source and _is_stored(existing):
-        # A manifest that follows a dump of the cluster previews a change to the policy.
-        by_name[name] = document
-    elif existing is not document:
-        raise InputError(
-            f"{document.source}: {kind} {name} is already defined in {existing.source}."
-        )
-
-
-def _is_stored(document: Document) -> bool:
-    return bool(document.value["metadata"].get("uid"))
+    existing, by_name[name] = by_name.get(name), document
+    if existing is None:
+        return False
+    dumped = all(each.value["metadata"].get("uid") for each in (existing, document))
+    # A handwritten RotationPolicy that appears twice is probably a copy that was meant to be edited.
+    if dumped or (kind != names.POLICY_KIND and existing.value == document.value):
+        return True
+    raise InputError(f"{document.source}: {kind} {name} is already defined in {existing.source}.")
 
 
 def _ignored_kind_note(kind: str, count: int) -> str:

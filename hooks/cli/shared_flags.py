@@ -10,6 +10,7 @@ from typing import Any, Final, TypeVar
 import click
 from typing_extensions import override
 
+from hooks.cli.documents import print_note
 from hooks.rotation.model.durations import format_timestamp, parse_timestamp
 
 Command = TypeVar("Command", bound=Callable[..., Any])
@@ -89,7 +90,5 @@ def _note_missing_zone(_: click.Context, flag: click.Parameter, text: str | None
     match = None if text is None else _TIME.fullmatch(text.strip())
     if match is not None and match["zone"] is None:
         time = format_timestamp(parse_time_flag(match[0], flag.opts[0]))
-        click.echo(
-            f"note: {flag.opts[0]} {match[0]} has no time zone, so it means {time} (UTC).", err=True
-        )
+        print_note(f"{flag.opts[0]} {match[0]} has no time zone, so it means {time} (UTC).")
     return text

@@ -13,6 +13,7 @@ import click
 from typing_extensions import override
 
 from hooks.cli.access import print_result
+from hooks.cli.documents import print_note
 from hooks.cli.inputs import input_flags, parse_at_flag, read_inputs
 from hooks.rotation.model.durations import (
     ZERO,
@@ -80,7 +81,9 @@ def command(
 ) -> None:
     """Show when the maintenance windows of each RotationPolicy are open."""
     now = parse_at_flag(at)
-    policies = read_inputs((*files, *more), kubeconfig, context, recursive=recursive).policies
+    policies = read_inputs(
+        (*files, *more), kubeconfig, context, recursive=recursive, note=print_note
+    ).policies
     valid = [policy for policy in policies if isinstance(policy, Policy)]
     text = "\n\n".join(_format_policy(policy, now, ahead) for policy in valid)
     if not policies:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from hooks.cli.kubectl_yaml import KubectlLoader, whole_if_possible
+from hooks.cli.kubectl_yaml import load_documents, whole_if_possible
 
 
 def read(text: str) -> object:
-    (value,) = yaml.load_all(text, Loader=KubectlLoader)
+    ((_, value),) = load_documents(text)
     return value
 
 

@@ -13,7 +13,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from forecast.model import causes
-from hooks.cli import documents
+from hooks.cli import documents, text_values
 from hooks.cli.main import group
 from tests.forecast.dumps import EXAMPLE, at, dump, node, ours, planned, pod, policy, pool, run
 
@@ -118,9 +118,9 @@ UNUSABLE: dict[str, Callable[[], str]] = {
         policy(), pool(life="1s"), node("a", "1s", life="1s")
     ),
     "Export the objects with `kubectl get -o json`": lambda: (
-        "a: b\n" * (documents.MAX_YAML_BYTES // 4)
+        "a: b\n" * (text_values.MAX_YAML_BYTES // 4)
     ),
-    "Expecting value": lambda: '{"items": [' + " " * documents.MAX_YAML_BYTES,
+    "Expecting value": lambda: '{"items": [' + " " * text_values.MAX_YAML_BYTES,
 }
 
 

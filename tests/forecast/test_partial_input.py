@@ -1,0 +1,76 @@
+"""A note points out files that contain only a part of the cluster, and complete files get no such note."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from tests.forecast.dumps import Object, budget, node, pod, policy, pool, run
+
+
+def dumped(app: str, namespace: str) -> Object:
+    made = pod(app, "a")
+    made["metadata"] |= {"namespace": namespace, "uid": f"uid-{app}"}
+    return made
+
+
+def deployment(namespace: str, ready: int) -> Object:
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": "db", "namespace": namespace},
+        "spec": {"replicas": ready, "selector": {"matchLabels": {"app": "db"}}},
+        "status": {"replicas": ready, "readyReplicas": ready},
+    }
+
+
+def notes(command: str, *objects: Object) -> list[str]:
+    world = (policy(), pool(), node("a", "200h"), budget("web", 1), *objects)
+    found: list[str] = json.loads(run(f"{command} -o json", *world).stdout)["notes"]
+    return found
+
+
+PODS = (dumped("web", "shop"), dumped("dns", "kube-system"))
+CLAIM, NODE = node("b", "200h")["items"]
+
+
+@pytest.mark.parametrize("command", ["plan --for 1d", "status"])
+@pytest.mark.parametrize(
+    ("objects", "said"),
+    [
+        (
+            PODS[:1],
+            "All Pods in the input are in the namespace shop. If you ran kubectl without -A",
+        ),
+        (PODS[1:], "All Pods in the input are in the namespace kube-system."),
+        ((*PODS, deployment("billing", 2)), "contains no Pods of 1 namespace (billing)"),
+        ((*PODS, CLAIM), "lacks the Nodes of 1 Ready NodeClaim (b)"),
+        ((*PODS, NODE), "lacks the NodeClaims of 1 Node (b)"),
+    ],
+)
+def test_a_part_of_a_cluster_gets_one_note(
+    command: str, objects: tuple[Object, ...], said: str
+) -> None:
+    (note,) = notes(command, *objects)
+    assert said in note
+
+
+def test_a_dump_of_an_empty_namespace_is_told_about_the_flag() -> None:
+    real = NODE | {"metadata": NODE["metadata"] | {"uid": "uid-b"}}
+    assert any("add -A" in note for note in notes("status", CLAIM, real))
+
+
+@pytest.mark.parametrize(
+    "objects",
+    [
+        pytest.param(PODS, id="several namespaces"),
+        pytest.param((pod("web", "a"),), id="a handwritten Pod"),
+        pytest.param((*PODS, deployment("billing", 0)), id="a Deployment without replicas"),
+        pytest.param((*PODS, node("b", "335h", ready=False)["items"][0]), id="a node that starts"),
+        pytest.param((*PODS, node("b", "9h", deleted="-1m")["items"][1]), id="a deleted node"),
+        pytest.param((*PODS, node("b", "9h", of="")["items"][1]), id="a Node without Karpenter"),
+    ],
+)
+def test_a_whole_cluster_gets_no_note(objects: tuple[Object, ...]) -> None:
+    assert notes("status", *objects) == []
