@@ -11,6 +11,7 @@ from hooks.rotation.checks.candidate import Candidate
 from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
+from hooks.rotation.checks.turns import turn_blocker
 from hooks.rotation.context import Governed, GovernedRotation, View
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.decision import Decision, LogLine, LogValue, Step, delay_until_next_sync
@@ -140,8 +141,10 @@ def _select_within_limits(
 
 
 def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
-    """Return the changes that start a rotation, such as the NodePool's ``active-rotation`` annotation."""
+    """Return the changes that start a rotation, unless another NodePool must get its chance first."""
     claim, mode = candidate.claim, candidate.mode
+    if turn := turn_blocker(view.obs, view.reader, selection.workloads):
+        return _idle(view, turn, replace(selection, awaited=(claim, selection.workloads)))
     is_fallback = mode is Mode.FALLBACK
     # No NodeClaim or Node is changed yet, because every later step relies on the annotation being
     # persisted.
