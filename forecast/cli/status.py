@@ -23,7 +23,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
 from forecast.model.pool_status import PoolStatusReport, pool_status_of
-from forecast.model.simulated_node import Assumptions
+from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate_until
 from forecast.output.json_output import status_json
 from forecast.output.text import status_text
@@ -62,7 +62,8 @@ def command(
     The column NEXT shows when rotations can start again, for example when a maintenance window opens.
 
     The column LEFT counts the nodes that are due for rotation or are being rotated, and DONE estimates
-    when the last of these nodes will have been rotated.
+    when the last of these nodes will have been rotated. NEXT and DONE are "unknown" while the NodePool is
+    blocked and the block has no known end.
     """
     name, files = split_arguments(() if pool is None else (pool, *paths))
     source = replace(source, files=(*source.files, *files))
@@ -149,10 +150,12 @@ def _statuses(
 ) -> list[PoolStatusReport]:
     """Return the status of each NodePool in ``shown``. By default, all NodePools are simulated."""
     names = {pool.name for pool in shown}
-    nodes = simulate_until(
-        initial_states_of(fleet, now, simulated),
-        now,
-        assumed,
-        lambda life: life.claim.pool in names and life.due is not None and life.due <= now,
-    )
+
+    def is_reported(node: SimulatedNode) -> bool:
+        due = node.due is not None and node.due <= now
+        # A node with Jobs can be closed before it is due.
+        closable = node.load.job_wait is not None and not node.generation
+        return node.claim.pool in names and (due or closable)
+
+    nodes = simulate_until(initial_states_of(fleet, now, simulated), now, assumed, is_reported)
     return [pool_status_of(fleet, pool, now, nodes.get(pool.name, ())) for pool in shown]

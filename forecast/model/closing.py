@@ -107,3 +107,26 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
     for node in (node for node in obs.nodes if node.closed):
         pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name)))
         yield ClosedNode(node.name, claims[node.name], closed_since(node), pods)
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedClosing:
+    """A Node that is open now, and the time at which the forecast closes it to new Pods."""
+
+    node: str
+    claim: str
+    at: datetime
+
+
+def planned_closings_of(
+    nodes: Iterable[SimulatedNode], closed: Iterable[ClosedNode], now: datetime
+) -> list[PlannedClosing]:
+    """Return the closings that a simulation plans for the existing Nodes, earliest first."""
+    already = {each.claim for each in closed}
+    planned = (
+        PlannedClosing(node.claim.node_name, node.claim.name, max(at, now))
+        for node in nodes
+        if not node.generation and node.claim.name not in already
+        if node.attempts and node.attempts[0].start > now and (at := node.attempts[0].closed)
+    )
+    return sorted(planned, key=lambda each: (each.at, each.claim))

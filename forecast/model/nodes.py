@@ -92,6 +92,8 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
             has_ready_workloads=any(pod.controller_kind for pod in ready_pods_to_move(pods)),
             job_wait=waits.get(claim.node_name),
         )
+        if arriving := _arriving_workloads(obs.pool, claim):
+            load = replace(load, workloads=load.workloads | arriving, has_ready_workloads=True)
         skip_cause = _skip_cause(obs, claim, blocker, load)
         # The hook server clears an in-progress state that no active-rotation annotation refers to.
         state = claim.state if claim.state is ClaimState.FAILED else None
@@ -107,6 +109,16 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
             node.fallback_skip_cause = _skip_cause(obs, claim, fallback_blocker, load)
         nodes.append(node)
     return tuple(nodes)
+
+
+def _arriving_workloads(pool: Pool, claim: Claim) -> frozenset[str]:
+    """Return the workloads whose Pods wait for this NodeClaim, after a rotation without a successor."""
+    return frozenset(
+        workload
+        for lane in (() if claim.ready else lanes_of(pool))
+        if lane.verifying and not lane.verifying.surge and lane.verifying.started <= claim.created
+        for workload in lane.last_workloads
+    )
 
 
 def _workloads_in_motion(fleet: Fleet) -> frozenset[str]:

@@ -35,6 +35,7 @@ from forecast.model.start_checks import (
     POOL_MODELS,
     WORKLOAD_MODELS,
     SimulatedSync,
+    has_priority,
     modelled_blocker,
 )
 from forecast.model.verification import CanaryPredictor, Evidence
@@ -62,6 +63,8 @@ _DUE_RECHECK_INTERVAL: Final = timedelta(days=90)
 
 The function that computes the due time looks only a limited time ahead.
 """
+_AFTER_ALL_NAMES: Final = "~"
+"""A prefix that makes the rank of an event sort after every NodePool's name."""
 _WINDOWS_FULL: Final = Cause(causes.WINDOWS_FULL)
 _ATTEMPTS_FAILED: Final = Cause(causes.ATTEMPTS_FAILED)
 _CAUSE_BY_REASON: Final = {
@@ -99,12 +102,15 @@ class PoolSimulator:
 
         A node of another NodePool with a later deadline must leave that workload to this node.
         """
+        self._attempts = AttemptPredictor(obs, policy, assumed)
+        ready_times = (c.created + self._attempts.surge_time for c in obs.claims if not c.ready)
+        self._all_ready_at = max(ready_times, default=obs.now)
+        evidence = evidence.with_nodes_ready_at(self._all_ready_at, obs.now)
         self.lanes = SimulatedLanes(obs.pool, policy, evidence.pending)
         self._obs, self._pool, self._policy = obs, obs.pool, policy
         # The simulators of all NodePools share one event queue and can see each other, because two
         # rotations must not move Pods of the same workload at once, even in different NodePools.
         self._events, self._simulators = events, simulators
-        self._attempts = AttemptPredictor(obs, policy, assumed)
         self._canaries = CanaryPredictor(obs, policy, evidence)
         self._closing = None if policy.jobs is None else ClosingPredictor(obs, policy.jobs)
         self._last_chances = LastChances(policy)
@@ -113,8 +119,7 @@ class PoolSimulator:
         self._schedules: dict[date, Schedule] = {}
         self._queue = RotationQueue(obs.now)
         self._sync_times: set[datetime] = set()
-        ready_times = (c.created + self._attempts.surge_time for c in obs.claims if not c.ready)
-        self._all_ready_at = max(ready_times, default=obs.now)
+        self._gave_way_at: datetime | None = None
 
     def begin(self, nodes: Sequence[SimulatedNode]) -> None:
         """Add the NodePool's existing nodes to the simulation, and resume the rotations in progress."""
@@ -228,7 +233,6 @@ class PoolSimulator:
         if moment is not None and moment not in self._sync_times:
             self._sync_times.add(moment)
             # The rank makes the sync run after all other events at that time, in order of NodePool name.
-            # This matches a real cluster: if two NodePools start at once, the first by name continues.
             self._events.schedule_at(moment, self._sync, self._pool.name)
 
     def _sync(self) -> None:
@@ -347,6 +351,8 @@ class PoolSimulator:
         if not isinstance(node, SimulatedNode):
             return node
         blocker = modelled_blocker(sync, node, CAPACITY_MODELS)
+        if blocker is None and self._gives_way(node):
+            return StartBlocker(Reason.WORKLOAD_BUSY)
         if blocker is None:
             mode = sync.mode(node)
             node.cause = self._why_waited(node) if mode is Mode.FALLBACK else None
@@ -355,6 +361,27 @@ class PoolSimulator:
                 attempt = replace(attempt, canary=True)
             self._start_attempt(node, lane, attempt)
         return blocker
+
+    def _gives_way(self, node: SimulatedNode) -> bool:
+        """Return whether ``node`` lets a more urgent node of another NodePool try first at this moment.
+
+        If so, the node claims the next turn, and the NodePool syncs again after the others. This follows
+        :mod:`hooks.rotation.checks.turns`, without its short delay.
+        """
+        now = self._events.now
+        if self._gave_way_at == now or not any(
+            other.may_start_before(node) for other in self._simulators if other is not self
+        ):
+            return False
+        self._gave_way_at, self.waiting_for_workload = now, node
+        self._events.schedule_at(now, self._sync, f"{_AFTER_ALL_NAMES}{self._pool.name}")
+        return True
+
+    def may_start_before(self, node: SimulatedNode) -> bool:
+        """Return whether a sync is pending now, and a queued node has priority over ``node``."""
+        return self._events.now in self._sync_times and any(
+            has_priority(own, node) for own in self._queue
+        )
 
     def _first_on_last_chance(
         self,

@@ -12,8 +12,9 @@ from datetime import datetime, timedelta
 
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
-from forecast.model.closing import ClosedNode, closed_nodes_of
+from forecast.model.closing import ClosedNode, PlannedClosing, closed_nodes_of, planned_closings_of
 from forecast.model.fleet import Fleet
+from forecast.model.outlook import Timers, outlook_of, stuck_workloads
 from forecast.model.pre_pull_status import PrePullStatus, pre_pull_status_of
 from forecast.model.safety_status import SafetyStatus, safety_status_of
 from forecast.model.simulated_node import SimulatedNode
@@ -23,7 +24,6 @@ from hooks.rotation.model.durations import ZERO, add_clamped, elapsed
 from hooks.rotation.model.objects import ClaimState, Policy, Pool
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD
-from hooks.rotation.policy.due import next_schedule_boundary
 from hooks.rotation.policy.schedule import duration_or_none, max_pre_pull_time
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reconcile import decide
@@ -62,7 +62,7 @@ class PoolStatusReport:
     candidates: int
     blockers: Sequence[str]
     next_edge: datetime | None
-    """The next time at which a timer changes the status, such as a window opening or a cooldown ending."""
+    """When the wait that ``reason`` names is expected to end, or None if that is unknown."""
     left: int
     """The number of nodes that are due for rotation or are being rotated."""
     missing: int
@@ -70,12 +70,14 @@ class PoolStatusReport:
     done: datetime | None
     """When the last due node that does not expire will have been rotated.
 
-    None means that there is no such node, or that the forecast does not reach that time.
+    None means that there is no such node, that the NodePool is blocked, or that the forecast does not
+    reach that time.
     """
     safety: SafetyStatus
     ahead: Mapping[str, datetime]
     """When the planned early rotations are expected to start, by NodeClaim name."""
     closed: Sequence[ClosedNode]
+    planned_closings: Sequence[PlannedClosing]
 
     @property
     def phase(self) -> Phase:
@@ -100,21 +102,16 @@ def pool_status_of(
         replace(_rotation_status(fleet, active, policy, now), early=active.claim.name in early)
         for active in active_rotations_of(obs)
     ]
-    change_times: list[datetime | None] = [
-        add_clamped(now, rotation.bound - rotation.elapsed)
-        for rotation in rotations
-        if rotation.bound
-    ]
     remaining = [node for node in nodes if not node.generation and node.due and node.due <= now]
     eligible: set[str] = set()
-    safety, ahead = SafetyStatus(), NOTHING_AHEAD
+    safety, ahead, next_due = SafetyStatus(), NOTHING_AHEAD, None
     if governed is not None:
         opted_out = {
             n.claim.name for n in nodes if n.skip_cause and n.skip_cause.code == causes.OPTED_OUT
         }
         claims = tuple(claim for claim in obs.claims if claim.name not in opted_out)
         situation = replace(governed.situation, claims=claims)
-        due, _, change_time = rotation_queue(obs, situation)
+        due, _, next_due = rotation_queue(obs, situation)
         ahead = situation.ahead
         eligible = {claim.name for claim in due} - {
             rotation.rotation.claim.name for rotation in rotations
@@ -124,16 +121,6 @@ def pool_status_of(
         eligible -= {
             each.claim for each in safety.skipped if not each.last_chance or now < each.last_chance
         }
-        change_times += [each.last_chance for each in safety.skipped]
-        change_times += [
-            each.until if each.soaking else each.recovered_by for each in safety.verifications
-        ]
-        pool_blocker = governed.pool_blocker
-        change_times += (
-            [next_schedule_boundary(governed.policy, now), change_time]
-            if pool_blocker is None
-            else [pool_blocker.until]
-        )
     blocker_messages = [
         f"The drain of NodeClaim {rotation.rotation.claim.name} is blocked by Pod {blocker}."
         for rotation in rotations
@@ -153,7 +140,16 @@ def pool_status_of(
         for claim in obs.claims
         if claim.pre_pull is not None and claim.state is ClaimState.FAILED
     ]
-    ends = [node.rotation.end if node.rotation else None for node in remaining if not node.missed]
+    limits = [(r.phase, add_clamped(now, r.bound - r.elapsed)) for r in rotations if r.bound]
+    timers = Timers(
+        [at for phase, at in limits if phase is Phase.SURGING],
+        [at for phase, at in limits if phase is Phase.DRAINING],
+        [each.until for each in safety.verifications],
+        next_due,
+        stuck_workloads(fleet, now),
+    )
+    outlook = outlook_of(lane, governed, decision, remaining, timers)
+    closed = tuple(closed_nodes_of(fleet, obs, policy))
     return PoolStatusReport(
         pool=pool.name,
         policy=policy,
@@ -165,16 +161,14 @@ def pool_status_of(
             node.claim.name in eligible and node.skip_cause is None for node in remaining
         ),
         blockers=blocker_messages,
-        next_edge=min(
-            (change_time for change_time in change_times if change_time and change_time > now),
-            default=None,
-        ),
+        next_edge=outlook.next,
         left=len(remaining),
-        missing=len(remaining) - len(ends),
-        done=max(filter(None, ends), default=None) if all(ends) else None,
+        missing=sum(node.missed for node in remaining),
+        done=outlook.done,
         safety=safety,
         ahead=ahead.starts,
-        closed=tuple(closed_nodes_of(fleet, obs, policy)),
+        closed=closed,
+        planned_closings=planned_closings_of(nodes, closed, now),
     )
 
 

@@ -84,4 +84,7 @@ def _skipped_nodes(
     # A halted NodePool starts no rotation, not even on a last chance.
     begins = {} if halted else LastChances(policy).of(forcible, now)
     for node, found in hazards.items():
-        yield SkippedNode(node.claim.name, causes.cause_of_hazards(found), begins.get(node))
+        # The simulation also knows the other nodes, which can move the start by minutes either way.
+        forced = (attempt.start for attempt in node.attempts if attempt.last_chance)
+        last_chance = next(forced, begins.get(node)) if node in begins else None
+        yield SkippedNode(node.claim.name, causes.cause_of_hazards(found), last_chance)

@@ -117,10 +117,15 @@ def _workloads_not_reserved(sync: SimulatedSync, node: SimulatedNode) -> StartBl
     return None if sync.reserved.isdisjoint(node.load.workloads) else _WORKLOAD_BUSY
 
 
+def has_priority(node: SimulatedNode, other: SimulatedNode) -> bool:
+    """Return whether ``node`` expires before ``other``, and both run Pods of the same workload."""
+    earlier = node.deadline and (other.deadline is None or node.deadline < other.deadline)
+    return bool(earlier) and not node.load.workloads.isdisjoint(other.load.workloads)
+
+
 def _no_earlier_deadline_waits(sync: SimulatedSync, node: SimulatedNode) -> StartBlocker | None:
     for other in sync.waiting_elsewhere:
-        earlier = other.deadline and (node.deadline is None or other.deadline < node.deadline)
-        if earlier and other.load.workloads & node.load.workloads:
+        if has_priority(other, node):
             return _WORKLOAD_BUSY
     return None
 

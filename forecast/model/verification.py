@@ -1,7 +1,8 @@
 """Predict how long the verification of a rotation takes, and which rotations are canaries.
 
 The forecast assumes that every verification succeeds. The Pods of a simulated rotation are Ready when its
-drain ends. Workloads that have not recovered in the snapshot take all of ``recoveryTimeout``.
+drain ends. Workloads that have not recovered in the snapshot take all of ``recoveryTimeout``, unless
+their Pods only wait for a new node that is still starting.
 """
 
 from __future__ import annotations
@@ -50,6 +51,19 @@ class Evidence:
     proven: datetime | None = None
     """When the revision was or will be proven, or None if none of its nodes runs a workload."""
     pending: tuple[PendingVerification, ...] = ()
+
+    def with_nodes_ready_at(self, ready_at: datetime, now: datetime) -> Evidence:
+        """Return the evidence, given that the NodePool's starting nodes will be Ready at ``ready_at``.
+
+        The Pods that a rotation without a successor has evicted are expected to recover at that time.
+        """
+        pending = (
+            replace(each, recovered_by=ready_at, until=each.until - (each.recovered_by - ready_at))
+            if not each.move.surge and now < ready_at < each.recovered_by
+            else each
+            for each in self.pending
+        )
+        return replace(self, pending=tuple(pending))
 
 
 def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:

@@ -74,8 +74,24 @@ def status_lines(status: PoolStatusReport, now: datetime) -> list[str]:
     return lines
 
 
+def planned_lines(status: PoolStatusReport, now: datetime) -> Iterator[str]:
+    """Yield a line about the next Node of a NodePool that will be closed, if any will."""
+    if not status.planned_closings:
+        return
+    first, *later = status.planned_closings
+    when = f"in {words.roughly(first.at - now)}" if first.at > now else "now"
+    others = (
+        f" Later closings are planned for {words.counted(len(later), 'other node')}, which"
+        " `noderotation plan` lists."
+    )
+    yield (
+        f"Node {first.node} (NodeClaim {first.claim}) will be closed to new Pods {when}, so that its"
+        f" Jobs can finish.{others if later else ''}"
+    )
+
+
 def status_fields(status: PoolStatusReport) -> dict[str, object]:
-    """Return the member of a NodePool's status that lists its closed Nodes."""
+    """Return the members of a NodePool's status that list the Nodes that are closed or will be."""
     closed = [
         {
             "node": each.node,
@@ -85,4 +101,9 @@ def status_fields(status: PoolStatusReport) -> dict[str, object]:
         }
         for each in status.closed
     ]
-    return {"closed": closed} if closed or (status.policy and status.policy.jobs) else {}
+    planned = [
+        {"node": each.node, "nodeClaim": each.claim, "at": format_timestamp(each.at)}
+        for each in status.planned_closings
+    ]
+    has_jobs = status.policy is not None and status.policy.jobs is not None
+    return {"closed": closed, "plannedClosings": planned} if closed or has_jobs else {}

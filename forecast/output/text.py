@@ -34,6 +34,7 @@ _REASON_EXPLANATIONS: Final = {
     " is waiting for Karpenter to provision a node. This is normal for a few minutes.",
 }
 """The explanations that ``status`` prints for reason codes whose names are unclear or misleading alone."""
+_UNKNOWN: Final = "unknown"
 _STATUS_LEGEND: Final = (
     "NEXT is the time until the NodePool's wait ends, such as for the next window.",
     "LEFT is the number of nodes that wait for rotation or are being rotated.",
@@ -183,9 +184,11 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
             words.printable(status.pool),
             status.phase.value,
             status.reason.value,
-            "-" if status.next_edge is None else f"in {words.roughly(status.next_edge - now)}",
+            _format_next_time(status, now),
             str(status.left),
-            _format_done_time(status.done, now),
+            _UNKNOWN
+            if status.left and status.done is None
+            else _format_done_time(status.done, now),
         )
         for status in pools
     ]
@@ -242,6 +245,7 @@ def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Ite
         yield with_period(pool.detail)
     yield from _shortened([words.skipped(node, now, UTC) for node in skipped], "skipped node")
     yield from _shortened(closing.status_lines(pool, now), "closed node")
+    yield from closing.planned_lines(pool, now)
     yield from _shortened(pool.blockers, "blocker")
     if pool.missing:
         yield (
@@ -254,6 +258,14 @@ def _shortened(lines: Sequence[str], noun: str) -> Iterator[str]:
     yield from lines[:_MAX_LISTED]
     if len(lines) > _MAX_LISTED:
         yield _omitted(len(lines) - _MAX_LISTED, noun)
+
+
+def _format_next_time(status: PoolStatusReport, now: datetime) -> str:
+    if status.reason in {Reason.ROTATION_STARTED, Reason.FORCEFUL_FALLBACK}:
+        return "now"
+    if status.next_edge is not None:
+        return f"in {words.roughly(status.next_edge - now)}"
+    return _UNKNOWN if status.left else "-"
 
 
 def _format_done_time(at: datetime | None, now: datetime) -> str:

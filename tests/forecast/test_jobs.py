@@ -76,3 +76,14 @@ def test_a_switch_in_the_jobs_section_is_not_sent_to_another_feature() -> None:
     text = " ".join(run("check", policy(jobs={"enabled": True}), pool()).output.split())
     assert "write `jobs: {}`" in text
     assert "forcefulFallback" not in text
+
+
+@pytest.mark.parametrize(("left", "closing"), [("44h", "30m"), ("100h", "49h13m1s")])
+def test_the_status_shows_the_closings_that_the_plan_has(left: str, closing: str) -> None:
+    objects = policy(NIGHT, jobs=JOBS), pool(), node("a", left), job_pod("a", "")
+    planned_at = planned(*objects, flags="--for 5d")["rotations"][0]["closedAt"]
+    assert planned_at == at(closing)
+    assert status(*objects)["plannedClosings"] == [
+        {"node": "a", "nodeClaim": "a", "at": planned_at}
+    ]
+    assert "Node a (NodeClaim a) will be closed to new Pods in " in run("status", *objects).stdout

@@ -153,7 +153,12 @@ def compare(stage: EmbeddedStage, worlds: list[World], assumed: Assumptions) -> 
     stage.pause(assumed.span.total_seconds())
     gone = {c.name for c in stage.changes if c.object["metadata"].get("deletionTimestamp")}
     stage.pause(120)
-    truth = [one for one in happened(stage.changes, "w") if one.at < made.until]
+    # A rotation whose node was gone before the plan was made is not part of the future.
+    truth = [
+        one
+        for one in happened(stage.changes, "w")
+        if one.at < made.until and (one.claim in today or one.at >= made.now)
+    ]
 
     plan = planned(made)
     told, real = (

@@ -1,0 +1,131 @@
+"""Work out how long a NodePool waits, and when its due nodes will have been rotated.
+
+These are the columns NEXT and DONE of ``noderotation status``. The simulation assumes that rotations
+succeed and that Pods find nodes. If the cluster contradicts that assumption now, the times are unknown.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from forecast.model.fleet import Fleet
+from forecast.model.simulated_node import SimulatedNode
+from hooks.rotation.checks.replacements import replacement_blocker
+from hooks.rotation.context import Governed
+from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.state.lanes import active_lanes_of
+
+_VERIFYING: Final = frozenset({Reason.AWAITING_REPLACEMENT, Reason.AWAITING_CANARY})
+
+
+@dataclass(frozen=True, slots=True)
+class Outlook:
+    """When a NodePool's wait ends, and when its due nodes will have been rotated. None means unknown."""
+
+    next: datetime | None = None
+    done: datetime | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Timers:
+    """The times that are known without a simulation."""
+
+    surge_limits: Sequence[datetime]
+    drain_limits: Sequence[datetime]
+    verifications: Sequence[datetime]
+    next_due: datetime | None
+    """When the next node becomes due, or may be tried again."""
+    stuck_workloads: frozenset[str]
+    """The workloads that a drain in any NodePool still reserves although its time limit has passed."""
+
+    @property
+    def phase_limits(self) -> Sequence[datetime]:
+        """When the phase of each rotation in progress reaches its time limit."""
+        return [*self.surge_limits, *self.drain_limits]
+
+
+def outlook_of(
+    lane: Observation,
+    governed: Governed | None,
+    decision: Decision,
+    left: Sequence[SimulatedNode],
+    timers: Timers,
+) -> Outlook:
+    """Return the outlook of a NodePool. ``left`` holds the nodes that are due or are being rotated.
+
+    ``lane`` is the NodePool's free lane if it has one, and ``decision`` is what a sync decides for that lane.
+    """
+    now = lane.now
+    if governed is None:
+        return Outlook(_first_after(now, timers.phase_limits))
+    rotating = {each.anchor for each in (lane.pool, *lane.pool.siblings)}
+    waiting = [node for node in left if node.claim.name not in rotating and not node.skip_cause]
+    attempts = (node.attempts[0] for node in waiting if node.attempts)
+    first = min(attempts, key=lambda attempt: attempt.start, default=None)
+    start = None if first is None else first.start
+    idle, blocker = decision.step is Step.IDLE, governed.pool_blocker
+    # A NodePool that has selected a node and waits for its turn starts at its next sync.
+    has_turn = idle and decision.claim is not None and decision.reason is Reason.WORKLOAD_BUSY
+    # The simulation starts a rotation at once, so it does not know what the real NodePool waits for.
+    unforeseen = idle and not has_turn and start is not None and start <= now
+    stuck = (
+        decision.reason is Reason.DRAIN_STUCK
+        or any(limit < now for limit in timers.drain_limits)
+        or _lacks_a_replacement(lane, governed)
+        or (bool(waiting) and all(node.load.workloads & timers.stuck_workloads for node in waiting))
+        # The simulation rotates the node on its last chance, but no last chance ends the wait for a Pod.
+        or (
+            decision.reason is Reason.AWAITING_REPLACEMENT
+            and blocker is None
+            and first is not None
+            and first.last_chance
+        )
+    )
+    times: Sequence[datetime | None]
+    if lane.pool.anchor is not None:
+        times = timers.phase_limits
+    elif blocker is not None and blocker.until is not None:
+        times = [blocker.until]
+    elif has_turn:
+        times = [now + decision.resync_after]
+    elif start is not None:
+        times = [] if stuck else [start]
+    elif decision.reason in _VERIFYING:
+        times = timers.verifications or timers.phase_limits
+    else:
+        next_due = timers.next_due if blocker is None and not left else None
+        times = [] if waiting else [*timers.phase_limits, next_due]
+    blocked = stuck or unforeseen or (bool(waiting) and start is None)
+    return Outlook(_first_after(now, times), None if blocked else _last_end(left))
+
+
+def stuck_workloads(fleet: Fleet, now: datetime) -> frozenset[str]:
+    """Return the workloads of the drains that have lasted longer than their ``terminationGracePeriod``."""
+    stuck: set[str] = set()
+    for lane in (lane for pool in fleet.pools() for lane in active_lanes_of(pool)):
+        claim = fleet.claim(lane.anchor or "")
+        grace = claim and duration_or_none(claim.termination_grace_period)
+        if claim and grace and claim.deleting_since and now - claim.deleting_since > grace:
+            stuck |= lane.workloads
+    return frozenset(stuck)
+
+
+def _lacks_a_replacement(obs: Observation, governed: Governed) -> bool:
+    """Return whether a Recreate rotation has waited for its new node for longer than ``readyTimeout``."""
+    missing = replacement_blocker(obs, governed.policy) if governed.policy.recreate else None
+    return missing is not None and missing.overdue
+
+
+def _first_after(now: datetime, times: Iterable[datetime | None]) -> datetime | None:
+    return min((time for time in times if time is not None and time > now), default=None)
+
+
+def _last_end(left: Sequence[SimulatedNode]) -> datetime | None:
+    ends = [node.rotation.end if node.rotation else None for node in left if not node.missed]
+    return max(filter(None, ends), default=None) if all(ends) else None
