@@ -10,7 +10,7 @@ from typing import Final
 
 import click
 
-from hooks.cli.documents import STDIN, has_manifest_suffix
+from hooks.cli.documents import STDIN, InputError, has_manifest_suffix
 
 _OBJECT_NAME: Final = re.compile(r"[a-z0-9][-.a-z0-9]*")
 
@@ -40,12 +40,12 @@ def file_hint(pool: str | None) -> Iterator[None]:
     try:
         yield
     except click.ClickException as error:
-        if pool is not None and lexists(pool):
-            error.message += (
-                f"\n{pool!r} was taken as the name of a NodePool. To read the file or folder of that "
-                f"name, write ./{pool}."
-            )
-        raise
+        if pool is None or not lexists(pool) or isinstance(error, click.UsageError):
+            raise
+        raise (InputError if isinstance(error, InputError) else click.ClickException)(
+            f"{error.message}\n{pool!r} was taken as the name of a NodePool. To read the file or folder "
+            f"of that name, write ./{pool}."
+        ) from error
 
 
 def _is_path(argument: str) -> bool:

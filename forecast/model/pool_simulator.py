@@ -366,7 +366,7 @@ class PoolSimulator:
         """Return whether ``node`` lets a more urgent node of another NodePool try first at this moment.
 
         If so, the node claims the next turn, and the NodePool syncs again after the others. This follows
-        :mod:`hooks.rotation.checks.turns`, without its short delay.
+        :mod:`hooks.rotation.checks.simultaneous_starts`, without its short delay.
         """
         now = self._events.now
         if self._gave_way_at == now or not any(

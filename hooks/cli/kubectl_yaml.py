@@ -212,5 +212,5 @@ def _unknown_tag(event: yaml.ScalarEvent | yaml.CollectionStartEvent) -> yaml.YA
     return _error(f"could not determine a constructor for the tag {event.tag!r}", event)
 
 
-def _error(problem: str, event: yaml.Event) -> yaml.YAMLError:
+def _error(problem: str, event: _Event) -> yaml.YAMLError:
     return yaml.constructor.ConstructorError(problem=problem, problem_mark=event.start_mark)

@@ -36,7 +36,7 @@ MESSAGES = (
         "    + CategoryInfo          : NotSpecified\n    + FullyQualifiedErrorId : NativeCommandError"
     ),
 )
-TRICKY = (
+TRICKY: tuple[object, ...] = (
     *("Warning: not a message", "a\nerror: b\n{\n", "==== START logs for x ====\n", "---", "ä€"),
     *('{"kind": "Pod"}', "yes", "", "{{ .x }}", 7, 1.5, None, True, [], {}, [{"kind": "a"}]),
 )
@@ -64,8 +64,9 @@ def logs(content: str, pod: str = "shop/web") -> str:
 def random_part(chance: Random, objects: list[Object]) -> str:
     """Return the objects in one of the forms that kubectl and jq write."""
     bare = [{"metadata": each["metadata"], "spec": each["spec"]} for each in objects]
-    typed = {"kind": "PodList", "apiVersion": "v1", "metadata": {}, "items": bare or None}
-    values = chance.choice([objects, [listed(*objects)], [typed], [objects]])
+    typed: Object = {"kind": "PodList", "apiVersion": "v1", "metadata": {}, "items": bare or None}
+    forms: list[list[object]] = [[*objects], [listed(*objects)], [typed], [objects]]
+    values = chance.choice(forms)
     if chance.random() < 0.5:
         indent = chance.choice([None, 4])
         return "".join(json.dumps(value, indent=indent) + "\n" for value in values)

@@ -10,8 +10,8 @@ from hooks import names
 from hooks.rotation.checks.candidate import Candidate
 from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.checks.replacements import replacement_blocker
+from hooks.rotation.checks.simultaneous_starts import turn_blocker
 from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
-from hooks.rotation.checks.turns import turn_blocker
 from hooks.rotation.context import Governed, GovernedRotation, View
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.decision import Decision, LogLine, LogValue, Step, delay_until_next_sync

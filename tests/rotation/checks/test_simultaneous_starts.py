@@ -8,7 +8,7 @@ import pytest
 
 from forecast.snapshot import parse_snapshot
 from hooks.cli.documents import Document
-from hooks.rotation.checks.turns import TURN_DELAY, turn_blocker
+from hooks.rotation.checks.simultaneous_starts import TURN_DELAY, turn_blocker
 from tests.forecast.dumps import NOW, Object, at, ours, policy, pool
 
 OPEN = "23:00-03:00"

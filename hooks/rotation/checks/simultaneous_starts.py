@@ -53,7 +53,7 @@ def _wait_ends(
     situation = Situation(at, pool, policy, suspended=False, still_drains=None)
     for check in (window_is_open, not_excluded, not_frozen):
         blocker = check(situation)
-        yield blocker and blocker.until
+        yield None if blocker is None else blocker.until
     for lane in lanes_of(pool):
         if lane.last_workloads & workloads:
             yield reserved_until(lane, policy, at)
