@@ -9,7 +9,7 @@ from dataclasses import fields, is_dataclass
 from datetime import datetime
 from typing import Final
 
-from pydantic import ConfigDict, TypeAdapter, with_config
+from pydantic import ConfigDict, with_config
 from typing_extensions import TypedDict
 
 from hooks.history.manifests import json_name
@@ -36,20 +36,16 @@ class InventoryShape(TypedDict):
     spec: NodeInventory
 
 
-_RECORD: Final = TypeAdapter(RecordShape)
-_INVENTORY: Final = TypeAdapter(InventoryShape)
-
-
 def parse_rotation_record(value: object) -> RotationRecord:
     """Parse a whole RotationRecord object, or raise ShapeError with the path of the invalid field."""
-    record = from_object(_RECORD, value)["spec"]
+    record = from_object(RecordShape, value)["spec"]
     _check_times(record, "spec")
     return record
 
 
 def parse_node_inventory(value: object) -> NodeInventory:
     """Parse a whole NodeInventory object, or raise ShapeError with the path of the invalid field."""
-    inventory = from_object(_INVENTORY, value)["spec"]
+    inventory = from_object(InventoryShape, value)["spec"]
     _check_times(inventory, "spec")
     return inventory
 
