@@ -31,6 +31,8 @@ COMMANDS: Final = MappingProxyType(
         "plan": "Forecast when each node is rotated, and what may prevent that.",
         "status": "Show the rotations in progress, or why none starts.",
         "page": "Serve the forecast as a live web page on 127.0.0.1.",
+        "history": "Show past rotations, failed attempts and expired nodes.",
+        "report": "Show whether any node was older than a limit.",
         "rotate": "Request that nodes be rotated in the next windows.",
         "abort": "Roll back a rotation before the old node is drained.",
         "resume": "Restart rotations that noderotation halted after a failure.",
@@ -44,6 +46,8 @@ ELSEWHERE: Final = MappingProxyType(
         "plan": "forecast.cli.plan",
         "status": "forecast.cli.status",
         "page": "forecast.cli.page",
+        "history": "forecast.cli.history",
+        "report": "forecast.cli.report",
         "rotate": "forecast.cli.rotate",
     }
 )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from datetime import datetime
+from datetime import UTC, datetime, tzinfo
 from typing import Any, Final, TypeVar
 
 import click
@@ -62,8 +62,8 @@ def time_flag(name: str, description: str) -> Callable[[Command], Command]:
     )
 
 
-def parse_time_flag(text: str, flag: str) -> datetime:
-    """Return the time that the user gave with ``flag``. A time without a zone is in UTC.
+def parse_time_flag(text: str, flag: str, zone: tzinfo = UTC) -> datetime:
+    """Return the time that the user gave with ``flag``. A time without a zone is in ``zone``.
 
     The seconds, or the whole time of day, may be left out. Raise BadParameter if ``text`` is not a time in
     the years 1970 to 2999.
@@ -76,7 +76,7 @@ def parse_time_flag(text: str, flag: str) -> datetime:
             "2026-11-29, in the years 1970 to 2999.",
             param_hint=flag,
         )
-    return time
+    return time if match and match["zone"] else time.replace(tzinfo=zone).astimezone(UTC)
 
 
 def _as_rfc_3339(match: re.Match[str]) -> str:

@@ -62,6 +62,8 @@ STATEFULSETS: Final = Resource("/apis/apps/v1", "statefulsets")
 JOBS: Final = Resource("/apis/batch/v1", "jobs")
 EVENTS: Final = Resource("/apis/events.k8s.io/v1", "events")
 ROTATIONPOLICIES: Final = Resource(POLICIES, "rotationpolicies")
+ROTATIONRECORDS: Final = Resource(POLICIES, "rotationrecords")
+NODEINVENTORIES: Final = Resource(POLICIES, "nodeinventories")
 DECORATORCONTROLLERS: Final = Resource(
     "/apis/metacontroller.k8s.io/v1alpha1", "decoratorcontrollers"
 )

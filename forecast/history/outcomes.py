@@ -1,0 +1,27 @@
+"""Put the numbers of records with each outcome into words."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from forecast.history.node_ages import NOT_RECORDED
+from hooks.history.model import Outcome
+
+_WORDS: Final[Mapping[str, str]] = {
+    Outcome.FAILED: "failed",
+    Outcome.CANCELLED: "cancelled",
+    Outcome.EXPIRED: "expired",
+    Outcome.CONSOLIDATED: "consolidated",
+    Outcome.DRIFTED: "replaced by Karpenter for drift",
+    Outcome.INTERRUPTED: "interrupted",
+    Outcome.DELETED: "deleted",
+    Outcome.UNKNOWN: "ended unobserved",
+    NOT_RECORDED: "not recorded",
+}
+
+
+def describe_counts(counts: Mapping[str, int], *, rotated: str = "rotated") -> str:
+    """Return a list such as "12 rotated, 2 expired". ``rotated`` is the word for the outcome Rotated."""
+    words = {Outcome.ROTATED.value: rotated, **_WORDS}
+    return ", ".join(f"{counts[key]:,} {word}" for key, word in words.items() if counts.get(key))

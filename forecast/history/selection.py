@@ -1,0 +1,93 @@
+"""Select the records that ``noderotation history`` shows, by NodePool, node, workload and outcome."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+
+from forecast.history.archive import Archive
+from forecast.history.node_ages import NodeAge, known_nodes, node_ages
+from forecast.history.period import Period
+from forecast.history.screen import short_node_name
+from forecast.history.unknowns import MISSING_INPUT, NO_POLICY, Unknown, unknowns_of
+from forecast.output.words import counted
+from hooks.history.model import NodeFacts, RotationRecord
+
+
+@dataclass(frozen=True, slots=True)
+class Filters:
+    """What the user asked for. An empty member selects everything."""
+
+    pools: Sequence[str] = ()
+    node: str = ""
+    workload: str = ""
+    outcomes: Collection[str] = ()
+
+    def selects(self, record: RotationRecord) -> bool:
+        """Return whether the record is of the wanted node, workload and outcome."""
+        return (
+            (not self.outcomes or record.outcome in self.outcomes)
+            and (not self.node or self.node in node_names(record.node))
+            and (
+                not self.workload
+                or any(self.workload in workload_names(each) for each in record.workloads)
+            )
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class History:
+    """The result of ``noderotation history``."""
+
+    archive: Archive
+    period: Period
+    filters: Filters
+    records: Sequence[RotationRecord]
+    """The selected records of the period, oldest first."""
+    earlier: Sequence[RotationRecord]
+    """The selected records from before the period, oldest first."""
+    nodes: Sequence[NodeAge]
+    """The nodes with the name that the user asked for. A Node's name can be used again."""
+    unknowns: Sequence[Unknown]
+    notes: Sequence[str]
+
+
+def node_names(node: NodeFacts) -> tuple[str, ...]:
+    """Return the names under which ``--node`` finds a node."""
+    return node.node_claim, node.name, short_node_name(node.name)
+
+
+def workload_names(workload: str) -> tuple[str, ...]:
+    """Return the names under which ``--workload`` finds a workload such as "Deployment shop/web"."""
+    return workload, workload.rpartition(" ")[2]
+
+
+def select_history(
+    archive: Archive, period: Period, filters: Filters, notes: Sequence[str]
+) -> History:
+    """Return the records that the filters select, and the gaps in which such records can be missing."""
+    nodes = [
+        age
+        for age in (known_nodes(archive, period.until) if filters.node else ())
+        if filters.node in node_names(age.node)
+    ]
+    selected = [record for record in archive.records if filters.selects(record)]
+    cut = sum(r.more_workloads > 0 and r.times.ended_at in period for r in archive.records)
+    if filters.workload and cut:
+        notes = [*notes, f"The list of workloads is incomplete in {counted(cut, 'record')}."]
+    return History(
+        archive,
+        period,
+        filters,
+        [record for record in selected if record.times.ended_at in period],
+        [record for record in selected if record.times.ended_at < period.since],
+        nodes,
+        [
+            each
+            for each in unknowns_of(archive, period, node_ages(archive, period))
+            # A list of records does not depend on NodeClaims or on NodePools without a policy.
+            if (each.code, each.objects) != (MISSING_INPUT, ("NodeClaim",))
+            and (each.code != NO_POLICY or filters.pools)
+        ],
+        notes,
+    )

@@ -1,0 +1,306 @@
+"""Find what the history of a period cannot show, and whether that could hide a node over the age limit.
+
+A node that noderotation has seen once stays in an inventory until its end is recorded. A period without
+observation can therefore hide only nodes that were created and deleted within that period, and such a node
+is younger than the period is long.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Final, NamedTuple
+
+from forecast.history.archive import Archive, last_written
+from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
+from forecast.history.period import Period, format_age
+from forecast.model.causes import with_period
+from forecast.output.words import counted
+from hooks import names
+from hooks.history import model
+from hooks.history.gaps import declared_gaps
+from hooks.history.model import Interval, NodeInventory, Outcome
+
+MISSING_INPUT: Final = "MissingInput"
+NO_INVENTORY: Final = "NoInventory"
+NO_POLICY: Final = "NoPolicy"
+_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+_WRITE_DELAY: Final = timedelta(minutes=5)
+"""How long after its creation a new node may be missing from the inventory although all is well."""
+_MAX_NAMES: Final = 3
+_HIDING_ONLY_NEW_NODES: Final = frozenset(
+    {model.NOT_RECORDING, model.NOT_OBSERVED, model.NOT_GOVERNED, model.UNCONFIRMED}
+)
+"""The causes of gaps that can hide only nodes that were created within the gap."""
+_CONSEQUENCES: Final = {
+    names.RECORD_KIND: "nodes that ended may be missing",
+    names.INVENTORY_KIND: "gaps in the history cannot be detected",
+    "NodeClaim": "it is not known which nodes are running",
+}
+"""What it means if the input has no objects of a kind."""
+
+
+class PoolGap(NamedTuple):
+    """A period for which the history of one NodePool can be incomplete."""
+
+    pool: str
+    since: datetime
+    until: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class Unknown:
+    """One kind of thing that the history cannot show."""
+
+    code: str
+    message: str
+    hidden_age: timedelta = timedelta.max
+    """The highest age that a node can have reached without appearing in the report."""
+    gaps: tuple[PoolGap, ...] = ()
+    objects: tuple[str, ...] = ()
+    """The names of the NodeClaims or invalid objects that the message counts."""
+    routine: bool = False
+    """Whether a healthy installation always has this gap."""
+
+    def can_hide(self, limit: timedelta | None) -> bool:
+        """Return whether a node older than ``limit`` can be missing from the report for this reason."""
+        return limit is not None and self.hidden_age > limit
+
+
+def unknowns_of(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> list[Unknown]:
+    """Return what is not known about the period, the most serious first. ``ages`` are the known nodes."""
+    found = [
+        *_missing_kinds(archive),
+        *_invalid_objects(archive, period),
+        *_pools_without_inventory(archive, period),
+        *_gaps(archive, period),
+        *_lost_nodes(archive, period, ages),
+        *_missing_attempts(archive, period),
+    ]
+    return sorted(found, key=lambda unknown: (unknown.routine, -unknown.hidden_age.total_seconds()))
+
+
+def _missing_kinds(archive: Archive) -> Iterator[Unknown]:
+    missing = set(archive.missing_kinds)
+    if archive.fleet.node_pools and not any(each.nodes for each in archive.inventories.values()):
+        # All NodePools can be empty.
+        missing -= {"NodeClaim"} if archive.inventories else set()
+    for kind, consequence in _CONSEQUENCES.items():
+        if kind in missing:
+            message = f"The input contains no {kind}, so {consequence}."
+            yield Unknown(MISSING_INPUT, message, objects=(kind,))
+
+
+def _invalid_objects(archive: Archive, period: Period) -> Iterator[Unknown]:
+    # A record that was written before the period cannot be about a node that existed in the period.
+    invalid = [
+        each
+        for each in archive.invalid
+        if each.kind != names.RECORD_KIND or (each.written_at or period.since) >= period.since
+    ]
+    if invalid:
+        first = invalid[0]
+        message = (
+            f"{counted(len(invalid), 'invalid object')} had to be ignored."
+            f" {first.kind} {first.name}: {with_period(first.problem)}"
+        )
+        yield Unknown("InvalidObject", message, objects=tuple(each.name for each in invalid))
+
+
+def _pools_without_inventory(archive: Archive, period: Period) -> Iterator[Unknown]:
+    present = {*archive.fleet.node_pools, *(c.pool for c in archive.fleet.claims.values())} - {""}
+    by_code: dict[str, list[PoolGap]] = defaultdict(list)
+    for pool in sorted(present - set(archive.inventories)):
+        created = archive.pools_created.get(pool, _EPOCH)
+        code = NO_INVENTORY if archive.is_governed(pool) else NO_POLICY
+        if created <= period.until:
+            by_code[code].append(PoolGap(pool, created, period.until))
+    if names.INVENTORY_KIND in archive.missing_kinds:
+        by_code.pop(NO_INVENTORY, None)
+    elif not archive.inventories and NO_INVENTORY not in by_code:
+        yield Unknown(NO_INVENTORY, "noderotation has not begun to record a history.")
+    for code, gaps in by_code.items():
+        pools = _name_pools(gaps)
+        message = (
+            f"No RotationPolicy governs {pools}, so nodes that ended there are not recorded."
+            if code == NO_POLICY
+            else f"There is no NodeInventory for {pools}, so nodes that ended there may be missing."
+        )
+        yield Unknown(code, message, _longest(gaps), _cut(gaps, period))
+
+
+def _gaps(archive: Archive, period: Period) -> Iterator[Unknown]:
+    by_cause: dict[str, list[PoolGap]] = defaultdict(list)
+    for _, inventory in sorted(archive.inventories.items()):
+        for cause, gap in _gaps_of(inventory, archive, period):
+            if gap.until > max(gap.since, period.since):
+                by_cause[cause].append(gap)
+    for cause, gaps in by_cause.items():
+        cut = _cut(gaps, period)
+        is_everywhere = {gap.pool for gap in gaps} == set(archive.inventories)
+        where = "" if is_everywhere and cause != model.NOT_GOVERNED else _name_pools(gaps)
+        routine = cause == model.UNCONFIRMED and not _is_behind(archive, period)
+        hidden_age = _longest(gaps) if cause in _HIDING_ONLY_NEW_NODES else timedelta.max
+        if routine:
+            # The inventory of an empty NodePool is not written for months, while the same hook server
+            # writes the others.
+            hidden_age = max(_longest_unobserved(gap, archive.observed) for gap in gaps)
+        message = _describe_gaps(cause, cut, where, period)
+        yield Unknown(cause, message, hidden_age, cut, routine=routine)
+
+
+def _gaps_of(
+    inventory: NodeInventory, archive: Archive, period: Period
+) -> Iterator[tuple[str, PoolGap]]:
+    """Yield the gaps with their real starts, because a hidden node can be older than the period."""
+    pool, pruned = inventory.node_pool, inventory.pruned_before
+    for gap in declared_gaps(inventory, _EPOCH, period.until):
+        since, until = gap.since, gap.until or period.until
+        if gap.cause == model.NOT_RECORDING:
+            # Before any history began, NodePools that no longer exist may also have had nodes.
+            if archive.observed and archive.observed[0].since <= period.since:
+                since = archive.pools_created.get(pool, since)
+        elif gap.cause == model.NOT_GOVERNED and until == period.until and archive.is_deleted(pool):
+            # The last gap of a deleted NodePool is never closed.
+            ends = (r.times.ended_at for r in archive.records if r.node_pool == pool)
+            until = until if inventory.nodes else min(max(ends, default=since), until)
+        yield gap.cause, PoolGap(pool, since, until)
+    # The retention can also delete records that are older than an inventory that was created again.
+    if pruned is not None and pruned <= inventory.recording_since:
+        yield model.PRUNED, PoolGap(pool, _EPOCH, min(pruned, period.until))
+
+
+def _longest_unobserved(gap: PoolGap, observed: Iterable[Interval]) -> timedelta:
+    """Return the longest part of the gap that none of the sorted intervals covers."""
+    longest, covered = timedelta(0), gap.since
+    for interval in observed:
+        longest = max(longest, min(interval.since, gap.until) - covered)
+        covered = max(covered, interval.until)
+    return max(longest, gap.until - covered)
+
+
+def _describe_gaps(cause: str, gaps: Sequence[PoolGap], pools: str, period: Period) -> str:
+    of_pools = pools and f" of {pools}"
+    last = period.moment(max(gap.until for gap in gaps))
+    if cause == model.NOT_RECORDING:
+        return f"The history{of_pools} begins at {last}. Nodes that ended earlier are missing."
+    if cause == model.PRUNED:
+        return f"The retention has deleted records{of_pools} from before {last}."
+    if cause == model.UNCONFIRMED:
+        idle = min(gaps, key=lambda gap: gap.since)
+        return (
+            f"noderotation has not updated the history of NodePool {idle.pool} since at least"
+            f" {period.moment(idle.since)}. Either nothing changed, or noderotation was down."
+        )
+    spans = _merged(gaps)
+    longest = max(spans, key=lambda span: span[1] - span[0])
+    when = period.between(*longest)
+    if len(spans) > 1:
+        when = f"in {len(spans)} periods, the longest {when}"
+    if cause == model.NOT_OBSERVED:
+        return f"noderotation was not observed running{pools and f' for {pools}'} {when}."
+    if cause == model.NOT_GOVERNED:
+        return (
+            f"No RotationPolicy governed {pools} {when}, so nodes that ended then may be missing."
+        )
+    return f"Records{of_pools} are missing {when} ({cause})."
+
+
+def _is_behind(archive: Archive, period: Period) -> bool:
+    """Return whether an inventory differs from the NodeClaims, which shows that it is not kept current."""
+    claims = archive.fleet.claims
+    for pool, inventory in archive.inventories.items():
+        tracked = {node.node_claim for node in inventory.nodes.values()}
+        untracked = (
+            claim
+            for claim in claims.values()
+            if claim.pool == pool and claim.node_name and claim.name not in tracked
+        )
+        is_stale = period.until - last_written(inventory) > _WRITE_DELAY
+        if is_stale and archive.is_governed(pool):
+            is_gone = "NodeClaim" not in archive.missing_kinds and not tracked <= claims.keys()
+            if is_gone or any(claim.created < period.until - _WRITE_DELAY for claim in untracked):
+                return True
+    return False
+
+
+def _lost_nodes(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> Iterator[Unknown]:
+    # The nodes of the first two kinds have their own rows and verdicts, so they are not hidden.
+    bounded = [a for a in ages if a.state not in {RUNNING, NOT_RECORDED} and a.seen_at < a.ended_by]
+    if bounded:
+        longest = format_age(max(age.ended_by - age.seen_at for age in bounded))
+        text = f"The time of the end is uncertain, by up to {longest}, for"
+        yield _about_nodes("EndNotObserved", text, (age.node.node_claim for age in bounded))
+    if "NodeClaim" in archive.missing_kinds:
+        return
+    if gone := [age.node.node_claim for age in ages if age.state == NOT_RECORDED]:
+        yield _about_nodes("EndNotRecorded", "The NodeClaim is gone without a record for", gone)
+    known = {age.node.node_claim for age in ages} | {""}
+    successors = [
+        record.successor.node_claim
+        for record in archive.records
+        if record.outcome is Outcome.ROTATED
+        and record.successor
+        and record.times.ended_at in period
+        if record.successor.node_claim not in known
+        and not archive.records_of(record.successor.node_claim, "")
+    ]
+    if successors:
+        text = "Only a rotation's record, which names the node as its successor, remains of"
+        yield _about_nodes("SuccessorNotRecorded", text, successors, timedelta.max)
+
+
+def _missing_attempts(archive: Archive, period: Period) -> Iterator[Unknown]:
+    incomplete = []
+    for record in archive.records:
+        if (record.attempt or 1) == 1 or record.times.ended_at not in period:
+            continue
+        node, inventory = record.node, archive.inventories.get(record.node_pool)
+        own = archive.records_of(node.node_claim, node.uid)
+        numbers = {each.attempt for each in own if each.attempt}
+        # The first attempts of a node that is older than the history were never expected to have records.
+        begins = inventory and max(inventory.recording_since, inventory.pruned_before or _EPOCH)
+        lowest = 1 if begins and (node.created_at or _EPOCH) >= begins else min(numbers)
+        if len(numbers) <= max(numbers) - lowest:
+            incomplete.append(node.node_claim)
+    if incomplete:
+        yield _about_nodes("AttemptNotRecorded", "An earlier attempt has no record for", incomplete)
+
+
+def _about_nodes(
+    code: str, text: str, claims: Iterable[str], hidden_age: timedelta = timedelta(0)
+) -> Unknown:
+    unique = tuple(dict.fromkeys(claims))
+    message = f"{text} {counted(len(unique), 'node')}: {_name_some(unique)}."
+    return Unknown(code, message, hidden_age, objects=unique)
+
+
+def _cut(gaps: Iterable[PoolGap], period: Period) -> tuple[PoolGap, ...]:
+    return tuple(gap._replace(since=max(gap.since, period.since)) for gap in gaps)
+
+
+def _longest(gaps: Iterable[PoolGap]) -> timedelta:
+    return max(gap.until - gap.since for gap in gaps)
+
+
+def _merged(gaps: Iterable[PoolGap]) -> list[tuple[datetime, datetime]]:
+    """Return the periods that any of the gaps cover."""
+    spans: list[tuple[datetime, datetime]] = []
+    for since, until in sorted((gap.since, gap.until) for gap in gaps):
+        if spans and since <= spans[-1][1]:
+            spans[-1] = spans[-1][0], max(spans[-1][1], until)
+        else:
+            spans.append((since, until))
+    return spans
+
+
+def _name_pools(gaps: Iterable[PoolGap]) -> str:
+    pools = sorted({gap.pool for gap in gaps})
+    return f"NodePool{'s' * (len(pools) > 1)} {_name_some(pools)}"
+
+
+def _name_some(items: Collection[str]) -> str:
+    more = len(items) - _MAX_NAMES
+    return ", ".join(list(items)[:_MAX_NAMES]) + (f" and {more:,} more" if more > 0 else "")
