@@ -4,21 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, tzinfo
 from typing import Final
 
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison, compare
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
+from forecast.model.job_ends import SHORTEST_REST
 from forecast.model.plan import Plan, build_plan
+from forecast.model.pod_risks import PodRisk, find_pod_risks
 from forecast.model.remedies import SHORT_OF_TIME
 from forecast.model.safety_status import drift_loop_of
 from forecast.model.simulated_node import Assumptions
 from forecast.snapshot import Snapshot
 from hooks.cli import check_report
 from hooks.rotation.model.codes import Code, Finding
+from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.objects import Policy
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import describe_halt
 
 _THROUGHPUT_CODES: Final = frozenset(
@@ -29,6 +34,11 @@ _THROUGHPUT_CODES: Final = frozenset(
 These findings are omitted for a NodePool whose forecast already shows individual nodes running out of
 time. For other NodePools they are kept, because they may warn of a shortage after the forecast ends.
 """
+JOB_NOTE: Final = (
+    "The plan assumes that a protected Job runs until its activeDeadlineSeconds, or else for as long"
+    f" again as it has already run (at least {format_human_duration(SHORTEST_REST)}). Use --job-time"
+    " to assume another remaining time."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +55,23 @@ class Report:
     alone: Plan
     """What Karpenter does without noderotation, in all NodePools."""
     comparison: Comparison
+    risks: Sequence[PodRisk]
+    """The Pods that a drain harms, in all NodePools."""
+
+    @property
+    def has_policy(self) -> bool:
+        """Whether the input has a RotationPolicy. Without one, the report is about Karpenter alone."""
+        return bool(self.fleet.policies)
+
+    def policy_of(self, pool: str) -> Policy | None:
+        """Return the valid RotationPolicy that applies to the NodePool, or None."""
+        return next((each.policy for each in self.plan.pools if each.pool.name == pool), None)
+
+    def zone_of(self, pool: str = "") -> tzinfo:
+        """Return the time zone for the NodePool: that of its first window, or of the working hours."""
+        policy = self.policy_of(pool)
+        windows = () if policy is None else policy.windows
+        return load_zone(windows[0].timezone if windows else self.comparison.hours.timezone)
 
     @property
     def is_bad(self) -> bool:
@@ -99,14 +126,29 @@ def build_report(
     )
     alone = build_alone(cluster.fleet, now, assumed)
     comparison = compare(cluster.fleet, forecast, alone)
-    notes = [*check_result.notes, *notes]
+    # Without any policy, a note for each NodePool that no policy selects would say nothing.
+    input_notes = check_result.notes if cluster.fleet.policies else cluster.inputs.notes
+    notes = [*input_notes, *notes, *_assumption_notes(cluster.fleet, forecast, alone)]
     if untested:
         notes.append(
             "The plan has too many nodes to test policy changes for these NodePools: "
             f"{', '.join(sorted(pool for _, pool in untested))}. Use a shorter --for, or run"
             " `noderotation suggest`."
         )
-    return Report(cluster.fleet, forecast, findings, notes, alone, comparison)
+    risks = find_pod_risks(cluster.fleet, forecast, comparison)
+    return Report(cluster.fleet, forecast, findings, notes, alone, comparison, risks)
+
+
+def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[str]:
+    if plan.assumed.job_time is None and plan.awaits_jobs:
+        yield JOB_NOTE
+    if alone.until < plan.until:
+        yield (
+            "Too many nodes expire to simulate them all, so the figures for Karpenter alone and the"
+            f" comparison cover only {format_human_duration(alone.assumed.span)}."
+        )
+    if fleet.graceful_drain and not fleet.policies:
+        yield "The graceful drain is installed, but the figures for Karpenter alone ignore it."
 
 
 def _safety_findings(plan: Plan) -> Iterator[check_report.Row]:

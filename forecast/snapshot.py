@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, Final
 
@@ -20,7 +20,7 @@ from hooks.cli.inputs import Inputs, inputs_of, parse_document
 from hooks.protocol.controllers import parse_controller
 from hooks.protocol.core import parse_daemon_set, parse_node, parse_pdb, parse_pod_leniently
 from hooks.protocol.storage import parse_volume, parse_volume_name
-from hooks.rotation.model.durations import parse_timestamp
+from hooks.rotation.model.durations import add_clamped, parse_timestamp
 from hooks.rotation.model.objects import (
     Budget,
     Claim,
@@ -56,11 +56,13 @@ _PARSERS: Final[Mapping[tuple[str, str], Callable[[Any], object] | None]] = {
     ("v1", "PersistentVolumeClaim"): parse_volume_name,
     ("v1", "PersistentVolume"): None,
     ("metacontroller.k8s.io/v1alpha1", "DecoratorController"): None,
+    ("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration"): None,
 }
 """The parser for each (apiVersion, kind) that a forecast reads in addition to what ``check`` reads.
 
 Objects whose parser is None are kept as unparsed documents.
 """
+_MAX_RUN_SECONDS: Final = 2**31
 _TIMESTAMP_ANNOTATIONS: Final = (
     names.LAST_ROTATION_AT,
     names.LAST_FAILURE_AT,
@@ -122,6 +124,8 @@ class SnapshotBuilder:
         name, type_key = str(meta.get("name")), (str(value.get("apiVersion")), kind)
         self._timestamps.update(_past_timestamps(value))
         key = str(meta.get("namespace") or ""), name
+        if kind in {"Job", "Pod"} and (limit := _run_limit(value)) is not None:
+            self._by_kind[f"{kind} limit"][key] = limit
         if type_key in _CONTROLLER_TYPES and (controller := _controller_of(kind, document)):
             self._by_kind[kind][key] = controller
         elif type_key in _PARSERS:
@@ -155,9 +159,28 @@ class SnapshotBuilder:
 
 
 def _has_graceful_drain(by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> bool:
-    return ("", names.DRAIN_CONTROLLER) in by_kind["DecoratorController"] or any(
-        pod.controller_name.startswith(f"{names.EVICTION_SERVER}-")
-        for pod in by_kind["Pod"].values()
+    """Return whether the input has any object of the graceful drain, because a dump may lack the others."""
+    kinds = ("DecoratorController", "ValidatingWebhookConfiguration")
+    return (
+        any(("", names.DRAIN_CONTROLLER) in by_kind[kind] for kind in kinds)
+        or any(
+            n == names.EVICTION_SERVER and d.wanted for (_, n), d in by_kind["Deployment"].items()
+        )
+        or any(
+            pod.controller_name.startswith(f"{names.EVICTION_SERVER}-")
+            for pod in by_kind["Pod"].values()
+        )
+    )
+
+
+def _run_limit(value: Json) -> datetime | None:
+    """Return when ``activeDeadlineSeconds`` stops a Job or a Pod that has started, or None."""
+    seconds = _mapping_at(value, "spec").get("activeDeadlineSeconds")
+    if not isinstance(seconds, int) or not 0 < seconds < _MAX_RUN_SECONDS:
+        return None
+    started = parse_timestamp(str(_mapping_at(value, "status").get("startTime")))
+    return (
+        add_clamped(started, timedelta(seconds=seconds)) if isinstance(started, datetime) else None
     )
 
 
@@ -209,6 +232,11 @@ def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any
         volumes=dict(_resolve_volumes(pods, by_kind)),
         graceful_drain=_has_graceful_drain(by_kind),
         suspended=inputs.suspended,
+        run_limits={
+            (namespace, kind, name): limit
+            for kind in ("Job", "Pod")
+            for (namespace, name), limit in by_kind[f"{kind} limit"].items()
+        },
         controllers={
             (namespace, kind, name): controller
             for _, kind in _CONTROLLER_TYPES

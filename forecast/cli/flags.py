@@ -25,9 +25,10 @@ Callback: TypeAlias = Callable[..., None]
 MAX_DURATION: Final = timedelta(days=1100)
 
 
-def _parse_duration(
+def parse_duration_flag(
     _context: click.Context, flag: click.Parameter, text: str | None
 ) -> timedelta | None:
+    """Return the value of a flag that takes a duration, or None if the flag is absent."""
     if text is None:
         return None
     try:
@@ -56,20 +57,20 @@ _DURATION_FLAGS: Final = (
         default="30d",
         show_default=True,
         metavar="DURATION",
-        callback=_parse_duration,
+        callback=parse_duration_flag,
         help=f"How far into the future to forecast. The maximum is {format_human_duration(MAX_DURATION)}.",
     ),
     click.option(
         "--provisioning",
         metavar="DURATION",
-        callback=_parse_duration,
+        callback=parse_duration_flag,
         help="How long a new node is assumed to take to become Ready. The default is the"
         " RotationPolicy's surge.provisioningEstimate, or 5m if that field is not set.",
     ),
     click.option(
         "--drain",
         metavar="DURATION",
-        callback=_parse_duration,
+        callback=parse_duration_flag,
         help="How long a drain is assumed to take. The default is the RotationPolicy's"
         " surge.drainEstimate, or 10m if that field is not set.",
     ),

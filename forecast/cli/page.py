@@ -7,6 +7,7 @@ from contextlib import ExitStack, suppress
 
 import click
 
+from forecast.cli.comparison_flags import comparison_flags
 from forecast.cli.flags import forecast_flags, what_if_flags
 from forecast.cli.source import Source
 from forecast.model.event_queue import ForecastTooLarge
@@ -19,6 +20,7 @@ from forecast.report import build_report
 @click.command(name="page")
 @forecast_flags
 @what_if_flags
+@comparison_flags
 @click.option(
     "--port",
     type=click.IntRange(0, 65535),

@@ -12,7 +12,9 @@ from typing import Final
 
 import click
 
+from forecast.cli.comparison_flags import comparison_flags
 from forecast.cli.flags import forecast_flags, what_if_flags
+from forecast.cli.question import question_flags
 from forecast.cli.source import DUMP_COMMAND, Source
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.simulated_node import Assumptions
@@ -27,38 +29,72 @@ _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
 
 @click.command(
     name="plan",
-    epilog=f"\b\nTo plan from a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}",
+    epilog=f"\b\nTo plan from a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}"
+    "\nLeave out rotationpolicies if noderotation is not installed yet.",
 )
 @forecast_flags
+@question_flags
 @what_if_flags
+@comparison_flags
 @output_flag(
     "text",
     "json",
+    "markdown",
     "html",
     "svg",
-    description="The output format. html is a self-contained web page, and svg shows the timelines.",
+    description="The output format. markdown is a digest for a chat, html is a self-contained web page,"
+    " and svg shows the timelines.",
 )
-def command(*, source: Source, assumed: Assumptions, output: str) -> None:
+def command(
+    *,
+    source: Source,
+    assumed: Assumptions,
+    output: str,
+    pool: str | None,
+    node: str | None,
+    workload: str | None,
+    next_window: bool,
+    complete: bool,
+) -> None:
     """Forecast when each node will be rotated, and which nodes will expire before they can be rotated.
 
     The command reads the given files. If you give no file, it reads your cluster. It does not
-    change anything. The exit status is 1 if a node will expire before it is rotated, or if the plan
-    reports a problem that stops all rotations in a NodePool.
+    change anything. Without a RotationPolicy, it shows what Karpenter does alone.
+
+    The exit status is 1 if a node will expire before its RotationPolicy rotates it, or if the plan
+    reports a problem that stops all rotations in a NodePool. With --pool, --node, --workload or
+    --next-window, only the selected nodes count.
     """
+    is_narrowed = next_window or (pool, node, workload) != (None, None, None)
+    if is_narrowed and output in {"html", "svg"}:
+        raise click.UsageError(
+            f"--output {output} always shows the whole cluster. Use --output text, json or markdown"
+            " with --pool, --node, --workload and --next-window."
+        )
     with _progress_reporter() as progress:
         result = build_report(*source.read(), assumed, progress)
     if output in {"html", "svg"}:
         # Imported here so that text and JSON output do not have to wait for Jinja to load.
         page = importlib.import_module("forecast.page.document")
+        drawn = result.plan if result.has_policy else result.alone
         click.echo(
-            (
-                page.render_html(result) if output == "html" else page.render_svg(result.plan)
-            ).encode()
+            (page.render_html(result) if output == "html" else page.render_svg(drawn)).encode()
         )
+    elif output == "json" and not is_narrowed:
+        click.echo(json.dumps(plan_json(result), indent=2))
+    elif output == "text" and result.has_policy and not is_narrowed:
+        click.echo(plan_text(result, complete=complete))
     else:
-        click.echo(
-            json.dumps(plan_json(result), indent=2) if output == "json" else plan_text(result)
-        )
+        # The full plan does not have to wait for these modules either.
+        from forecast.output.answers.render import render_answer  # noqa: PLC0415
+        from forecast.selection import SelectionError, narrow, select  # noqa: PLC0415
+
+        try:
+            selection = select(result, pool, node, workload, next_window=next_window)
+        except SelectionError as error:
+            raise click.BadParameter(str(error), param_hint=error.flag) from None
+        whole, result = result, narrow(result, selection) if is_narrowed else result
+        click.echo(render_answer(whole, result, selection, output, complete=complete))
     if result.is_bad:
         raise click.exceptions.Exit(1)
 

@@ -133,6 +133,10 @@ class AttemptPredictor:
             if node.load.held or refused
             else self._assumptions.drain_time(self._policy, grace)
         )
+        if drain_time is not None and node.load.jobs_end is not None:
+            # The drain waits for protected Jobs, but no longer than the terminationGracePeriod.
+            wait = node.load.jobs_end - deleted
+            drain_time = max(drain_time, min(wait, duration_or_none(grace) or wait))
         end = (
             None
             if drain_time is None

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from forecast.model.drains import Drain, busiest_moment, drains_of
 from forecast.model.fleet import Fleet
+from forecast.model.job_ends import expected_end
 from forecast.model.moves import Outage, PodMove, moves_of, outages_of
 from forecast.model.plan import Plan
 from forecast.model.replicas import Replicas, replicas_of
+from forecast.model.simulated_node import SimulatedNode
 from forecast.model.working_hours import WorkingHours
 from hooks.rotation.model.records import Workload
 
@@ -30,6 +32,8 @@ class Measures(NamedTuple):
     most_at_once_at: datetime | None
     # The drains that force-delete a Pod or never end. Pods that run to completion are not counted.
     blocked: int
+    # The Pods that run to completion now, and that a drain stops before their assumed end.
+    jobs_killed: int
     # The workloads that have no Ready Pod at some time, by their number of replicas.
     several_replicas_down: int
     single_replicas_down: int
@@ -53,6 +57,8 @@ class Side(NamedTuple):
     drains: Sequence[Drain]
     outages: Sequence[Outage]
     moves: Mapping[Workload, Sequence[PodMove]]
+    # The nodes whose drain begins in working hours.
+    in_working_hours: set[SimulatedNode]
 
 
 class Comparison(NamedTuple):
@@ -63,11 +69,33 @@ class Comparison(NamedTuple):
     # None if the input has no RotationPolicy. A NodePool without a valid policy has the drains of `alone`.
     planned: Side | None
     replicas: Replicas
+    # When each Pod that runs to completion is assumed to finish, by namespace and name.
+    job_ends: Mapping[str, datetime]
 
     @property
     def expected(self) -> Side:
         """The side that shows what will happen with the policies in the input, if there are any."""
         return self.planned or self.alone
+
+    def narrowed(
+        self, pools: Container[str], keeps: Callable[[SimulatedNode], bool], only: Workload | None
+    ) -> Comparison:
+        """Return the comparison of the nodes that ``keeps`` accepts, and of one workload or all."""
+
+        def narrow(side: Side) -> Side:
+            drains = [drain for drain in side.drains if keeps(drain.life)]
+            lives = {drain.life for drain in drains}
+            outages = [o for o in side.outages if o.life in lives and only in {None, o.workload}]
+            moves = {
+                workload: [move for move in own if move.drain.life in lives]
+                for workload, own in side.moves.items()
+                if only in {None, workload}
+            }
+            names = (name for name in side.pools if name in pools)
+            return _measure(names, drains, outages, moves, self.hours, self.job_ends)
+
+        planned = None if self.planned is None else narrow(self.planned)
+        return self._replace(alone=narrow(self.alone), planned=planned)
 
 
 def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
@@ -78,23 +106,32 @@ def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
     zone = plan.assumed.working_zone or next(zones, "UTC")
     hours = plan.assumed.working_hours._replace(timezone=zone)
     replicas = replicas_of(fleet, {name: policy.safety for name, policy in policies.items()})
+    ends = {
+        each.pod.key: expected_end(fleet, each.pod, plan.now, plan.assumed.job_time)
+        for workload, pods in replicas.items()
+        if workload.finite
+        for each in pods
+    }
     expiries, rotations = {}, {}
     for each in alone.pools:
         name, policy = each.pool.name, policies.get(each.pool.name)
         expiries[name] = list(drains_of(each.lives, alone, policy))
         if name in governed:
             rotations[name] = list(drains_of(governed[name].lives, alone, policy))
-    without = _side(expiries, replicas, hours, graceful_drain=False)
+    without = _side(expiries, replicas, hours, ends, graceful_drain=False)
     if not fleet.policies:
-        return Comparison(hours, without, None, replicas)
-    planned = _side(expiries | rotations, replicas, hours, graceful_drain=fleet.graceful_drain)
-    return Comparison(hours, without, planned, replicas)
+        return Comparison(hours, without, None, replicas, ends)
+    planned = _side(
+        expiries | rotations, replicas, hours, ends, graceful_drain=fleet.graceful_drain
+    )
+    return Comparison(hours, without, planned, replicas, ends)
 
 
 def _side(
     by_pool: Mapping[str, Sequence[Drain]],
     replicas: Replicas,
     hours: WorkingHours,
+    job_ends: Mapping[str, datetime],
     *,
     graceful_drain: bool,
 ) -> Side:
@@ -109,6 +146,24 @@ def _side(
     outages = sorted(
         (each for key, own in moves.items() for each in outages_of(key, replicas[key], own)),
         key=lambda outage: outage.start,
+    )
+    return _measure(by_pool, drains, outages, moves, hours, job_ends)
+
+
+def _measure(
+    pools: Iterable[str],
+    drains: Sequence[Drain],
+    outages: Sequence[Outage],
+    moves: Mapping[Workload, Sequence[PodMove]],
+    hours: WorkingHours,
+    job_ends: Mapping[str, datetime],
+) -> Side:
+    killed = Counter(
+        move.drain.life
+        for workload, own in moves.items()
+        if workload.finite
+        for move in own
+        if move.left and move.left < job_ends[move.replica.pod.key] and not move.drain.awaits_jobs
     )
     blocked = {
         move.drain.life
@@ -128,17 +183,21 @@ def _side(
             most_at_once=most,
             most_at_once_at=most_at,
             blocked=sum(drain.life in blocked for drain in some),
+            jobs_killed=sum(killed.get(drain.life, 0) for drain in some),
             several_replicas_down=len({each.workload for each in down if each.replicas > 1}),
             single_replicas_down=len({each.workload for each in down if each.replicas == 1}),
             down_in_working_hours=len({o.workload for o in down if hours.include(o.start)}),
             downtime=downtime_of(down),
         )
 
-    pools = {
-        name: measure(some, [outage for outage in outages if outage.pool == name])
-        for name, some in by_pool.items()
+    by_pool = {
+        name: measure(
+            [drain for drain in drains if drain.life.claim.pool == name],
+            [outage for outage in outages if outage.pool == name],
+        )
+        for name in pools
     }
-    return Side(measure(drains, outages), pools, drains, outages, moves)
+    return Side(measure(drains, outages), by_pool, drains, outages, moves, by_day)
 
 
 def downtime_of(outages: Iterable[Outage]) -> timedelta:

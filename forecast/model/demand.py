@@ -21,10 +21,12 @@ class WindowDemand:
     start: datetime
     end: datetime
     due: int
-    """The number of nodes that wait for rotation at some time during the window."""
+    """The number of nodes that are due at some time during the window. Early rotations do not count."""
     capacity: int
     """The number of rotations that can start in the rest of the window, outside exclusions and a freeze."""
     started: int
+    early: int = 0
+    """The number of the started rotations whose node is not due yet (``rotateAhead``)."""
 
 
 def demand_per_window(
@@ -32,10 +34,12 @@ def demand_per_window(
 ) -> Iterator[WindowDemand]:
     """Yield, for each maintenance window, how many nodes need rotation and how many rotations fit."""
     now, until, pool = obs.now, obs.now + assumed.span, obs.pool
-    due_nodes = [node for node in nodes if node.due is not None and node.skip_cause is None]
+    queued = [node for node in nodes if node.due is not None and node.skip_cause is None]
+    due_nodes = [node for node in queued if node.trigger != "Ahead"]
+    early = sorted(node.turn for node in queued if node.turn and node.is_rotated_early)
     due_times = sorted(node.due for node in due_nodes if node.due)
     leave_times = sorted(node.turn for node in due_nodes if node.turn)
-    starts = sorted(node.rotation.start for node in due_nodes if node.rotation)
+    starts = sorted(node.rotation.start for node in queued if node.rotation)
     surge = assumed.surge_time(policy) + expected_pre_pull_time(policy)
     drain = assumed.drain_time(policy, pool.termination_grace_period)
     drain_and_cooldown = drain + policy.cooldown_after
@@ -59,4 +63,5 @@ def demand_per_window(
                 capacity=-(-usable // start_interval) * policy.parallelism,
                 # The successful rotations that the simulation starts in this window.
                 started=bisect_left(starts, end) - bisect_left(starts, start),
+                early=bisect_left(early, end) - bisect_left(early, start),
             )

@@ -32,6 +32,12 @@ class Drain(NamedTuple):
         """Whether the new node is Ready before the drain begins."""
         return self.life.rotation is not None and self.life.rotation.mode is Mode.SURGE
 
+    @property
+    def awaits_jobs(self) -> bool:
+        """Whether the drain begins only when the Pods that ``spec.jobs`` waits for have finished."""
+        rotation = self.life.rotation
+        return bool(self.life.load.job_wait and rotation and not rotation.last_chance)
+
 
 def drains_of(lives: Iterable[SimulatedNode], plan: Plan, policy: Policy | None) -> Iterator[Drain]:
     """Yield the drain of each node that is rotated or expires within the plan.

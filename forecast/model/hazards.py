@@ -1,13 +1,14 @@
 """Predict for how long the drain of a node would harm its Pods, and when the node has its last chance.
 
 The rotation core finds the hazards and computes the last chances. This module adds the forecast's
-assumption: a hazard in the snapshot lasts, unless it has a known end or a rotation in progress explains it.
+assumption: a hazard in the snapshot lasts, unless it has a known end, belongs to a Job, or is explained by a
+rotation in progress.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -49,6 +50,24 @@ def expected_hazards(
         moves = hazard in permanent and until is None and hazard.reason is not Reason.JOB_PROTECTED
         expected.append(ExpectedHazard(hazard, until, moves_with_pod=moves))
     return tuple(expected)
+
+
+def with_job_ends(
+    hazards: Sequence[ExpectedHazard], ends: Mapping[str, datetime]
+) -> tuple[ExpectedHazard, ...]:
+    """Return the hazards so that each protected Pod that runs to completion blocks only until it finishes.
+
+    ``ends`` has the time at which each such Pod finishes, by namespace and name.
+    """
+
+    def ending(each: ExpectedHazard) -> ExpectedHazard:
+        # The detail of each hazard begins with the word "Pod" and the Pod's name.
+        end = ends.get(each.hazard.detail.split()[1])
+        if end is None or (each.until is not None and each.until <= end):
+            return each
+        return replace(each, until=end, moves_with_pod=False, is_estimate=True)
+
+    return tuple(map(ending, hazards))
 
 
 def _with_recovered_budgets(fleet: Fleet) -> Fleet:

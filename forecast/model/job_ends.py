@@ -33,11 +33,11 @@ def expected_end(fleet: Fleet, pod: Pod, now: datetime, rest: timedelta | None) 
     """Return when the Pod is assumed to finish. ``rest`` is the user's estimate of the remaining time.
 
     Without an estimate, the Pod runs until its ``activeDeadlineSeconds``. Without that field too, the Pod
-    runs for as long again as it has already run.
+    runs until its timed ``do-not-disrupt`` ends, or else for as long again as it has already run.
     """
-    limit = latest_end(fleet, pod)
+    limit, period = latest_end(fleet, pod), protection_period(pod)
     if rest is None and limit is None:
         age = now - pod.started if isinstance(pod.started, datetime) else ZERO
-        rest = max(age, SHORTEST_REST)
+        rest = period - age if period and period > age else max(age, SHORTEST_REST)
     ends = filter(None, (limit, None if rest is None else add_clamped(now, rest)))
     return max(min(ends), now + timedelta(seconds=1))

@@ -18,6 +18,7 @@ from typing import Final, Literal, NamedTuple
 from forecast.model.drains import Drain
 from forecast.model.job_ends import protection_period
 from forecast.model.replicas import Replica
+from forecast.model.simulated_node import SimulatedNode
 from hooks import names
 from hooks.rotation.model.durations import ZERO, add_clamped
 from hooks.rotation.model.records import Workload
@@ -49,8 +50,13 @@ class Outage(NamedTuple):
     start: datetime
     # None if the Pod has no owner that would create it again.
     end: datetime | None
-    # The NodePool of the node whose drain stops the last replica.
-    pool: str
+    # The node whose drain stops the last replica.
+    life: SimulatedNode
+
+    @property
+    def pool(self) -> str:
+        """The name of the NodePool whose node takes the last replica with it."""
+        return self.life.claim.pool
 
 
 def moves_of(
@@ -129,15 +135,15 @@ def _pdb_opening(
 
 def _move(replica: Replica, drain: Drain, evicted: datetime | None) -> PodMove:
     """Return the move of a Pod that can be evicted at ``evicted``, unless Karpenter deletes it earlier."""
-    pod, how = replica.pod, "evicted"
+    pod, is_forced = replica.pod, False
     if drain.grace is not None:
         deleted = add_clamped(drain.start, max(drain.grace - pod.grace, ZERO))
         if evicted is None or deleted < evicted or pod.grace >= drain.grace:
-            evicted, how = deleted, "forced"
+            evicted, is_forced = deleted, True
     if evicted is None:
         return PodMove(replica, drain, "stuck")
     back = add_clamped(max(evicted, drain.capacity_at), POD_START) if pod.controller_kind else None
-    return PodMove(replica, drain, "forced" if how == "forced" else "evicted", evicted, back)
+    return PodMove(replica, drain, "forced" if is_forced else "evicted", evicted, back)
 
 
 def outages_of(
@@ -149,20 +155,21 @@ def outages_of(
     if workload.finite or not ready or len(gaps) < ready:
         return
     edges = sorted(
-        (at, step, move.replica.pod.name, move.drain.life.claim.pool)
-        for move in gaps
+        (at, step, n)
+        for n, move in enumerate(gaps)
         for at, step in ((move.left, 1), (move.back, -1))
         if at is not None
     )
     # The gaps of one Pod can overlap, if its new node is drained before the Pod is Ready there.
     away: dict[str, int] = {}
     current: Outage | None = None
-    for at, step, pod, pool in edges:
+    for at, step, n in edges:
+        pod = gaps[n].replica.pod.name
         away[pod] = away.get(pod, 0) + step
         if not away[pod]:
             del away[pod]
         if current is None and len(away) == ready:
-            current = Outage(workload, ready, at, None, pool)
+            current = Outage(workload, ready, at, None, gaps[n].drain.life)
         elif current is not None and len(away) < ready:
             yield current._replace(end=at)
             current = None

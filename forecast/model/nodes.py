@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from fractions import Fraction
@@ -11,8 +12,9 @@ from forecast.model import causes
 from forecast.model.active_rotations import active_rotations_of
 from forecast.model.closing import job_waits, without_awaited_pods
 from forecast.model.fleet import Fleet
-from forecast.model.hazards import expected_hazards
-from forecast.model.simulated_node import Cause, NodeLoad, SimulatedNode
+from forecast.model.hazards import expected_hazards, with_job_ends
+from forecast.model.job_ends import expected_end
+from forecast.model.simulated_node import Cause, ExpectedHazard, NodeLoad, SimulatedNode
 from forecast.model.start_checks import SNAPSHOT_CHECKS
 from hooks.rotation.checks.budgets import read_budgets
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
@@ -21,14 +23,17 @@ from hooks.rotation.checks.drain_blockers import (
     join_first,
     pdbs_after_cordon,
 )
+from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.checks.start import candidate_blocker
 from hooks.rotation.health.controllers import ready_pods_to_move
 from hooks.rotation.model.objects import (
+    Budget,
     Claim,
     ClaimState,
     Malformed,
     Mode,
     Observation,
+    Pod,
     Policy,
     Pool,
     Selector,
@@ -53,11 +58,14 @@ DEFAULT_POLICY: Final = Policy("", Selector(), ())
 """The policy whose settings the forecast uses for a NodePool to which no valid policy applies."""
 
 
-def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode, ...]:
+def existing_nodes_of(
+    snapshot: Fleet, obs: Observation, job_time: timedelta | None = None
+) -> tuple[SimulatedNode, ...]:
     """Return a simulated node for each NodeClaim of the NodePool, as the starting point of a forecast.
 
     Each simulated node records what prevents its rotation, such as a do-not-disrupt annotation. NodeClaims
-    that a user or another controller is removing are left out.
+    that a user or another controller is removing are left out. ``job_time`` is the user's estimate of how
+    long the running Jobs continue.
     """
     rotating = {rotation.claim.name for rotation in active_rotations_of(obs)}
     policy = resolve_governance(obs.policies, obs.pool.labels).policy or DEFAULT_POLICY
@@ -77,23 +85,26 @@ def existing_nodes_of(snapshot: Fleet, obs: Observation) -> tuple[SimulatedNode,
             continue
         pods = fleet.pods_on(claim.node_name)
         budgets = (pdbs_after_cordon if surging else read_budgets)(fleet, policy.safety, pods)
-        jobs = (pod for pod in pods if pod.runs_to_completion)
+        lasting = (pod for pod in pods if not pod.runs_to_completion)
         disturbed = not moving.isdisjoint(candidate.workloads)
         load = NodeLoad(
             candidate.workloads,
-            tuple(describe_unevictable_pods(pods, budgets, fleet.is_rolled, deadline(claim))),
+            tuple(describe_unevictable_pods(lasting, budgets, fleet.is_rolled, deadline(claim))),
             limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
             {**instance_capacity(claim), "nodes": Fraction(1)},
             size_class=size_class(policy, claim, candidate.node, pods) if surging else "",
             hazards=expected_hazards(fleet, policy.safety, claim, obs.now, disturbed=disturbed),
-            held_jobs=frozenset(
-                describe_unevictable_pods(jobs, budgets, fleet.is_rolled, deadline(claim))
-            ),
             has_ready_workloads=any(pod.controller_kind for pod in ready_pods_to_move(pods)),
             job_wait=waits.get(claim.node_name),
         )
         if arriving := _arriving_workloads(obs.pool, claim):
             load = replace(load, workloads=load.workloads | arriving, has_ready_workloads=True)
+        jobs = {
+            pod.key: (pod, expected_end(fleet, pod, obs.now, job_time))
+            for pod in pods
+            if pod.runs_to_completion
+        }
+        load = _with_jobs(load, jobs, budgets, claim, policy) if jobs else load
         skip_cause = _skip_cause(obs, claim, blocker, load)
         # The hook server clears an in-progress state that no active-rotation annotation refers to.
         state = claim.state if claim.state is ClaimState.FAILED else None
@@ -118,6 +129,34 @@ def _arriving_workloads(pool: Pool, claim: Claim) -> frozenset[str]:
         for lane in (() if claim.ready else lanes_of(pool))
         if lane.verifying and not lane.verifying.surge and lane.verifying.started <= claim.created
         for workload in lane.last_workloads
+    )
+
+
+def _with_jobs(
+    load: NodeLoad,
+    jobs: Mapping[str, tuple[Pod, datetime]],
+    budgets: Sequence[Budget],
+    claim: Claim,
+    policy: Policy,
+) -> NodeLoad:
+    """Return the load with the times at which its protected Pods that run to completion finish."""
+    held = {
+        key: (description, end)
+        for key, (pod, end) in jobs.items()
+        for description in describe_unevictable_pods(
+            (pod,), budgets, lambda _namespace, _name: False, deadline(claim)
+        )
+    }
+    hazards = load.hazards
+    if claim.termination_grace_period is None:
+        # No drain starts that could never end, even under workloadChecks: Warn.
+        reason = Reason.JOB_PROTECTED if policy.safety.enforce else Reason.JOB_RUNNING
+        waits = (Hazard(reason, f"{text} has not finished") for text, _ in held.values())
+        hazards = (*map(ExpectedHazard, waits), *hazards)
+    return replace(
+        load,
+        hazards=with_job_ends(hazards, {key: end for key, (_, end) in jobs.items()}),
+        jobs_end=max((end for _, end in held.values()), default=None),
     )
 
 
@@ -178,7 +217,9 @@ def _skip_cause(
         not claim.ready or skip in _NOT_RUNNING
     ) and obs.now - claim.created > _REGISTRATION_TIMEOUT:
         return Cause(causes.NOT_READY)
-    if blocker is None or skip in _NOT_RUNNING | _BEING_REMOVED:
+    # A Job blocks the drain only until it finishes.
+    awaits_job = skip is SkipReason.ENDLESS_DRAIN and load.jobs_end is not None
+    if blocker is None or skip in _NOT_RUNNING | _BEING_REMOVED or awaits_job:
         return _endless_drain_cause(claim, load)
     endless_drain = _endless_drain_cause(claim, load) if skip is SkipReason.ENDLESS_DRAIN else None
     return endless_drain or Cause(blocker.reason, blocker.detail)

@@ -70,8 +70,12 @@ def find_obstacles(
         if node.skip_cause is not None:
             code, detail = node.skip_cause.code, node.skip_cause.detail
             yield Obstacle(node, code, causes.meaning(code), detail, causes.advice(code))
-        # A protection that ends before the node is due delays nothing.
-        hazards = () if node.skip_cause else node.load.hazards_at(node.due or until)
+        # A protection that ends before the node is due delays nothing, but a Job can run late.
+        hazards = [
+            each.hazard
+            for each in (() if node.skip_cause else node.load.hazards)
+            if each.until is None or each.is_estimate or (node.due or until) < each.until
+        ]
         never_forced = blocking_hazard(hazards, safety, last_chance=True) is not None
         if hazards and not node.claim.deleting:
             yield _hazard_obstacle(node, hazards, never_forced=never_forced)

@@ -128,4 +128,6 @@ def _first_after(now: datetime, times: Iterable[datetime | None]) -> datetime | 
 
 def _last_end(left: Sequence[SimulatedNode]) -> datetime | None:
     ends = [node.rotation.end if node.rotation else None for node in left if not node.missed]
-    return max(filter(None, ends), default=None) if all(ends) else None
+    # The end of a protected Job is only a guess.
+    is_known = all(ends) and not any(node.load.awaits_jobs for node in left if not node.missed)
+    return max(filter(None, ends), default=None) if is_known else None

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Container, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from forecast.model.demand import WindowDemand, demand_per_window
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
+from forecast.model.later_expiries import mark_later_expiries
 from forecast.model.nodes import existing_nodes_of, without_surge_usage
 from forecast.model.obstacles import Obstacle, find_obstacles, single_replicas
 from forecast.model.remedies import Remedy, find_remedies
@@ -57,21 +58,29 @@ class Plan:
     lives: Sequence[SimulatedNode]
     """The nodes of all NodePools, ordered by the time at which they are rotated or expire."""
 
+    @property
+    def awaits_jobs(self) -> bool:
+        """Whether the plan depends on when a protected Job is assumed to finish."""
+        return any(life.load.awaits_jobs for life in self.lives)
+
 
 def initial_states_of(
-    fleet: Fleet, now: datetime, only: Container[str] | None = None
+    fleet: Fleet,
+    now: datetime,
+    only: Container[str] | None = None,
+    job_time: timedelta | None = None,
 ) -> list[InitialPoolState]:
     """Return the initial simulation state of each NodePool that a RotationPolicy selects.
 
     NodePools that are being deleted are left out. If ``only`` is given, so are the NodePools that it does
-    not name.
+    not name. ``job_time`` is the user's estimate of how long the running Jobs continue.
     """
     states = []
     for pool in (pool for pool in fleet.pools() if only is None or pool.name in only):
         governance = resolve_governance(fleet.policies, pool.labels)
         if governance.kind is not GovernanceKind.NONE and not pool.deleting:
             obs = without_surge_usage(fleet.observation(pool, now))
-            policy, nodes = governance.policy, existing_nodes_of(fleet, obs)
+            policy, nodes = governance.policy, existing_nodes_of(fleet, obs, job_time)
             evidence = Evidence() if policy is None else read_evidence(fleet, obs, policy)
             states.append(InitialPoolState(obs, governance, nodes, evidence))
     return states
@@ -84,8 +93,12 @@ def build_plan(
 
     Raise :class:`forecast.model.event_queue.ForecastTooLarge` if there are too many events to simulate.
     """
-    initial_states, until = initial_states_of(fleet, now), now + assumed.span
+    initial_states, until = (
+        initial_states_of(fleet, now, job_time=assumed.job_time),
+        now + assumed.span,
+    )
     results = simulate(initial_states, now, assumed, progress)
+    mark_later_expiries(initial_states, results, now, assumed)
     remedies_by_pool, single_replica_pods = (
         find_remedies(fleet, initial_states, results, assumed),
         single_replicas(fleet),

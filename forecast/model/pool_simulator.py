@@ -164,10 +164,10 @@ class PoolSimulator:
         schedule = self._schedule()
         if is_due(policy, pool, claim, schedule, now):
             drifted = is_due_only_to_drift(policy, pool, claim, schedule, now)
+            node.due = now if node.trigger == "Ahead" else node.due or now
             node.trigger = (
                 "Drifted" if drifted else "Requested" if is_requested(pool, claim) else "Due"
             )
-            node.due = node.due or now
             if node.skip_cause is None:
                 self._queue.enter(node, now)
                 self.schedule_sync(now)

@@ -79,6 +79,9 @@ def estimate_request(
         obstacles += (f"These NodeClaims are already being deleted: {format_name_list(leaving)}.",)
     if halt or lasting_obstacles or not nodes or any(pause.until is None for pause in pauses):
         return RequestEstimate(obstacles)
+    # Nobody knows when a protected Job finishes, and a promise must not rest on the plan's guess.
+    if any(node.load.awaits_jobs for node in nodes):
+        return RequestEstimate(obstacles)
     results = simulate_until(initial_states, now, Assumptions(span=HORIZON), is_requested)
     nodes = [node for node in results.get(pool.name, nodes) if is_requested(node)]
     late = sorted(node.claim.name for node in nodes if node.missed)

@@ -75,9 +75,11 @@ class ExpectedHazard:
 
     hazard: Hazard
     until: datetime | None = None
-    """When a timed ``do-not-disrupt`` stops blocking the drain. None for a hazard without a known end."""
+    """When a timed ``do-not-disrupt`` or the Pod's Job ends. None for a hazard without an end."""
     moves_with_pod: bool = False
     """Whether the node that takes over the Pod will have the same hazard."""
+    is_estimate: bool = False
+    """Whether ``until`` is the assumed end of a Job, which can turn out to be wrong."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +88,7 @@ class NodeLoad:
 
     workloads: frozenset[str] = frozenset()
     held: tuple[str, ...] = ()
-    """A description of each Pod that cannot be evicted, for example because of a PDB."""
+    """A description of each Pod that cannot be evicted and never finishes, for example under a PDB."""
     exceeded_limits: tuple[str, ...] = ()
     """The names of the NodePool limits that a successor node would exceed."""
     size: Resources = field(default_factory=dict)
@@ -95,8 +97,8 @@ class NodeLoad:
     """The zone and rough size of the successor. See :mod:`hooks.rotation.successor.size_class`."""
     hazards: tuple[ExpectedHazard, ...] = ()
     """The reasons to skip the node for the sake of its Pods. Empty under ``workloadChecks: Warn``."""
-    held_jobs: frozenset[str] = frozenset()
-    """The entries of ``held`` that describe Pods that run to completion, and so reach no later node."""
+    jobs_end: datetime | None = None
+    """When the last Pod that cannot be evicted but runs to completion finishes, or None if there is none."""
     has_ready_workloads: bool = False
     """Whether a drain moves Ready Pods, whose recovery is verified afterwards."""
     job_wait: Reason | None = None
@@ -104,14 +106,18 @@ class NodeLoad:
 
     def after_move(self) -> NodeLoad:
         """Return the load of the node that takes over the Pods, without Jobs and temporary hazards."""
-        if not self.held_jobs and not self.hazards:
+        if self.jobs_end is None and not self.hazards:
             return self
         return replace(
             self,
-            held=tuple(each for each in self.held if each not in self.held_jobs),
-            held_jobs=frozenset(),
+            jobs_end=None,
             hazards=tuple(each for each in self.hazards if each.moves_with_pod),
         )
+
+    @property
+    def awaits_jobs(self) -> bool:
+        """Whether the node's rotation depends on when a protected Job is assumed to finish."""
+        return any(each.is_estimate for each in self.hazards)
 
     def hazards_at(self, at: datetime) -> tuple[Hazard, ...]:
         """Return the hazards that are expected to exist at the given time, most serious first."""
@@ -165,6 +171,8 @@ class SimulatedNode:
     missed: bool = False
     cause: Cause | None = None
     """The reason, if any, why the node misses its deadline or needs a fallback rotation (no successor)."""
+    later_cause: Cause | None = None
+    """The reason, if any, why an existing node will expire after the end of the forecast period."""
     node_name: str = ""
     """The name of the Node, or "" for a future node and for a NodeClaim that has no Node yet."""
 

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from forecast.model import causes
-from forecast.model.simulated_node import Attempt, SimulatedNode
+from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from forecast.output import closing, words
+from forecast.output.comparison import comparison_fields
+from forecast.output.pod_risks import risk_findings
 from forecast.report import Report
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.state.halt import describe_halt
@@ -21,6 +23,10 @@ if TYPE_CHECKING:
     from forecast.model.pre_pull_status import PrePullStatus
 
 JsonObject: TypeAlias = dict[str, object]
+_NO_POLICY: Final = (
+    "The input contains no RotationPolicy, so no node is rotated. The member karpenterAlone lists the"
+    " nodes that expire."
+)
 
 
 def plan_json(report: Report) -> JsonObject:
@@ -48,7 +54,9 @@ def plan_json(report: Report) -> JsonObject:
         "rotations": rotations,
         "missed": missed,
         "staying": [
-            _node_fields(life) | _reason_fields(life) for life in plan.lives if life.turn is None
+            _node_fields(life) | _reason_fields(life) | {"expiresLater": _later_fields(life)}
+            for life in plan.lives
+            if life.turn is None
         ],
         "failedAttempts": sorted(failed, key=lambda entry: str(entry["start"])),
         "windows": [
@@ -63,7 +71,7 @@ def plan_json(report: Report) -> JsonObject:
             for pool in plan.pools
             for window in pool.windows
         ],
-        "findings": list(_findings(report)),
+        "findings": [*_findings(report), *risk_findings(report)],
         "remedies": [
             {
                 "nodePool": pool.pool.name,
@@ -74,7 +82,8 @@ def plan_json(report: Report) -> JsonObject:
             for pool in plan.pools
             for remedy in pool.remedies
         ],
-        "notes": list(report.notes),
+        "notes": [*([] if report.has_policy else [_NO_POLICY]), *report.notes],
+        **comparison_fields(report),
     }
 
 
@@ -87,6 +96,7 @@ def _node_fields(life: SimulatedNode) -> JsonObject:
     return {
         "nodePool": life.claim.pool,
         "nodeClaim": life.claim.name,
+        "node": life.node_name or None,
         "generation": life.generation,
         "created": _format_timestamp(life.claim.created),
         "deadline": _format_timestamp(life.deadline),
@@ -110,11 +120,19 @@ def _reason_fields(life: SimulatedNode) -> JsonObject:
     if cause is None:
         code = life.trigger if life.due else "NotDue"
         return {"reason": code, "message": words.reason(life), "advice": None}
+    return _cause_fields(cause)
+
+
+def _cause_fields(cause: Cause) -> JsonObject:
     return {
         "reason": cause.code,
         "message": causes.describe_cause(cause),
         "advice": causes.advice_for(cause),
     }
+
+
+def _later_fields(life: SimulatedNode) -> JsonObject | None:
+    return life.later_cause and _cause_fields(life.later_cause)
 
 
 def _findings(report: Report) -> Iterator[JsonObject]:
@@ -125,6 +143,7 @@ def _findings(report: Report) -> Iterator[JsonObject]:
             "policy": row.policy,
             "nodePool": row.pool,
             "nodeClaim": None,
+            "node": None,
             "message": row.finding.message,
         }
     for pool in report.plan.pools:
@@ -135,6 +154,7 @@ def _findings(report: Report) -> Iterator[JsonObject]:
                 "policy": None if pool.policy is None else pool.policy.name,
                 "nodePool": pool.pool.name,
                 "nodeClaim": obstacle.life.claim.name,
+                "node": obstacle.life.node_name or None,
                 "message": " ".join(
                     map(
                         causes.with_period,

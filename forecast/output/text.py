@@ -16,6 +16,9 @@ from forecast.model.causes import with_period
 from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan, PoolPlan
 from forecast.output import closing, words
+from forecast.output.comparison import comparison_lines
+from forecast.output.layout import table_lines
+from forecast.output.pod_risks import risk_blocks
 from forecast.report import Report
 from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.reasons import Reason
@@ -45,11 +48,15 @@ _MAX_LISTED: Final = 10
 _MIN_NAME_WIDTH: Final = 8
 
 
-def plan_text(report: Report) -> str:
-    """Return the text that ``noderotation plan`` prints: nodes, windows, problems and a summary."""
+def plan_text(report: Report, *, complete: bool = False) -> str:
+    """Return the text that ``noderotation plan`` prints: nodes, windows, problems and a summary.
+
+    ``complete`` lists every Pod that a warning is about.
+    """
     plan = report.plan
     blocks = [_node_table(plan), *(_window_table(pool, plan) for pool in plan.pools)]
     blocks += [list(_problem_lines(pool)) for pool in plan.pools]
+    blocks += risk_blocks(report, complete=complete)
     blocks.append(
         [
             f"{row.finding.severity} {row.finding.code}"
@@ -60,6 +67,7 @@ def plan_text(report: Report) -> str:
         + [f"note: {note}" for note in report.notes]
     )
     blocks.append(list(filter(None, [words.cost_of_rotating_ahead(plan)])))
+    blocks += [comparison_lines(report), list(words.later_expiries(plan))]
     # The summary comes last, because the end of the output is what the user sees first in a terminal.
     blocks.append([f"{words.sums(plan)}.", f"{words.verdict(plan)}."])
     return "\n\n".join("\n".join(map(words.printable, block)) for block in blocks if block)
@@ -71,14 +79,17 @@ def _node_table(plan: Plan) -> list[str]:
         (
             life.claim.pool,
             life.claim.name,
+            life.node_name or "-",
             words.local(life.turn, zones[life.claim.pool]),
             words.fate(life),
             words.local(life.deadline, zones[life.claim.pool], "%Y-%m-%d %H:%M"),
-            words.reason(life),
+            words.reason(life, zones[life.claim.pool]),
         )
         for life in words.worst_first(plan.lives)
     ]
-    lines = _table(("POOL", "NODECLAIM", "WHEN", "OUTCOME", "DEADLINE", "DETAILS"), rows)
+    lines = table_lines(
+        ("POOL", "NODECLAIM", "NODE", "WHEN", "OUTCOME", "DEADLINE", "DETAILS"), rows
+    )
     outcomes = set(map(words.fate, plan.lives))
     lines += [""] if outcomes else []
     lines += [
@@ -111,7 +122,9 @@ def _collapse_rows(similar_rows: list[tuple[str, ...]]) -> list[tuple[str, ...]]
 def _window_remark(pool: PoolPlan, window: WindowDemand) -> str:
     if pool.halt is not None:
         return "the NodePool is halted"
-    return "the window is too short for all waiting nodes" if window.due > window.capacity else ""
+    if window.due > window.capacity:
+        return "the window is too short for all waiting nodes"
+    return f"including {window.early} not yet due (rotateAhead)" if window.early else ""
 
 
 def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
@@ -126,7 +139,7 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
             _window_remark(pool, window),
         )
         for window in pool.windows
-        if window.due
+        if window.due or window.started
     ]
     idle_count = len(pool.windows) - len(rows)
     rows = [
@@ -138,7 +151,7 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
         f'This is the schedule for NodePool "{pool.pool.name}". {words.schedule_of(pool.policy)}',
         words.assumed_for(pool, plan.assumed),
         *closing.plan_lines(pool, plan),
-        *_table(("WINDOW", "LENGTH", "NODES DUE", "NODES THAT FIT", "ROTATED", ""), rows),
+        *table_lines(("WINDOW", "LENGTH", "NODES DUE", "NODES THAT FIT", "ROTATED", ""), rows),
         *(
             [
                 (
@@ -160,7 +173,8 @@ def _problem_lines(pool: PoolPlan) -> Iterator[str]:
             yield f'{trouble.title.capitalize()} in NodePool "{pool.pool.name}": {trouble.explanation}'
         named = [(life, detail) for life, detail in trouble.nodes if detail or not trouble.fate]
         for life, detail in named[:_MAX_LISTED]:
-            yield f"  NodeClaim {life.claim.name}{detail and f': {with_period(detail)}'}"
+            name = words.claim_and_node(life.claim.name, life.node_name)
+            yield f"  {name}{detail and f': {with_period(detail)}'}"
         if len(named) > _MAX_LISTED:
             yield _omitted(len(named) - _MAX_LISTED, "node", indent="  ")
         yield f"  What to do: {trouble.advice}"
@@ -192,11 +206,13 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
         )
         for status in pools
     ]
-    other_columns_width = max(map(len, _table(header[1:], [row[1:] for row in rows])), default=0)
+    other_columns_width = max(
+        map(len, table_lines(header[1:], [row[1:] for row in rows])), default=0
+    )
     name_width = max(WIDTH - other_columns_width - 2, _MIN_NAME_WIDTH)
-    lines = _table(header, [(_shorten_name(row[0], name_width), *row[1:]) for row in rows]) or [
-        "There are no NodePools."
-    ]
+    lines = table_lines(
+        header, [(_shorten_name(row[0], name_width), *row[1:]) for row in rows]
+    ) or ["There are no NodePools."]
     lines = [*_halt_lines(pools), *lines]
     for status in pools:
         details = list(_details(status, now, show_policy=len(pools) == 1))
@@ -290,8 +306,3 @@ def _wrap_text(text: str, indent: str) -> list[str]:
         subsequent_indent=indent + "  ",
         break_on_hyphens=False,
     )
-
-
-def _table(header: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
-    widths = [max(map(len, column)) for column in zip(header, *rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in (header, *rows) if rows]

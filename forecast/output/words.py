@@ -147,9 +147,11 @@ def worst_first(lives: Iterable[SimulatedNode]) -> list[SimulatedNode]:
     return sorted(lives, key=lambda life: _OUTCOME_ORDER.get(fate(life), 0))
 
 
-def reason(life: SimulatedNode) -> str:
+def reason(life: SimulatedNode, time_zone: tzinfo = UTC) -> str:
     """Return a phrase that explains why the forecast rotates a node, lets it expire, or leaves it running."""
     cause, rotation = life.cause or life.skip_cause, life.rotation
+    if life.later_cause is not None:
+        return f"will expire after the plan ends, because {causes.meaning(life.later_cause.code)}"
     if cause is not None:
         return causes.meaning(cause.code)
     if rotation is None:
@@ -159,11 +161,11 @@ def reason(life: SimulatedNode) -> str:
                 return f"not rotated, because {causes.meaning(hazards[0].hazard.reason)}"
             return "due for rotation, but not rotated before the plan ends"
         return "not yet due for rotation" if life.deadline else "the node never expires"
-    return _describe_rotation(life, rotation)
+    return _describe_rotation(life, rotation, time_zone)
 
 
-def _describe_rotation(life: SimulatedNode, rotation: Attempt) -> str:
-    parts = [_TRIGGER_PHRASES[life.trigger], *_closing_phrase(rotation.closed)]
+def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo) -> str:
+    parts = [_TRIGGER_PHRASES[life.trigger], *_closing_phrase(rotation.closed, time_zone)]
     if life.deadline is not None and life.deadline > rotation.start:
         parts[0] += f" {roughly(life.deadline - rotation.start)} before its expiry"
     if life.is_rotated_early:
@@ -181,9 +183,24 @@ def _describe_rotation(life: SimulatedNode, rotation: Attempt) -> str:
     return ", ".join(parts)
 
 
-def _closing_phrase(closed: datetime | None) -> Iterator[str]:
+def _closing_phrase(closed: datetime | None, time_zone: tzinfo) -> Iterator[str]:
     if closed is not None:
-        yield f"closed to new Pods from {local(closed, UTC, '%a %d %b %H:%M UTC')}"
+        yield f"closed to new Pods from {local(closed, time_zone, '%a %d %b %H:%M %Z')}"
+
+
+def claim_and_node(claim: str, node: str) -> str:
+    """Return "NodeClaim a (Node b)", or only the NodeClaim if it has no Node with another name."""
+    return f"NodeClaim {claim}" + (f" (Node {node})" if node and node != claim else "")
+
+
+def later_expiries(plan: Plan) -> Iterator[str]:
+    """Yield a sentence about the nodes that will expire after the plan ends, if there are any."""
+    deadlines = [life.deadline for life in plan.lives if life.later_cause and life.deadline]
+    if deadlines:
+        yield (
+            f"After the plan ends, {counted(len(deadlines), 'node')} will expire before being"
+            f" rotated. Use --for {(max(deadlines) - plan.now).days + 1}d to see the details."
+        )
 
 
 def verdict(plan: Plan) -> str:

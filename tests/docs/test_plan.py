@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from click.testing import CliRunner
 
 from hooks.cli.main import group
@@ -18,3 +20,12 @@ def test_every_line_of_example_output_is_printed() -> None:
     shown = [line for block in blocks if block.startswith("\n") for line in block.splitlines()]
     assert len(shown) > 20
     assert [line for line in shown if line not in printed] == []
+
+
+def test_each_example_answer_is_printed_by_the_command_above_it() -> None:
+    page = (ROOT / "docs" / "questions.md").read_text()
+    examples = re.findall(r"```sh\nnoderotation (.*)\n```\n\n```\n((?:.*\n)+?)```", page)
+    assert len(examples) == 5
+    for command, shown in examples:
+        words = [str(ROOT / w) if w.startswith("examples/") else w for w in command.split()]
+        assert shown in CliRunner().invoke(group, [*words, "--at", "2026-11-02T16:00:00Z"]).stdout

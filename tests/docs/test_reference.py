@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import get_args, get_type_hints
 
-from forecast.model import causes, obstacles
+from forecast.model import causes, obstacles, pod_risks
 from forecast.model.simulated_node import SimulatedNode
 from hooks import names
 from hooks.drain import reasons as drain
@@ -94,6 +94,7 @@ def test_every_reason_of_a_condition_is_listed() -> None:
 def test_every_code_that_only_a_plan_reports_is_listed() -> None:
     codes = {
         *causes.EXPLANATIONS,
+        *pod_risks.EXPLANATIONS,
         obstacles.DRAIN_FORCED,
         obstacles.SINGLE_REPLICA,
         *get_args(get_type_hints(SimulatedNode)["trigger"]),

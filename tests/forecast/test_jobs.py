@@ -32,6 +32,8 @@ def test_a_node_with_a_job_is_closed_ahead_of_its_turn(protection: str) -> None:
     assert (plan["summary"]["closedHours"], missed(plan)) == (1.8, {})
     text = run("plan --for 3d", *objects).stdout
     assert "closed to new Pods from Mon 02 Nov 00:30 UTC" in text
+    local = run("plan --for 3d", policy("03:00-07:00", "Europe/Berlin", jobs=JOBS), *objects[1:])
+    assert "closed to new Pods from Mon 02 Nov 01:30 CET" in local.stdout
     assert "closes 1 node to new Pods, for 1.8 hours in total. It assumes" in text
 
 

@@ -48,10 +48,10 @@ def exhausted(app: str) -> Object:
     return budget(app, 1) | {"status": status}
 
 
-def job_pod(on: str, protection: str = "true") -> Object:
+def job_pod(on: str, protection: str = "true", *, ran: str = "0s") -> Object:
     made = pod("report", on, {"karpenter.sh/do-not-disrupt": protection}, restartPolicy="Never")
     made["metadata"]["ownerReferences"] = [{"kind": "Job", "name": "report", "controller": True}]
-    made["status"]["startTime"] = at("0s")
+    made["status"]["startTime"] = at(f"-{ran}")
     return made
 
 
@@ -129,7 +129,7 @@ def test_many_skipped_nodes_begin_early_enough_for_all_of_them_to_fit() -> None:
 
 
 def test_a_protected_job_is_never_forced_and_does_not_burden_the_next_node() -> None:
-    plan = planned(policy(NIGHT), pool(), A, job_pod("a"), flags="--for 16d")
+    plan = planned(policy(NIGHT), pool(), A, job_pod("a", ran="100h"), flags="--for 16d")
     assert missed(plan) == {"a": "JobProtected"}
     (later,) = plan["rotations"]
     assert (later["nodeClaim"], later["start"][11:16], later["end"][11:16]) == (
@@ -142,7 +142,13 @@ def test_a_protected_job_is_never_forced_and_does_not_burden_the_next_node() -> 
 def test_a_surge_in_progress_does_not_drain_a_node_on_which_a_protected_job_has_arrived() -> None:
     old = node("a", "44h", marks=ours(state="pending", started_at=at("-2m")))
     new = node("new", "335h59m")
-    world = (policy(NIGHT), pool(marks=ours(active_rotation="a")), old, new, job_pod("a"))
+    world = (
+        policy(NIGHT),
+        pool(marks=ours(active_rotation="a")),
+        old,
+        new,
+        job_pod("a", ran="100h"),
+    )
     plan = planned(*world, flags="--for 15d")
     assert (missed(plan), [each["nodeClaim"] for each in plan["rotations"]]) == (
         {"a": "JobProtected"},
@@ -206,7 +212,7 @@ def test_the_status_lists_each_skipped_node_with_its_reason_and_last_chance() ->
         A,
         node("b", "45h"),
         pod("web", "a", KEPT),
-        job_pod("b"),
+        job_pod("b", ran="100h"),
     )
     told = status(*world)
     assert [(s["nodeClaim"], s["reason"], s["lastChanceAt"]) for s in told["skipped"]] == [

@@ -8,7 +8,7 @@ from datetime import datetime
 
 from forecast.model.plan import Plan, build_plan
 from forecast.model.simulated_node import Assumptions
-from forecast.snapshot import parse_snapshot
+from forecast.snapshot import Snapshot, parse_snapshot
 from hooks import names
 from hooks.cli.documents import Document
 from simulator.verdict.history import Change
@@ -37,15 +37,20 @@ class Start:
     mode: str
 
 
-def foresee(stage: Stage, assumed: Assumptions) -> Plan:
-    """Plan for the stage's own pools, from what kubectl would dump now."""
+def snapshot_of(stage: Stage) -> Snapshot:
+    """Return what kubectl would dump now, with the stage's own pools only."""
     objects = [
         Document("dump", {**one, "kind": kind, "apiVersion": version})
         for kind, version in KINDS.items()
         for one in stage.api.find(kind)
         if kind != "NodePool" or one["metadata"]["name"].startswith(stage.name)
     ]
-    return build_plan(parse_snapshot(objects).fleet, stage.now().replace(microsecond=0), assumed)
+    return parse_snapshot(objects)
+
+
+def foresee(stage: Stage, assumed: Assumptions) -> Plan:
+    """Plan for the stage's own pools, from what kubectl would dump now."""
+    return build_plan(snapshot_of(stage).fleet, stage.now().replace(microsecond=0), assumed)
 
 
 def planned(made: Plan) -> list[Start]:

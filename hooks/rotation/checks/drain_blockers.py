@@ -200,9 +200,18 @@ def why_drain_cannot_finish(
     blocked_pods = describe_unevictable_pods(pods, budgets, reader.is_rolled, deadline(claim))
     if not blocked_pods:
         return None
+    lasting = (pod for pod in pods if not pod.runs_to_completion)
+    blocked_for_good = describe_unevictable_pods(
+        lasting, budgets, reader.is_rolled, deadline(claim)
+    )
+    if not blocked_for_good:
+        return (
+            f"Karpenter cannot evict {join_for_event(blocked_pods)}, and the node has no"
+            " terminationGracePeriod. The node can be rotated once these Pods have run to completion"
+        )
     return (
         "A drain of the node could never finish, because Karpenter cannot evict"
-        f" {join_for_event(blocked_pods)}. Remove what blocks the eviction, or set"
+        f" {join_for_event(blocked_for_good)}. Remove what blocks the eviction, or set"
         " terminationGracePeriod in the NodePool's template, which applies only to new nodes"
     )
 

@@ -50,7 +50,7 @@ EVICTABLE_REASONS: Final = frozenset(
 )
 """The reasons for which a node is skipped although no eviction is known to be refused."""
 ADVICE: Final = {
-    Reason.JOB_PROTECTED: "To rotate the node sooner, remove the Pod's protection",
+    Reason.JOB_PROTECTED: "No action is needed if the Pod finishes before the node expires",
     Reason.DISRUPTION_NOT_ALLOWED: (
         "Repair or scale up the workload, or change the PodDisruptionBudget so that it allows an"
         " eviction"

@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from forecast.model.fleet import Fleet
 from hooks.rotation.checks.drain_blockers import (
     TERMINATION_CONDITIONS,
     blocker_after_drain,
@@ -15,8 +16,17 @@ from hooks.rotation.checks.drain_blockers import (
     join_first,
     join_for_event,
     termination_progress,
+    why_drain_cannot_finish,
 )
-from hooks.rotation.model.objects import Budget, Malformed, Pod, Requirement, Selector
+from hooks.rotation.model.objects import (
+    Budget,
+    Claim,
+    Malformed,
+    Pod,
+    Requirement,
+    Safety,
+    Selector,
+)
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 MINUTE = timedelta(minutes=1)
@@ -243,3 +253,14 @@ def test_what_holds_a_drained_node(statuses: tuple[str, ...], says: str) -> None
 def test_an_event_names_fewer_pods_if_their_descriptions_are_long(length: int, named: int) -> None:
     parts = ["x" * length] * 12
     assert join_for_event(parts).split("; ") == [*parts[:named], f"and {12 - named} more"]
+
+
+def test_the_user_is_never_advised_to_remove_the_protection_of_a_job() -> None:
+    job = replace(WEB, name="report", controller_kind="Job", do_not_disrupt="true")
+    claim = Claim("a", "a", NOW, node_name="a")
+    only_job, both = (
+        why_drain_cannot_finish(Fleet((), {}, {}, {}, {"a": pods}), Safety(), claim) or ""
+        for pods in ((job,), (job, replace(WEB, do_not_disrupt="true")))
+    )
+    assert ("shop/report" in only_job, "Remove" in only_job) == (True, False)
+    assert ("shop/report" in both, "shop/web-1" in both, "Remove" in both) == (False, True, True)

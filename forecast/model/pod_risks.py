@@ -1,0 +1,198 @@
+"""Find the Pods that a drain of their node harms, although nothing makes noderotation skip the node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+from types import MappingProxyType
+from typing import Final, NamedTuple
+
+from forecast.model.comparison import Comparison
+from forecast.model.fleet import Fleet
+from forecast.model.job_ends import expected_end, latest_end, protection_period
+from forecast.model.moves import PodMove
+from forecast.model.obstacles import DRAIN_FORCED
+from forecast.model.plan import Plan
+from forecast.model.replicas import Replica
+from hooks.rotation.checks.drain_blockers import pods_to_drain
+from hooks.rotation.checks.jobs import is_awaited
+from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.objects import Claim, Pod, Policy
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Workload
+from hooks.rotation.policy.schedule import deadline, duration_or_none
+
+POD_WITHOUT_OWNER: Final = "PodWithoutOwner"
+JOB_INTERRUPTED: Final = "JobInterrupted"
+PDB_EXHAUSTED: Final = "PDBExhausted"
+GRACE_PERIOD_TOO_LONG: Final = "PodGracePeriodTooLong"
+SINGLE_STATEFUL_POD: Final = "SingleStatefulPod"
+DATABASE_PRIMARY: Final = "DatabasePrimary"
+EXPLANATIONS: Final = MappingProxyType(
+    {
+        POD_WITHOUT_OWNER: (
+            "a Pod without an owner is deleted by the drain, and nothing creates the Pod again",
+            "Run the Pod in a Deployment, StatefulSet or Job, or save its data before the drain.",
+        ),
+        Reason.DRAIN_CANNOT_END: (
+            "a Pod that cannot be evicted keeps its expired node running forever",
+            "Allow the Pod to be evicted, and set terminationGracePeriod in the NodePool's template.",
+        ),
+        DRAIN_FORCED: (
+            "a Pod that cannot be evicted is force-deleted after terminationGracePeriod",
+            "Allow the Pod to be evicted.",
+        ),
+        JOB_INTERRUPTED: (
+            "a Job's Pod is killed if it is still running when its node is drained",
+            (
+                "Set spec.jobs in a RotationPolicy, so that Jobs can finish before a rotation. If the"
+                " node expires first, only a longer terminationGracePeriod gives a Pod with"
+                " do-not-disrupt more time."
+            ),
+        ),
+        PDB_EXHAUSTED: (
+            "a PodDisruptionBudget allows no eviction now, which blocks a drain",
+            "Repair the workload's Pods that are not Ready before the node is drained.",
+        ),
+        GRACE_PERIOD_TOO_LONG: (
+            (
+                "a Pod needs the node's whole terminationGracePeriod or longer to shut down, so"
+                " Karpenter deletes the Pod at the start of the drain, regardless of"
+                " PodDisruptionBudgets, and kills the Pod when the node's period ends"
+            ),
+            (
+                "Raise terminationGracePeriod in the NodePool's template above the Pod's"
+                " terminationGracePeriodSeconds, or lower the Pod's value."
+            ),
+        ),
+        SINGLE_STATEFUL_POD: (
+            "the only Pod of a StatefulSet or an operator is down until it is Ready on another node",
+            (
+                "Add a replica if the application supports that, or choose maintenance windows in"
+                " which the downtime is acceptable. The graceful drain helps only Deployments."
+            ),
+        ),
+        DATABASE_PRIMARY: (
+            "draining the node of a database's primary causes a failover, which interrupts writes",
+            (
+                "Check that the database's operator moves the primary role when the node is cordoned,"
+                " and that the clients reconnect."
+            ),
+        ),
+    }
+)
+"""The explanation and the advice for each code, from the most serious to the least."""
+_PRIMARY_ROLES: Final = frozenset({"primary", "master", "leader"})
+_ROLE_LABEL_ENDINGS: Final = ("role", "component")
+
+
+class PodRisk(NamedTuple):
+    """One way in which a drain harms one Pod."""
+
+    code: str
+    pod: Pod
+    claim: Claim
+    # A phrase that follows the Pod's name, such as "has no owner".
+    detail: str
+    # When the harm is expected, if the finding depends on the time.
+    at: datetime | None = None
+
+
+def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[PodRisk]:
+    """Return the risks to the Pods of all NodePools, ordered by code and then by Pod."""
+    policies = {each.pool.name: each.policy for each in plan.pools}
+    # The plan's own warnings already name the Pods that make noderotation skip a node.
+    named = {
+        word
+        for each in plan.pools
+        for obstacle in each.obstacles
+        if obstacle.code in {Reason.DISRUPTION_NOT_ALLOWED, Reason.JOB_PROTECTED}
+        for word in obstacle.detail.split()
+    }
+    drained = {drain.life.origin for drain in comparison.expected.drains}
+    claims = {
+        claim.name: claim
+        for claim in fleet.claims.values()
+        if claim.pool in comparison.expected.pools
+        and not claim.deleting
+        and (claim.name in drained or deadline(claim))
+    }
+    risks = [risk for claim in claims.values() for risk in _grace_risks(fleet, claim)]
+    for workload, replicas in comparison.replicas.items():
+        for replica in replicas:
+            if replica.claim is not None and replica.claim.name in claims:
+                found = list(_workload_risks(fleet, workload, replica, replicas))
+                if replica.pod.key not in named and not workload.finite:
+                    found += _eviction_risks(replica, is_planned=replica.claim.pool in policies)
+                risks += (PodRisk(code, replica.pod, replica.claim, text) for code, text in found)
+        for move in comparison.expected.moves[workload] if workload.finite else ():
+            claim = claims.get(move.drain.life.origin)
+            if claim and _may_interrupt(fleet, plan, policies.get(claim.pool), move):
+                detail = "is killed if it is still running at"
+                risks.append(PodRisk(JOB_INTERRUPTED, move.replica.pod, claim, detail, move.left))
+    order = list(EXPLANATIONS)
+    return sorted(risks, key=lambda r: (order.index(r.code), r.at or plan.now, r.pod.key))
+
+
+def _grace_risks(fleet: Fleet, claim: Claim) -> Iterator[PodRisk]:
+    grace = duration_or_none(claim.termination_grace_period)
+    if grace is None:
+        return
+    slow = (pod for pod in fleet.pods_on(claim.node_name) if pod.grace and pod.grace >= grace)
+    for pod in pods_to_drain(pod for pod in slow if not pod.deleting):
+        own, allowed = format_human_duration(pod.grace), format_human_duration(grace)
+        detail = f"has a grace period of {own}, and its node allows {allowed}"
+        yield PodRisk(GRACE_PERIOD_TOO_LONG, pod, claim, detail)
+
+
+def _workload_risks(
+    fleet: Fleet, workload: Workload, replica: Replica, replicas: Sequence[Replica]
+) -> Iterator[tuple[str, str]]:
+    pod = replica.pod
+    if not pod.controller_kind:
+        yield POD_WITHOUT_OWNER, "has no owner"
+    elif workload.finite or pod.controller_kind == "ReplicaSet":
+        return
+    elif len(replicas) == 1:
+        controller = fleet.controllers.get(workload.identity)
+        if controller is None or controller.wanted <= 1:
+            yield SINGLE_STATEFUL_POD, f"is the only Pod of {workload.kind} {workload.name}"
+    if pod.controller_kind and (replica.has_role_pdb or _has_primary_label(pod)):
+        yield DATABASE_PRIMARY, f"is the primary of {workload.kind} {workload.name}"
+
+
+def _has_primary_label(pod: Pod) -> bool:
+    """Return whether a label such as ``cnpg.io/instanceRole`` or ``spilo-role`` marks the Pod as primary."""
+    return any(
+        value.lower() in _PRIMARY_ROLES and key.lower().endswith(_ROLE_LABEL_ENDINGS)
+        for key, value in pod.labels.items()
+    )
+
+
+def _eviction_risks(replica: Replica, *, is_planned: bool) -> Iterator[tuple[str, str]]:
+    if (budget := replica.exhausted_budget) is not None:
+        yield PDB_EXHAUSTED, f"is covered by PodDisruptionBudget {budget.name}"
+    if replica.claim is not None and not is_planned and replica.lasting_blocker:
+        is_endless = replica.claim.termination_grace_period is None
+        code = Reason.DRAIN_CANNOT_END if is_endless else DRAIN_FORCED
+        yield code, f"is blocked by {replica.lasting_blocker}"
+
+
+def is_let_finish(policy: Policy | None, move: PodMove) -> bool:
+    """Return whether the rotation of a node waits until its Pod that runs to completion has finished."""
+    replica = move.replica
+    if policy is None or move.drain.life.rotation is None:
+        return False
+    is_protected = replica.lasting_blocker or replica.exhausted_budget
+    if policy.safety.enforce and (is_protected or protection_period(replica.pod)):
+        return True
+    return bool(policy.jobs and is_awaited(policy.jobs, replica.pod) and move.drain.awaits_jobs)
+
+
+def _may_interrupt(fleet: Fleet, plan: Plan, policy: Policy | None, move: PodMove) -> bool:
+    if move.left is None or is_let_finish(policy, move):
+        return False
+    # Only a limit or the user's own estimate shows that the Pod finishes in time. A guess does not.
+    pod, rest = move.replica.pod, plan.assumed.job_time
+    is_known = rest is not None or latest_end(fleet, pod) is not None
+    return not is_known or expected_end(fleet, pod, plan.now, rest) > move.left

@@ -1,0 +1,1 @@
+"""The short answers of ``noderotation plan``, with one module for each question."""

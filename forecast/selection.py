@@ -1,0 +1,220 @@
+"""Narrow a report to the part that the user asks about: a NodePool, a node, a workload or the next window.
+
+The whole cluster is simulated first, so the part always agrees with the full plan.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from difflib import get_close_matches
+from typing import Final
+
+from forecast.model.demand import WindowDemand
+from forecast.model.plan import Plan
+from forecast.model.simulated_node import SimulatedNode
+from forecast.report import JOB_NOTE, Report
+from hooks.rotation.health.controllers import workload_of
+from hooks.rotation.model.objects import Claim, Pod
+from hooks.rotation.model.records import Workload
+from hooks.rotation.policy.governance import resolve_governance
+
+WITHOUT_WINDOW: Final = timedelta(hours=24)
+"""How far ``--next-window`` looks ahead if none of the selected NodePools has a window in the plan."""
+_MAX_NAME_LENGTH: Final = 253
+_MAX_SUGGESTIONS: Final = 3
+
+
+class SelectionError(ValueError):
+    """The value of ``flag`` names nothing in the input, or contradicts another flag."""
+
+    def __init__(self, flag: str, message: str) -> None:
+        super().__init__(message)
+        self.flag = flag
+
+
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """What the user asks about. A member that is None does not restrict the answer."""
+
+    pool: str | None = None
+    claim: Claim | None = None
+    workload: Workload | None = None
+    # The next window of each selected NodePool that has one in the plan.
+    windows: Mapping[str, WindowDemand] | None = None
+    # When the last of these windows ends.
+    until: datetime | None = None
+
+
+def select(
+    report: Report, pool: str | None, node: str | None, workload: str | None, *, next_window: bool
+) -> Selection:
+    """Look up the names that the user gave. Raise :class:`SelectionError` if one is unknown."""
+    if pool is not None and pool not in report.fleet.node_pools:
+        raise _unknown("--pool", "NodePool", pool, report.fleet.node_pools)
+    claim = None if node is None else _find_claim(report, node)
+    if claim is not None and pool not in {None, claim.pool}:
+        message = f"{node!r} belongs to NodePool {claim.pool!r}, not to {pool!r}. Omit --pool."
+        raise SelectionError("--node", message)
+    found = Selection(pool, claim, None if workload is None else _find_workload(report, workload))
+    if not next_window:
+        return found
+    pools = _pools_of(report, found)
+    windows = {
+        each.pool.name: each.windows[0]
+        for each in report.plan.pools
+        if each.windows and each.pool.name in pools
+    }
+    until = max((w.end for w in windows.values()), default=report.plan.now + WITHOUT_WINDOW)
+    return replace(found, windows=windows, until=min(until, report.plan.until))
+
+
+def _unknown(flag: str, kind: str, name: str, known: Iterable[str]) -> SelectionError:
+    name, names = name[:_MAX_NAME_LENGTH], sorted(known)
+    text = name.casefold()
+    # A part of a name, such as a workload without its namespace, is a better hint than a similar spelling.
+    containing = sorted((each for each in names if text and text in each.casefold()), key=len)
+    closest = dict.fromkeys([*containing, *get_close_matches(text, names, _MAX_SUGGESTIONS, 0)])
+    listed = ", ".join(map(repr, list(closest)[:_MAX_SUGGESTIONS]))
+    hint = f"The closest names are {listed}." if names else f"The input contains no {kind}."
+    return SelectionError(flag, f"There is no {kind} named {name!r}. {hint}")
+
+
+def _find_claim(report: Report, name: str) -> Claim:
+    """Return the NodeClaim with this name, or that of the Node whose name is or begins with ``name``."""
+    existing = report.fleet.claims
+    by_node = {claim.node_name: claim for claim in existing.values() if claim.node_name}
+    short = [claim for node, claim in by_node.items() if node.partition(".")[0] == name]
+    lives = (*report.plan.lives, *report.alone.lives)
+    future = (life.claim for life in lives if life.claim.name == name)
+    found = existing.get(name) or by_node.get(name) or (short[0] if len(short) == 1 else None)
+    if claim := found or next(future, None):
+        return claim
+    if name in report.fleet.nodes:
+        message = (
+            f"Node {name!r} has no NodeClaim, so Karpenter and noderotation do not replace it."
+        )
+        raise SelectionError("--node", message)
+    raise _unknown("--node", "Node or NodeClaim", name, {*existing, *by_node})
+
+
+def _find_workload(report: Report, text: str) -> Workload:
+    """Return the workload that NAMESPACE/NAME or NAMESPACE/KIND/NAME means. NAME can also be a Pod's."""
+    pods = [pod for on_node in report.fleet.pods.values() for pod in on_node]
+    owners = {pod.key: _owner_of(pod) for pod in pods}
+    controllers = (key for key in report.fleet.controllers if key[1] != "ReplicaSet")
+    known = sorted({*owners.values(), *controllers})
+    namespace, *kind, name = text.split("/") if "/" in text else ("", text)
+    of_kind = [
+        k for k in known if k[0] == namespace and "/".join(kind).lower() in {"", k[1].lower()}
+    ]
+    matching = [key for key in of_kind if key[2] == name] or [
+        # Without the label pod-template-hash, only the ReplicaSet's name shows its Deployment.
+        key
+        for key in of_kind
+        if key == owners.get(f"{namespace}/{name}")
+        or (key[1] == "ReplicaSet" and key[2].rpartition("-")[0] == name)
+    ]
+    if len(matching) > 1:
+        choices = " or ".join(repr("/".join(key)) for key in matching[:_MAX_SUGGESTIONS])
+        raise SelectionError("--workload", f"{text!r} names several workloads. Write {choices}.")
+    if not matching:
+        error = _unknown("--workload", "workload", text, {f"{k[0]}/{k[2]}" for k in known})
+        raise error if namespace else SelectionError(error.flag, f"{error} Write NAMESPACE/NAME.")
+    running = (each for each in report.comparison.replicas if each.identity == matching[0])
+    return next(running, Workload(*matching[0]))
+
+
+def _owner_of(pod: Pod) -> tuple[str, str, str]:
+    owner = workload_of(pod)
+    return (pod.namespace, "Pod", pod.name) if owner is None else owner.identity
+
+
+def pods_of(report: Report, workload: Workload) -> list[Pod]:
+    """Return all Pods of the workload, including finished Pods and those of a DaemonSet."""
+    pods = report.fleet.pod_index.by_namespace.get(workload.namespace, ())
+    return [pod for pod in pods if _owner_of(pod) == workload.identity]
+
+
+def _claims_of(report: Report, workload: Workload) -> list[Claim]:
+    return [each.claim for each in report.comparison.replicas.get(workload, ()) if each.claim]
+
+
+def _pools_of(report: Report, selection: Selection) -> set[str]:
+    pools = set(report.fleet.node_pools) if selection.pool is None else {selection.pool}
+    if selection.claim is not None:
+        pools &= {selection.claim.pool}
+    if selection.workload is not None:
+        pools &= {claim.pool for claim in _claims_of(report, selection.workload)}
+    return pools
+
+
+def narrow(report: Report, selection: Selection) -> Report:
+    """Return the report with only the nodes, findings and measures that concern the selection."""
+    pools, workload, windows = _pools_of(report, selection), selection.workload, selection.windows
+    hosts = None if workload is None else {claim.name for claim in _claims_of(report, workload)}
+
+    def keeps(life: SimulatedNode) -> bool:
+        if life.claim.pool not in pools or (hosts is not None and life.origin not in hosts):
+            return False
+        if selection.claim is not None:
+            return life.claim.name == selection.claim.name
+        if workload is not None and workload.finite and life.generation:
+            return False
+        if windows is None or selection.until is None:
+            return True
+        end = windows[life.claim.pool].end if life.claim.pool in windows else selection.until
+        return life.turn is not None and life.turn < end
+
+    plan, alone = _narrow(report.plan, pools, keeps), _narrow(report.alone, pools, keeps)
+    if windows is not None:
+        plan = replace(plan, pools=[replace(p, windows=p.windows[:1]) for p in plan.pools])
+    governing = {
+        name
+        for pool in pools
+        for name in resolve_governance(
+            report.fleet.policies, report.fleet.node_pools[pool].labels
+        ).names
+    }
+    others = report.fleet.node_pools.keys() - pools
+    unplanned = pools - {each.pool.name for each in plan.pools}
+    lives = (*plan.lives, *(life for life in alone.lives if life.claim.pool in unplanned))
+    claims = {life.claim.name for life in lives}
+    return replace(
+        report,
+        plan=plan,
+        alone=alone,
+        comparison=report.comparison.narrowed(pools, keeps, workload),
+        notes=[
+            note
+            for note in report.notes
+            if (note != JOB_NOTE or plan.awaits_jobs)
+            and not any(re.search(rf"NodePool {re.escape(pool)},? ", note) for pool in others)
+        ],
+        findings=[
+            row
+            for row in report.findings
+            if row.pool in pools or (row.pool is None and row.policy in governing)
+        ],
+        risks=[
+            risk
+            for risk in report.risks
+            if risk.claim.name in claims
+            and (workload is None or _owner_of(risk.pod) == workload.identity)
+        ],
+    )
+
+
+def _narrow(plan: Plan, pools: set[str], keeps: Callable[[SimulatedNode], bool]) -> Plan:
+    kept = [
+        replace(
+            each,
+            lives=list(filter(keeps, each.lives)),
+            obstacles=[obstacle for obstacle in each.obstacles if keeps(obstacle.life)],
+        )
+        for each in plan.pools
+        if each.pool.name in pools
+    ]
+    return replace(plan, pools=kept, lives=list(filter(keeps, plan.lives)))
