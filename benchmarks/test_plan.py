@@ -11,6 +11,7 @@ import pytest
 
 from benchmarks.runs import leeway, median_of_runs
 from tests.forecast.dumps import Object, at, budget, dump, fleet, pod
+from tests.forecast.large_fleet import large_fleet
 
 # A process inherits the peak memory of the one that starts it, so a small one stands in between.
 MEASURE = """
@@ -57,3 +58,22 @@ def test_a_dump_of_100_megabytes(tmp_path: Path, *, brief: bool) -> None:
     budgets = [budget(f"app{n}", 1) for n in range(200)]
     objects = [*fleet(size, 60), *pods, *budgets]
     assert median_of_runs(lambda: measured(tmp_path, objects, "30d"))["seconds"] < 30
+
+
+@pytest.mark.parametrize(
+    "hours",
+    ["", "--days Tue,Sat --start 02:00 --end 02:30", "--days Mon-Fri --start 02:00 --end 02:45"],
+    ids=["default hours", "two short windows", "five short windows"],
+)
+def test_suggest_for_150_nodes(tmp_path: Path, hours: str) -> None:
+    file = tmp_path / "dump.json"
+    file.write_text(dump(*large_fleet()))
+    flags = ["suggest", str(file), "--at", at("0s"), "--output", "json", *hours.split()]
+
+    def measure() -> dict[str, float]:
+        command = [sys.executable, "-c", MEASURE, *flags]
+        done = run(command, capture_output=True, text=True, check=True)
+        assert json.loads(done.stdout)["policies"]
+        return {"seconds": float(done.stderr.split()[-2])}
+
+    assert median_of_runs(measure)["seconds"] < 10

@@ -26,6 +26,7 @@ COMMANDS: Final = MappingProxyType(
         "serve": "Run noderotation's server or its eviction webhook.",
         "demo": "Show a rotation on a simulated cluster, in about a minute.",
         "windows": "Show when maintenance windows are open.",
+        "suggest": "Write RotationPolicies for your NodePools, and test them.",
         "check": "Check whether the windows are sufficient for each NodePool.",
         "doctor": "Verify an installation, without changing anything.",
         "plan": "Forecast when each node is rotated, and what may prevent that.",
@@ -43,6 +44,7 @@ COMMANDS: Final = MappingProxyType(
 ELSEWHERE: Final = MappingProxyType(
     {
         "demo": "simulator.demo.command",
+        "suggest": "forecast.cli.suggest",
         "plan": "forecast.cli.plan",
         "status": "forecast.cli.status",
         "page": "forecast.cli.page",
@@ -100,8 +102,8 @@ def main() -> None:
     plugin.
     """
     with ExitStack() as stack:
-        if sys.argv[1:2] == ["plan"]:
-            # `plan` keeps nearly all of its objects until it exits, so garbage collection only costs time.
+        if sys.argv[1:2] in (["plan"], ["suggest"]):
+            # These commands keep nearly all of their objects, so garbage collection only costs time.
             gc.set_threshold(0)
             stack.callback(gc.freeze)
         if sys.stdout is None:

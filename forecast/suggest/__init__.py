@@ -1,0 +1,1 @@
+"""Write RotationPolicies for a cluster, and test them with the forecast (``noderotation suggest``)."""

@@ -1,0 +1,130 @@
+"""Convert a policy back into a RotationPolicy manifest, without the fields that have their default."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any, TypeAlias
+
+from forecast.suggest.needs import DEFAULTS
+from hooks import names
+from hooks.rotation.model.durations import format_manifest_duration, format_timestamp
+from hooks.rotation.model.images import PrePull
+from hooks.rotation.model.objects import Jobs, Policy, Selector
+from hooks.rotation.policy.windows import WEEKDAY_NAMES
+
+Fields: TypeAlias = dict[str, Any]
+
+
+def manifest_of(policy: Policy) -> Fields:
+    """Return the RotationPolicy object that parses into ``policy``."""
+    spec = {
+        "nodePoolSelector": _selector(policy.selector),
+        "maintenanceWindows": [
+            {
+                "timezone": window.timezone,
+                "days": [WEEKDAY_NAMES[day] for day in sorted(window.days)],
+                "start": _clock(window.start),
+                "end": _clock(window.end),
+            }
+            for window in policy.windows
+        ],
+        **_differences(_settings(policy), _settings(DEFAULTS)),
+    }
+    if policy.jobs is not None:
+        spec["jobs"] = _differences(_jobs(policy.jobs), _jobs(Jobs()))
+    if policy.pre_pull is not None:
+        settings = _differences(_pre_pull(policy.pre_pull), _pre_pull(PrePull()))
+        spec["prePull"] = {"enabled": True, **settings}
+    return {
+        "apiVersion": f"{names.POLICY_GROUP}/{names.POLICY_VERSION}",
+        "kind": names.POLICY_KIND,
+        "metadata": {"name": policy.name},
+        "spec": spec,
+    }
+
+
+def _settings(policy: Policy) -> Fields:
+    safety = policy.safety
+    return {
+        "exclusions": [
+            {"start": format_timestamp(each.start), "end": format_timestamp(each.end)}
+            | ({"reason": each.reason} if each.reason else {})
+            for each in policy.exclusions
+        ],
+        "strategy": "Recreate" if policy.recreate else "Surge",
+        "ageThreshold": policy.age_threshold,
+        "minRotationChances": policy.chances,
+        "suspend": policy.suspend,
+        "dryRun": policy.dry_run,
+        "rotateAhead": policy.rotate_ahead,
+        "rotateDrifted": policy.rotate_drifted,
+        "surge": {
+            "parallelism": policy.parallelism,
+            "cordon": "AtOnce" if policy.cordon_at_once else "WhenReady",
+            "readyTimeout": policy.ready_timeout,
+            "cooldownAfter": policy.cooldown_after,
+            "failurePause": policy.failure_pause,
+            "retryBackoff": policy.retry_backoff,
+            "provisioningEstimate": policy.provisioning_estimate,
+            "drainEstimate": policy.drain_estimate,
+            "matchNodeRequirements": {
+                "required": list(policy.required),
+                "preferred": list(policy.preferred),
+            },
+            "forcefulFallback": {"enabled": policy.fallback},
+        },
+        "safety": {
+            "workloadChecks": "Enforce" if safety.enforce else "Warn",
+            "onLastChance": "Rotate" if safety.rotate_on_last_chance else "Expire",
+            "recoveryTimeout": safety.recovery_timeout,
+            "canarySoak": safety.canary_soak,
+            "failureThreshold": safety.failure_threshold,
+            "operatorManagedBudgets": safety.managed_budgets,
+        },
+    }
+
+
+def _jobs(jobs: Jobs) -> Fields:
+    return {
+        "closeBefore": jobs.close_before,
+        "podSelector": jobs.selector,
+        "maxClosedNodes": f"{jobs.max_closed}%" if jobs.is_percentage else jobs.max_closed,
+    }
+
+
+def _pre_pull(pre_pull: PrePull) -> Fields:
+    return {
+        "timeout": pre_pull.timeout,
+        "failurePolicy": "Fail" if pre_pull.required else "Ignore",
+        "imagePullSecrets": [{"name": name} for name in pre_pull.secrets],
+    }
+
+
+def _differences(fields: Mapping[str, object], defaults: Mapping[str, Any]) -> Fields:
+    """Return the fields that differ from their defaults, as JSON values."""
+    result: Fields = {}
+    for name, value in fields.items():
+        if value == defaults[name]:
+            continue
+        if isinstance(value, dict):
+            result[name] = _differences(value, defaults[name])
+        elif isinstance(value, timedelta):
+            result[name] = format_manifest_duration(value)
+        else:
+            result[name] = _selector(value) if isinstance(value, Selector) else value
+    return result
+
+
+def _selector(selector: Selector) -> Fields:
+    expressions = [
+        {"key": each.key, "operator": each.operator}
+        | ({"values": list(each.values)} if each.values else {})
+        for each in selector.match_expressions
+    ]
+    fields = {"matchLabels": dict(selector.match_labels), "matchExpressions": expressions}
+    return {name: value for name, value in fields.items() if value}
+
+
+def _clock(minutes: int) -> str:
+    return f"{minutes // 60:02}:{minutes % 60:02}"

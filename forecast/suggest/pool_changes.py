@@ -1,0 +1,91 @@
+"""Describe the changes to NodePools that go with the suggested policies, as kubectl commands."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from forecast.suggest.needs import GIB, Needs
+from forecast.suggest.selectors import POLICY_LABEL
+from hooks.rotation.model.durations import ZERO, format_manifest_duration
+from hooks.rotation.model.objects import Pool
+from hooks.rotation.model.quantity import format_quantity
+from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, duration_or_none
+
+_GRACE: Final = format_manifest_duration(ASSUMED_GRACE_PERIOD)
+
+
+@dataclass(frozen=True, slots=True)
+class PoolChange:
+    """One change to some NodePools."""
+
+    purpose: str
+    """A phrase that says why, and that can follow "Required" or "Optional"."""
+    patch: Mapping[str, object]
+    """The change as a JSON merge patch."""
+    pools: tuple[str, ...] = ()
+    required: bool = True
+    """Whether the forecast assumes the change."""
+    drifts: bool = False
+    """Whether the change alters the template, so that Karpenter replaces the existing nodes."""
+    label: str = ""
+    """The argument of ``kubectl label``, if the change concerns only a label."""
+
+    @property
+    def command(self) -> str:
+        """The kubectl command that makes the change, quoted for a POSIX shell."""
+        if self.label:
+            return shlex.join(
+                ["kubectl", "label", "--overwrite", "nodepool", *self.pools, self.label]
+            )
+        patch = json.dumps(self.patch, separators=(",", ":"))
+        return shlex.join(
+            ["kubectl", "patch", "nodepool", *self.pools, "--type=merge", "-p", patch]
+        )
+
+
+def pool_changes(needs: Sequence[Needs], changed: Sequence[Pool]) -> list[PoolChange]:
+    """Return the changes that turn each NodePool into its counterpart in ``changed``, and optional ones.
+
+    The changes are in the order in which to make them. A label comes after the change that it relies on.
+    """
+    alike: defaultdict[str, list[tuple[PoolChange, str]]] = defaultdict(list)
+    for each, new in zip(needs, changed, strict=True):
+        for change in _changes_of(each, new):
+            alike[change.command].append((change, new.name))
+    merged = [replace(same[0][0], pools=tuple(name for _, name in same)) for same in alike.values()]
+    return sorted(merged, key=lambda change: (not change.required, bool(change.label)))
+
+
+def _changes_of(needs: Needs, new: Pool) -> Iterator[PoolChange]:
+    old = needs.pool
+    if needs.needs_longer_life:
+        lifetime = format_manifest_duration(duration_or_none(new.expire_after) or ZERO)
+        purpose = "because expireAfter is too short for these hours"
+        yield PoolChange(purpose, _template(expireAfter=lifetime), drifts=True)
+    limits = {
+        name: f"{amount // GIB}Gi" if amount >= GIB else format_quantity(amount)
+        for name, amount in new.limits.items()
+        if amount != old.limits[name]
+    }
+    if limits:
+        yield PoolChange("so that the limits allow a new node", {"spec": {"limits": limits}})
+    value = new.labels.get(POLICY_LABEL)
+    if value != old.labels.get(POLICY_LABEL):
+        yield PoolChange(
+            "so that the right policy selects the NodePool",
+            {"metadata": {"labels": {POLICY_LABEL: value}}},
+            label=f"{POLICY_LABEL}-" if value is None else f"{POLICY_LABEL}={value}",
+        )
+    if needs.chances and old.termination_grace_period is None:
+        purpose = f"to end a blocked drain by force after {_GRACE}"
+        patch = _template(terminationGracePeriod=_GRACE)
+        yield PoolChange(purpose, patch, required=False, drifts=True)
+
+
+def _template(**fields: str) -> Mapping[str, object]:
+    return {"spec": {"template": {"spec": fields}}}

@@ -1,0 +1,161 @@
+"""Build the result of ``noderotation suggest``: tested policies, NodePool changes and unsolved problems."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from math import ceil
+from typing import Final
+
+from forecast.model.plan import initial_states_of
+from forecast.model.simulated_node import Assumptions
+from forecast.snapshot import Snapshot
+from forecast.suggest.drafts import Draft, changed_pools, draft_policies
+from forecast.suggest.needs import Needs, Request, needs_of
+from forecast.suggest.pool_changes import PoolChange, pool_changes
+from forecast.suggest.problems import Problem, find_problems
+from forecast.suggest.tuning import Tuner, pessimistic
+from hooks.cli.check_report import Row, build_check_report
+from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool
+from hooks.rotation.policy.feasibility import format_name_list
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
+from hooks.rotation.policy.windows import DAY
+
+_SHORTEST_SPAN: Final = 30 * DAY
+_LONGEST_SPAN: Final = 1100 * DAY
+
+
+@dataclass(frozen=True, slots=True)
+class Suggestion:
+    """The suggested policies, and what the forecast says about them."""
+
+    now: datetime
+    request: Request
+    drafts: Sequence[Draft]
+    changes: Sequence[PoolChange]
+    problems: Sequence[Problem]
+    findings: Sequence[Row]
+    """What ``noderotation check`` reports once the policies and the required changes are applied."""
+    slow: Assumptions
+    """The assumptions of the pessimistic forecast."""
+    notes: Sequence[str]
+
+    @property
+    def expiring(self) -> int:
+        """The number of nodes that expire in the forecast with the usual durations."""
+        return sum(len(each.nodes) for each in self.problems if each.outcome == "expires")
+
+    @property
+    def is_bad(self) -> bool:
+        """Whether a node will expire, a NodePool gets no policy, or ``check`` has a fatal finding."""
+        fatal = any(row.finding.severity == "fatal" for row in self.findings)
+        return fatal or any(each.outcome in {"expires", "notRotated"} for each in self.problems)
+
+
+def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
+    """Return the mildest policies for the cluster that the forecast finds to work.
+
+    Raise :class:`forecast.model.event_queue.ForecastTooLarge` if there are too many rotations to simulate.
+    """
+    fleet = cluster.fleet
+    needs = [needs_of(fleet, pool, request, now) for pool in fleet.pools()]
+    drafts = draft_policies(needs, fleet.policies, now)
+    pools, mildest = changed_pools(needs, drafts), {d.policy.name: d.policy for d in drafts}
+    others = tuple(policy for policy in fleet.policies if policy.name not in mildest)
+    applied = (*others, *mildest.values())
+    changed = replace(
+        fleet, policies=applied, node_pools={p.name: p for p in pools}, suspended=False
+    )
+    slow = pessimistic(mildest.values(), request.span or _span(cluster, pools))
+    tuner = Tuner(initial_states_of(changed, now), now, slow)
+    every_form = [*fleet.pools(), *pools]
+    tuned = tuner.tune(mildest, {name: _governed(applied, name, every_form) for name in mildest})
+    expected = tuner.forecast(tuned, Assumptions(slow.span))
+    inputs = replace(
+        cluster.inputs, policies=(*others, *tuned.values()), pools=tuple(pools), policy_warnings=()
+    )
+    drafts = [replace(draft, policy=tuned[draft.policy.name]) for draft in drafts]
+    return Suggestion(
+        now,
+        request,
+        drafts,
+        pool_changes(needs, pools),
+        find_problems(needs, expected, tuner.forecast(tuned, slow)),
+        build_check_report(inputs, now).rows,
+        slow,
+        [
+            *_policy_notes(drafts, others, fleet.pools(), suspended=fleet.suspended),
+            *_pool_notes([each for each in needs if each.chances], request),
+            *(note for note in cluster.inputs.notes if not note.startswith("Ignored ")),
+        ],
+    )
+
+
+def _span(cluster: Snapshot, pools: Sequence[Pool]) -> timedelta:
+    """Return a period in which every node, and a node that is created now, reaches its deadline."""
+    claims = cluster.fleet.claims.values()
+    lifetimes = [*(pool.expire_after for pool in pools), *(claim.expire_after for claim in claims)]
+    longest = max(filter(None, map(duration_or_none, lifetimes)), default=DAY)
+    return max(_SHORTEST_SPAN, (ceil(min(longest, _LONGEST_SPAN - DAY) / DAY) + 1) * DAY)
+
+
+def _governed(
+    policies: tuple[Policy | InvalidPolicy, ...], name: str, pools: Sequence[Pool]
+) -> list[Pool]:
+    return [pool for pool in pools if name in resolve_governance(policies, pool.labels).names]
+
+
+def _policy_notes(
+    drafts: Sequence[Draft],
+    others: tuple[Policy | InvalidPolicy, ...],
+    pools: Sequence[Pool],
+    *,
+    suspended: bool,
+) -> Iterator[str]:
+    members = {each.pool.name for draft in drafts for each in draft.members}
+    overridden = {
+        name
+        for pool in pools
+        if pool.name in members
+        for name in resolve_governance(others, pool.labels).names
+    }
+    if overridden:
+        yield f"These policies take precedence over RotationPolicy {_listed(overridden)}."
+    if suspended or any(draft.policy.suspend or draft.policy.dry_run for draft in drafts):
+        yield "Your suspension or dry run stays in effect. The test assumes that you end it."
+    for policy in (draft.policy for draft in drafts if draft.policy.recreate):
+        operators = {each.operator for each in policy.selector.match_expressions}
+        if not policy.selector.match_labels and "In" not in operators:
+            yield f"Policy {policy.name} also selects future NodePools without labels."
+
+
+def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
+    topics = {
+        "Nodes of {} never expire, so they are not rotated unless you set ageThreshold.": [
+            e for e in needs if e.pool.expire_after is None and e.base.age_threshold is None
+        ],
+        "The spec.limits of {} allow no extra node. To avoid Recreate, raise them and run this again.": [
+            e
+            for e in needs
+            if e.base.recreate and not e.pool.static and e.pool.name not in request.recreate
+        ],
+        "If {} cannot get an extra node, its nodes will expire. In that case, use --recreate.": [
+            e
+            for e in needs
+            if not e.base.recreate
+            and (allows_only_reserved_capacity(e.pool) or (e.current and e.current.recreate))
+        ],
+        "In {}, workloadChecks changes from Warn to Enforce.": [
+            e for e in needs if e.current and not e.current.safety.enforce
+        ],
+    }
+    for text, affected in topics.items():
+        if affected:
+            yield text.format(_listed({each.pool.name for each in affected}))
+
+
+def _listed(names: set[str]) -> str:
+    return format_name_list(sorted(names), limit=10)

@@ -1,0 +1,319 @@
+"""Tests the policies, the NodePool changes and the verdict of ``noderotation suggest``."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+from random import Random
+from typing import Any
+
+import pytest
+import yaml
+from click.testing import Result
+
+from forecast.suggest.compact_yaml import yaml_lines
+from forecast.suggest.manifest import manifest_of
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.objects import Policy
+from tests.forecast.dumps import (
+    EXAMPLE,
+    KEPT,
+    Object,
+    at,
+    budget,
+    node,
+    planned,
+    pod,
+    policy,
+    pool,
+    run,
+)
+from tests.forecast.large_fleet import large_fleet
+from tests.forecast.test_safety import job_pod
+from tests.support.mergepatch import merged
+
+SEEDS = range(int(os.environ.get("NODEROTATION_SUGGESTIONS", "12").rpartition("-")[2]))
+HOUR = "--start 02:00 --end 03:00"
+SIZE = {"cpu": "4", "memory": "16Gi"}
+
+
+def suggested(*objects: Object, flags: str = "") -> Any:
+    return json.loads(run(f"suggest -o json {flags}", *objects).stdout)
+
+
+def settings(result: Any) -> list[Object]:
+    """Return the spec of each policy without its selector and windows."""
+    common = {"nodePoolSelector", "maintenanceWindows"}
+    return [{k: v for k, v in p["spec"].items() if k not in common} for p in result["policies"]]
+
+
+def governing(*objects: Object) -> dict[str, str]:
+    checked = run("check -o json", *objects)
+    assert checked.exit_code == 0, checked.output
+    return {each["nodePool"]: each["policy"] for each in json.loads(checked.stdout)["pools"]}
+
+
+def labelled(made: Object, **labels: str) -> Object:
+    made["metadata"]["labels"] = labels
+    return made
+
+
+def nodes(count: int, left: str, of: str = "api", **more: Any) -> list[Object]:
+    made = [node(f"{of}-{n}", left, of=of, **more) for n in range(count)]
+    for each in made:
+        each["items"][0]["status"]["capacity"] = SIZE
+    return made
+
+
+def limited(name: str, count: int, room: int) -> Object:
+    used = {"nodes": count, "resources": {"cpu": str(4 * count)}}
+    return pool(name, limits={"cpu": 4 * count + room}) | {"status": used}
+
+
+def with_changes(result: Any, objects: list[Object]) -> list[Object]:
+    for change in (each for each in result["nodePoolChanges"] if each["required"]):
+        objects = [
+            merged(each, change["patch"])
+            if each["kind"] == "NodePool" and each["metadata"]["name"] in change["nodePools"]
+            else each
+            for each in objects
+        ]
+    return objects
+
+
+def example() -> Result:
+    world = [pool(), *nodes(8, "200h"), node("api-x7k2p", "90h", marks=KEPT)]
+    flags = "--days Mon-Fri --start 02:00 --end 05:00 --timezone Europe/Berlin"
+    return run(f"suggest {flags}", *world, pool("system", replicas=2), *nodes(2, "99h", "system"))
+
+
+def test_the_page_shows_real_output() -> None:
+    page, done = (EXAMPLE.parents[1] / "docs" / "suggest.md").read_text(), example()
+    assert (done.stdout in page, done.stderr in page) == (True, True), done.output
+
+
+def test_an_easy_fleet_gets_one_policy_with_the_defaults() -> None:
+    done = run("suggest", pool(), pool("web"), *nodes(2, "100h"))
+    (document,) = yaml.safe_load_all(done.stdout)
+    assert document["spec"] == policy("02:00-06:00")["spec"]
+    assert "# the default hours; see --days" in done.stdout
+    assert (done.exit_code, done.stderr[:39]) == (0, "# No node will expire in the next 30d. ")
+
+
+def test_a_burst_gets_rotate_ahead_and_survives_slower_rotations() -> None:
+    world = [pool(), *nodes(8, "200h")]
+    result = suggested(*world, flags=HOUR)
+    estimates = {"provisioningEstimate": "8m", "drainEstimate": "15m"}
+    assert settings(result) == [{"rotateAhead": True, "surge": estimates}]
+    slow = "--for 30d --provisioning 7m --drain 14m"
+    assert planned(*world, *result["policies"], flags=slow)["missed"] == []
+
+
+def test_parallelism_is_raised_only_where_it_helps() -> None:
+    world = [pool(), *nodes(4, "20h")]
+    assert settings(suggested(*world, flags=HOUR))[0]["surge"]["parallelism"] == 2
+    shared = [pod("web", f"api-{n}") for n in range(4)]
+    result = suggested(*world, *shared, flags=HOUR)
+    assert "parallelism" not in str(settings(result))
+    assert {(each["nodePool"], each["outcome"]) for each in result["unsolved"]} <= {
+        ("api", "expires"),
+        ("api", "atRisk"),
+    }
+    assert result["unsolved"]
+
+
+def test_a_static_pool_gets_recreate_through_its_own_labels() -> None:
+    world = [pool(), labelled(pool("fixed", replicas=1), tier="system", version="1")]
+    result = suggested(*world)
+    assert result["policies"][1]["spec"]["nodePoolSelector"] == {"matchLabels": {"tier": "system"}}
+    assert (settings(result), result["nodePoolChanges"]) == ([{}, {"strategy": "Recreate"}], [])
+
+
+def test_a_static_pool_without_labels_needs_one_and_the_verdict_says_so() -> None:
+    world = [pool(), pool("fixed", replicas=1), *nodes(1, "50h", "fixed")]
+    result = suggested(*world)
+    assert governing(*world, *result["policies"]) == {"api": "suggested", "fixed": "suggested"}
+    assert governing(*with_changes(result, world), *result["policies"]) == {
+        "api": "suggested",
+        "fixed": "suggested-recreate",
+    }
+    said = run("suggest", *world).stderr
+    assert "kubectl label --overwrite nodepool fixed noderotation.io/policy=suggested-recr" in said
+    assert "Without them, nodes of fixed can expire." in " ".join(said.replace("#", "").split())
+
+
+@pytest.mark.parametrize(
+    ("room", "recreate", "limit"), [(4, False, 0), (0, True, 0), (-4, False, 12)]
+)
+def test_limits_decide_between_surge_recreate_and_a_higher_limit(
+    *, room: int, recreate: bool, limit: int
+) -> None:
+    result = suggested(limited("api", 2, room), *nodes(2, "100h"))
+    assert ("strategy" in settings(result)[0], result["unsolved"]) == (recreate, [])
+    patches = [each["patch"] for each in result["nodePoolChanges"]]
+    assert patches == ([{"spec": {"limits": {"cpu": str(limit)}}}] if limit else [])
+
+
+def test_a_short_life_gets_one_chance_or_a_longer_life() -> None:
+    world = [pool(), labelled(pool("brief", life="60h"), a="b"), pool("tiny", life="12h")]
+    result = suggested(*world)
+    assert governing(*world, *result["policies"]) == {"brief": "suggested-2"}
+    assert governing(*with_changes(result, world), *result["policies"]) == {
+        "api": "suggested",
+        "brief": "suggested-2",
+        "tiny": "suggested",
+    }
+    assert settings(result) == [{}, {"minRotationChances": 1}]
+    first = result["nodePoolChanges"][0]
+    assert (first["nodePools"], first["driftsNodes"]) == (["tiny"], True)
+    patch = json.loads(shlex.split(first["command"])[-1])
+    assert patch == {"spec": {"template": {"spec": {"expireAfter": "96h"}}}}
+
+
+def test_existing_policies_lose_but_keep_their_choices() -> None:
+    holiday = [{"start": at("48h"), "end": at("72h"), "reason": "sale: 50% #1"}]
+    kept = {"exclusions": holiday, "suspend": True, "safety": {"onLastChance": "Expire"}}
+    old = policy("22:00-23:00", **kept | {"nodePoolSelector": {"matchLabels": {"a": "b"}}})
+    world = [
+        old,
+        policy() | {"metadata": {"name": "suggested"}},
+        labelled(pool(), a="b"),
+        pool("x"),
+    ]
+    result = suggested(*world, *nodes(1, "100h"))
+    assert governing(*world, *result["policies"]) == {"api": "suggested-2", "x": "suggested-3"}
+    assert (settings(result), result["unsolved"]) == ([kept, {}], [])
+    assert result["policies"][0]["spec"]["maintenanceWindows"] == old["spec"]["maintenanceWindows"]
+
+
+def test_a_second_run_prints_the_stored_policies_again() -> None:
+    world = [pool(), pool("fixed", replicas=1), *nodes(8, "200h")]
+    first = suggested(*world, flags=HOUR)
+    stored = [each | {"metadata": each["metadata"] | {"uid": "1"}} for each in first["policies"]]
+    second = suggested(*with_changes(first, world), *stored)
+    assert (second["policies"], second["nodePoolChanges"]) == (first["policies"], [])
+
+
+def test_what_no_policy_can_solve_is_named_and_safety_stays_on() -> None:
+    world = [pool(), node("a", "50h", marks=KEPT), node("b", "90h"), pod("db", "b"), budget("db")]
+    done = run("suggest", *world, policy(safety={"workloadChecks": "Warn"}))
+    assert (done.exit_code, "safety" in done.stdout) == (1, False)
+    assert "# Will expire: a in api. The Node has the annotation" in done.stderr
+    assert "nodes in api. A PodDisruptionBudget allows no disruption" in done.stderr
+
+
+def test_protected_jobs_are_awaited() -> None:
+    assert settings(suggested(pool(), node("a", "90h"), job_pod("a", "true"))) == [{"jobs": {}}]
+
+
+def test_the_flag_for_recreate_overrides_the_guess() -> None:
+    result = suggested(pool(), labelled(pool("gpu"), gpu="true"), flags="--recreate gpu")
+    assert result["nodePools"][1] == {"nodePool": "gpu", "policy": "suggested-recreate"}
+
+
+def test_a_large_fleet_fits_on_one_screen() -> None:
+    done = run("suggest", *large_fleet())
+    assert len(done.output.splitlines()) <= 24, done.output
+    assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
+
+
+def test_names_from_the_input_cannot_add_yaml_or_commands() -> None:
+    done = run("suggest", pool(), pool("x\nkind: Secret\n'; id #", replicas=1))
+    assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
+    (command,) = (line for line in done.stderr.splitlines() if "kubectl" in line)
+    assert len(shlex.split(command.removeprefix("#"))) == 6
+
+
+def test_every_setting_survives_the_way_through_yaml() -> None:
+    selector = {"matchLabels": {"on": "true", "n": "1"}}
+    surge = {"parallelism": 3, "cordon": "WhenReady", "readyTimeout": "20m", "failurePause": "0s"}
+    surge |= {"retryBackoff": "1h", "matchNodeRequirements": {"required": [], "preferred": ["a"]}}
+    original = policy(
+        "22:00-24:00",
+        nodePoolSelector=selector,
+        ageThreshold="100h30m",
+        dryRun=True,
+        rotateDrifted=True,
+        surge=surge | {"forcefulFallback": {"enabled": True}},
+        safety={"canarySoak": "0s", "failureThreshold": 2, "operatorManagedBudgets": {}},
+        jobs={"closeBefore": "1.5s", "podSelector": selector, "maxClosedNodes": 10},
+        prePull={"enabled": True, "failurePolicy": "Fail", "imagePullSecrets": [{"name": "no"}]},
+    )
+    parsed = parse_policy(original)
+    assert isinstance(parsed, Policy)
+    text = "\n".join(yaml_lines(manifest_of(parsed)))
+    assert parse_policy(yaml.safe_load(text)) == parsed
+
+
+def test_the_flags_become_the_window() -> None:
+    flags = "--days fri-Monday,wed --start 22:30 --end 0:00 --timezone Asia/Tokyo"
+    days = ["Mon", "Wed", "Fri", "Sat", "Sun"]
+    assert suggested(pool(), flags=flags)["policies"][0]["spec"]["maintenanceWindows"] == [
+        {"timezone": "Asia/Tokyo", "days": days, "start": "22:30", "end": "24:00"}
+    ]
+
+
+@pytest.mark.parametrize(
+    ("flags", "said"),
+    [
+        ("--days Mon-Fry", "'Mon-Fry' is not a list of days. Write, for example, Mon-Fri"),
+        ("--start 2am --end 05:00", "'2am' is not a time of day. Write \"02:00\"."),
+        ("--start 22:00", "Give both --start and --end"),
+        ("--start 02:00 --end 02:00", "are both 02:00"),
+        ("--timezone Berlin", "'Berlin' is not an IANA time zone name. Write Europe/Berlin."),
+        ("--recreate apu", "There is no NodePool 'apu'. The closest names are: api."),
+    ],
+)
+def test_wrong_flags(flags: str, said: str) -> None:
+    done = run(f"suggest {flags}", pool())
+    assert (done.exit_code, done.stdout, said in done.stderr) == (2, "", True), done.stderr
+
+
+def a_pool(name: str, chance: Random) -> list[Object]:
+    count, life = chance.choice([1, 3, 8]), chance.choice([20, 60, 168, 336, 336, 720, None])
+    kind = chance.choice([{}, {}, {}, {"replicas": count}, None])
+    made = limited(name, count, chance.choice([-4, 0, 4])) if kind is None else pool(name, **kind)
+    grace = chance.choice([None, "5m", "1h", "24h"])
+    template = {"expireAfter": f"{life}h" if life else "Never", "terminationGracePeriod": grace}
+    made = merged(made, {"spec": {"template": {"spec": template}}})
+    labelled(made, **chance.choice([{}, {}, {"team": "a"}, {"team": name}, {"os": "x"}]))
+    objects, burst = [made], chance.random() < 0.4
+    for n, each in enumerate(
+        nodes(count, f"{life or 9}h", name, life=f"{life or 9}h", grace=grace)
+    ):
+        claim, age = each["items"][0], 5 if burst else chance.randrange(life or 9)
+        claim["metadata"]["creationTimestamp"] = at(f"-{age}h")
+        claim["spec"]["expireAfter"] = template["expireAfter"]
+        app = chance.choice(["shared", "strict", *[f"{name}{n}"] * 8])
+        objects += [each, pod(app, f"{name}-{n}", KEPT if chance.random() < 0.03 else None)]
+    return objects
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_check_and_plan_agree_with_the_verdict_for_random_fleets(seed: int) -> None:
+    chance = Random(seed)
+    world = [each for n in range(chance.randint(1, 4)) for each in a_pool(f"p{n}", chance)]
+    world.append(budget("strict"))
+    if chance.random() < 0.3:
+        selector = chance.choice([{}, {"matchLabels": {"team": "a"}}])
+        world.append(policy("00:00-24:00", nodePoolSelector=selector, ageThreshold="1m"))
+    days, end = chance.choice(["daily", "daily", "Mon-Fri", "Sat"]), chance.choice([3, 6])
+    result = suggested(*world, flags=f"--days {days} --start 02:30 --end {end}:00")
+
+    def fatal(*objects: Object) -> set[str | None]:
+        findings = json.loads(run("check -o json", *objects, *result["policies"]).stdout)[
+            "findings"
+        ]
+        assert "RecreateUnneeded" not in str(findings)
+        return {each["policy"] for each in findings if each["severity"] == "fatal"}
+
+    changed = with_changes(result, world)
+    assert (fatal(*world) - {"nightly"}, fatal(*changed)) == (set(), set())
+    wanted = {each["nodePool"]: each["policy"] for each in result["nodePools"]}
+    assert governing(*changed, *result["policies"]) == wanted
+    named = {
+        n["nodeClaim"] for e in result["unsolved"] if e["outcome"] == "expires" for n in e["nodes"]
+    }
+    plan = planned(*changed, *result["policies"], flags="--for 30d")
+    assert {each["nodeClaim"] for each in plan["missed"]} <= named
