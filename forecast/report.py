@@ -127,7 +127,11 @@ def build_report(
     alone = build_alone(cluster.fleet, now, assumed)
     comparison = compare(cluster.fleet, forecast, alone)
     # Without any policy, a note for each NodePool that no policy selects would say nothing.
-    input_notes = check_result.notes if cluster.fleet.policies else cluster.inputs.notes
+    input_notes = (
+        note
+        for note in check_result.notes
+        if cluster.fleet.policies or not note.endswith("no policy selects it.")
+    )
     notes = [*input_notes, *notes, *_assumption_notes(cluster.fleet, forecast, alone)]
     if untested:
         notes.append(

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
+from typing import Final
 
 from forecast.model import causes
 from forecast.model.attempts import TICK
@@ -20,6 +21,9 @@ from forecast.model.plan import Plan, PoolPlan, sort_by_rotation_time
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
 from hooks.rotation.model.objects import Claim, Pool
 from hooks.rotation.policy.schedule import deadline, duration_or_none
+
+_PODS_PER_NODE: Final = 4
+"""Predicting the moves of this many Pods costs about as much as predicting the expiry of one node."""
 
 
 def build_alone(fleet: Fleet, now: datetime, assumed: Assumptions) -> Plan:
@@ -33,7 +37,7 @@ def build_alone(fleet: Fleet, now: datetime, assumed: Assumptions) -> Plan:
         if not pool.deleting
     ]
     span = assumed.span
-    while span > TICK and _replacements(pools, span) > MAX_ATTEMPTS_AND_EXPIRIES:
+    while span > TICK and _size(fleet, pools, span) > MAX_ATTEMPTS_AND_EXPIRIES:
         span = span // TICK // 2 * TICK
     until, plans = now + span, []
     for pool, claims in pools:
@@ -43,12 +47,13 @@ def build_alone(fleet: Fleet, now: datetime, assumed: Assumptions) -> Plan:
     return Plan(now, until, replace(assumed, span=span), plans, lives)
 
 
-def _replacements(pools: Sequence[tuple[Pool, Sequence[Claim]]], span: timedelta) -> int:
-    """Return how many future nodes, at most, expire within ``span``."""
+def _size(fleet: Fleet, pools: Sequence[tuple[Pool, Sequence[Claim]]], span: timedelta) -> int:
+    """Return how many future nodes, at most, expire within ``span``. A node with many Pods counts more."""
     return sum(
-        len(claims) * (span // max(lifetime, TICK))
+        (1 + len(fleet.pods_on(claim.node_name)) // _PODS_PER_NODE) * (span // max(lifetime, TICK))
         for pool, claims in pools
         if (lifetime := duration_or_none(pool.expire_after)) is not None
+        for claim in claims
     )
 
 

@@ -93,7 +93,7 @@ def moves_of(
         budget_returns = returns[replica.budgets[0].name] if replica.budgets else []
         evictable = _protection_end(replica, drain, started)
         if evictable is not None and is_rolled and replica.pod.ready:
-            ready = max(evictable, drain.capacity_at) + POD_START
+            ready = add_clamped(max(evictable, drain.capacity_at), POD_START)
             move = _move(replica, drain, ready)
             move = move._replace(how="rolled", back=ready) if move.how == "evicted" else move
         else:

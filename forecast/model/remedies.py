@@ -52,6 +52,8 @@ class Remedy:
     after: int
     # The codes of the causes that the two numbers count.
     codes: frozenset[str] = SHORT_OF_TIME
+    # The names of the NodeClaims that are late for any cause with the change applied.
+    still_late: frozenset[str] = frozenset()
 
 
 def find_remedies(
@@ -128,7 +130,9 @@ def _test_policy(
         before = {name: _count(results[name], change.codes) for name in names}
         if not any(before.values()) or any(_adds_finding(s, policy, change) for s in targets):
             continue
-        changed = [_apply(fleet, s, change) if s.obs.pool.name in before else s for s in affected]
+        changed = [
+            _apply(fleet, s, change, assumed) if s.obs.pool.name in before else s for s in affected
+        ]
         with suppress(ForecastTooLarge):
             new = simulate(changed, affected[0].obs.now, assumed)
             saved = {name: _count(results[name]) - _count(nodes) for name, nodes in new.items()}
@@ -136,7 +140,8 @@ def _test_policy(
                 # A node that is still late for another cause does not count as helped.
                 after = max(_count(new[name], change.codes), before[name] - saved[name])
                 if after < before[name]:
-                    yield name, Remedy(change.description, before[name], after, change.codes)
+                    late = frozenset(node.claim.name for node in new[name] if node.cause)
+                    yield name, Remedy(change.description, before[name], after, change.codes, late)
 
 
 def _adds_finding(state: InitialPoolState, policy: Policy, change: PolicyChange) -> bool:
@@ -149,12 +154,14 @@ def _adds_finding(state: InitialPoolState, policy: Policy, change: PolicyChange)
     return not new <= old
 
 
-def _apply(fleet: Fleet, state: InitialPoolState, change: PolicyChange) -> InitialPoolState:
+def _apply(
+    fleet: Fleet, state: InitialPoolState, change: PolicyChange, assumed: Assumptions
+) -> InitialPoolState:
     changed = with_policy(state, change.policy)
     if not change.affects_nodes:
         return changed
     obs = replace(state.obs, policies=(replace(change.policy, selector=Selector()),))
-    return replace(changed, obs=obs, lives=existing_nodes_of(fleet, obs))
+    return replace(changed, obs=obs, lives=existing_nodes_of(fleet, obs, assumed.job_time))
 
 
 def _advise(nodes: Iterable[SimulatedNode], policy: Policy, remedies: Sequence[Remedy]) -> None:

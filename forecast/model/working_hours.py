@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import MAXYEAR, datetime
 from typing import Final, NamedTuple
 
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
@@ -24,6 +24,9 @@ class WorkingHours(NamedTuple):
 
     def include(self, at: datetime) -> bool:
         """Return whether the time ``at`` is within the working hours."""
+        # A time at the end of the calendar cannot be converted to another time zone.
+        if at.year == MAXYEAR:
+            return False
         local = at.astimezone(load_zone(self.timezone))
         minute, day = local.hour * 60 + local.minute, local.weekday()
         if self.start < self.end:

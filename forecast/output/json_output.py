@@ -132,7 +132,7 @@ def _cause_fields(cause: Cause) -> JsonObject:
 
 
 def _later_fields(life: SimulatedNode) -> JsonObject | None:
-    return life.later_cause and _cause_fields(life.later_cause)
+    return None if life.later_cause is None else _cause_fields(life.later_cause)
 
 
 def _findings(report: Report) -> Iterator[JsonObject]:

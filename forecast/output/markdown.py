@@ -22,7 +22,7 @@ _PLAIN: Final = re.compile(r"[A-Za-z0-9]+(?:[-,'][A-Za-z0-9]+)*|\d\d:\d\d(?:-\d\
 
 def markdown_text(blocks: Sequence[Block]) -> str:
     """Return the blocks as Markdown. The first paragraph is bold, and each table is a code block."""
-    parts = []
+    parts: list[str] = []
     for block in blocks:
         if isinstance(block, str):
             parts.append(_inline(block) if parts else f"**{_inline(block)}**")

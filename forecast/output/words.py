@@ -199,7 +199,7 @@ def later_expiries(plan: Plan) -> Iterator[str]:
     if deadlines:
         yield (
             f"After the plan ends, {counted(len(deadlines), 'node')} will expire before being"
-            f" rotated. Use --for {(max(deadlines) - plan.now).days + 1}d to see the details."
+            f" rotated, the first on {local(min(deadlines), UTC)}."
         )
 
 

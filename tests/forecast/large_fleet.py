@@ -87,7 +87,8 @@ class _Cluster:
 
     def add_pool(self, name: str) -> None:
         size, hours, grace = POOLS[name]
-        made = pool(name, life=f"{hours}h", **({"replicas": size} if name == "system" else {}))
+        made = pool(name, life=f"{hours}h")
+        made["spec"] |= {"replicas": size} if name == "system" else {}
         made["metadata"]["labels"] = {"tier": name}
         if grace is None:
             del made["spec"]["template"]["spec"]["terminationGracePeriod"]

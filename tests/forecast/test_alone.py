@@ -8,11 +8,19 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from click.testing import CliRunner
+from typing_extensions import override
 
 from forecast.model import alone
 from forecast.model.working_hours import WorkingHours
+from hooks.cli.main import group
+from simulator.cluster.httpapi.bodies import refused
+from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
 from simulator.cluster.httpapi.server import ApiServer
+from simulator.cluster.store.apierrors import forbidden
+from simulator.cluster.store.kinds import ROTATIONPOLICIES, SERVED
 from simulator.cluster.store.store import ObjectStore
+from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import (
     KEPT,
     NOW,
@@ -153,14 +161,35 @@ def test_every_format_works_without_a_policy(output: str) -> None:
     assert (done.exit_code, "only-node" in done.stdout) == (0, True)
 
 
-def test_a_cluster_without_the_crd_can_be_planned(tmp_path: Path) -> None:
-    resources = {each.kind: each for each in ObjectStore(lambda: NOW).served}
-    del resources["RotationPolicy"]
+class WithoutPermission(ApiServer):
+    """Refuses to list RotationPolicies, as a real API server does even if the kind does not exist."""
+
+    @override
+    def respond(self, request: Request) -> Answer | Stream:
+        if request.path.endswith("/rotationpolicies"):
+            return refused(forbidden(ROTATIONPOLICIES, "", "the user may not list this kind"))
+        return super().respond(request)
+
+
+def test_a_missing_permission_is_not_mistaken_for_a_cluster_without_policies(
+    tmp_path: Path,
+) -> None:
+    with WithoutPermission(ObjectStore(lambda: NOW)) as server:
+        flags = ["plan", "--kubeconfig", kubeconfig(tmp_path, server.url, {})]
+        done = CliRunner().invoke(group, flags)
+    assert (done.exit_code, done.stdout, "may not list" in done.stderr) == (1, "", True)
+
+
+@pytest.mark.parametrize("api_server", [ApiServer, WithoutPermission])
+def test_a_cluster_without_the_crd_can_be_planned(
+    api_server: type[ApiServer], tmp_path: Path
+) -> None:
+    resources = {each.kind: each for each in SERVED if each.group != ROTATIONPOLICIES.group}
     store = ObjectStore(lambda: NOW, resources.values())
     for item in (pool(), *node("a", "34h")["items"]):
         metadata = {"uid": item["kind"], **item["metadata"]}
         store.restore(resources[item["kind"]], {**item, "metadata": metadata})
-    with ApiServer(store) as server:
+    with api_server(store) as server:
         text = run_on(server, tmp_path, "plan --for 3d")
     assert "Karpenter expires 1 node" in text
     assert "noderotation is not installed" in text

@@ -105,7 +105,14 @@ def test_a_late_node_comes_with_the_change_that_saves_it() -> None:
     code, text = ask("--node d", policy(), pool(), *(node(name, "20h") for name in "abcd"))
     assert code == 1
     assert "Why: More nodes are due for rotation than fit" in text
-    assert "the number of nodes that miss their rotation will be 0 instead of 1" in text
+    assert "Set surge.parallelism to 2 (late nodes in the NodePool: 0 instead of 1)." in text
+
+
+def test_a_change_that_saves_only_other_nodes_is_not_offered_for_a_node() -> None:
+    objects = policy(), pool(), *(node(f"n{n:02}", f"20h{n}m") for n in range(30))
+    first, last = (ask(f"--node {name}", *objects)[1] for name in ("n03", "n29"))
+    assert ("saves the node" in first, "saves the node" in last) == (True, False)
+    assert "save other nodes, but not this one" in last
 
 
 def test_a_workload_is_compared_with_karpenter_alone() -> None:
@@ -118,6 +125,11 @@ def test_a_workload_is_compared_with_karpenter_alone() -> None:
         [("ip-1.example.internal", "surge", at("2h5m")), ("api-2", "surge", at("2h30m"))],
         [("ip-1.example.internal", "expired", at("34h")), ("api-2", "expired", at("34h1m"))],
     ]
+
+
+def test_a_pod_whose_node_is_already_draining_is_not_called_safe() -> None:
+    text = ask("--workload shop/web", pool(), node("a", "5h", deleted="-1m"), pod("web", "a"))[1]
+    assert text.startswith("ReplicaSet shop/web-5d8 has 1 Pod on a node that is being drained now")
 
 
 def test_a_fatal_finding_counts_only_for_its_own_pool() -> None:

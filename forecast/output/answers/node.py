@@ -20,7 +20,7 @@ def one_node(
 ) -> Iterator[Block]:
     """Yield the answer to ``--node``."""
     life = next(iter(parts.expected_lives(report)), None)
-    if life is None:
+    if life is None or (claim.deleting and life.rotation is None):
         yield _absence(report, claim)
         return
     yield _headline(report, life)
@@ -65,16 +65,17 @@ def _headline(report: Report, life: SimulatedNode) -> str:
             f" Its deadline is {deadline}." if life.deadline else ""
         )
     if life.missed:
-        is_by_day = life in report.comparison.expected.in_working_hours
+        is_by_day = report.comparison.hours.include(
+            max(life.turn or report.plan.now, report.plan.now)
+        )
         return f"{name} expires on {deadline}{', in working hours' if is_by_day else ''}."
     if life.deadline is None:
         return f"{name} never expires, and is not rotated {parts.period(report)}."
     if life.later_cause is not None or report.policy_of(pool) is None:
         return f"{name} will expire on {deadline}, after the plan ends."
-    days = (life.deadline - report.plan.now).days + 1
     return (
-        f"{name} is not rotated {parts.period(report)}. Its deadline is {deadline}. Use --for"
-        f" {days}d to see that far."
+        f"{name} is not rotated {parts.period(report)}. Its deadline is {deadline}. Use a longer"
+        " --for to see that far."
     )
 
 
@@ -82,17 +83,28 @@ def _explanation(report: Report, life: SimulatedNode, cause: Cause) -> Iterator[
     yield f"Why: {causes.describe_cause(cause)}"
     if cause.code in SHORT_OF_TIME and life.cause is not None:
         yield from _windows_of(report, life)
-    name = life.node_name if cause.code == causes.OPTED_OUT else life.claim.name
-    advice = causes.advice_for(cause).replace("POOL", life.claim.pool)
-    yield f"What to do: {advice if life.generation else advice.replace('NAME', name)}"
-    tried = (
-        text
+    tested = [
+        remedy
         for pool in report.plan.pools
-        for trouble in words.troubles(pool)
-        if trouble.fate
-        for text in trouble.tried
-    )
-    yield Items("tested change", list(tried), wanted=3)
+        for remedy in pool.remedies
+        if life.cause is not None and cause.code in remedy.codes
+    ]
+    saving = [remedy for remedy in tested if life.claim.name not in remedy.still_late]
+    if saving:
+        yield "What to do: In the forecast, each of these RotationPolicy changes saves the node."
+        changes = [
+            f"{remedy.change[0].upper()}{remedy.change[1:]}"
+            f" (late nodes in the NodePool: {remedy.after} instead of {remedy.before})."
+            for remedy in saving
+        ]
+        yield Items("tested change", changes, wanted=3, is_urgent=True)
+        return
+    advice = causes.advice(cause.code).replace("POOL", life.claim.pool)
+    if not life.generation:
+        name = life.node_name if cause.code == causes.OPTED_OUT else life.claim.name
+        advice = advice.replace("NAME", name)
+    preface = "The tested policy changes save other nodes, but not this one. " if tested else ""
+    yield f"What to do: {preface}{advice}"
 
 
 def _windows_of(report: Report, life: SimulatedNode) -> Iterator[str]:

@@ -22,11 +22,11 @@ def alone_headline(report: Report, place: str = "") -> str:
     total = report.comparison.alone.total
     if not total.expired:
         return f"Karpenter expires no node{place} {parts.period(report)}."
-    burst = f" ({parts.when(report, total.most_at_once_at)})" if total.most_at_once > 1 else ""
+    burst = f"up to {total.most_at_once:,} at once ({parts.when(report, total.most_at_once_at)})"
     text = (
         f"Without noderotation, Karpenter expires {words.counted(total.expired, 'node')}{place}"
-        f" {parts.period(report)}: {total.in_working_hours:,} in working hours, and up to"
-        f" {total.most_at_once:,} at once{burst}."
+        f" {parts.period(report)}: {total.in_working_hours:,} in working hours, and"
+        f" {burst if total.most_at_once > 1 else 'only one at a time'}."
     )
     if not report.comparison.replicas:
         return text
@@ -41,6 +41,7 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
     side = report.comparison.alone
     place = "" if pool is None else f" of NodePool {pool}"
     yield alone_headline(report, place)
+    yield parts.fatal_findings(report)
     if pool is None:
         yield _pool_table(report)
     outages = [
@@ -65,7 +66,7 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
         for drain in side.drains
     ]
     yield Table("node", ("NODECLAIM", "NODE", "EXPIRES", ""), expiries, wanted=3)
-    yield from parts.remarks(report, complete=complete)
+    yield from parts.remarks(report, complete=complete, settings=True)
     if side.drains:
         yield hours_sentence(report.comparison)
     yield parts.SUGGEST

@@ -19,7 +19,7 @@ def next_window(
     lives = parts.expected_lives(report)
     expiring = sum(life.missed for life in lives)
     first, *others = list(window_sentences(report, selection))
-    by_pool = Counter(life.claim.pool for life in lives if life.rotation)
+    by_pool = _rotations_by_pool(report, selection)
     if others:
         nodes = words.counted(by_pool.total(), "node") if by_pool else "No node"
         first, others = (
@@ -30,7 +30,7 @@ def next_window(
     expiries = f"{words.counted(expiring, 'node') if expiring else 'No node'} will expire"
     yield f"{first} {expiries} by {until}."
     yield Items("window", others, wanted=5, is_urgent=True)
-    if selection.windows and expiring == len(lives):
+    if selection.windows and not by_pool:
         yield from _next_rotation(whole, selection)
     if len(by_pool) > 1 and not others:
         counts = ", ".join(f"{name} {count}" for name, count in by_pool.most_common())
@@ -56,9 +56,10 @@ def window_sentences(report: Report, selection: Selection) -> Iterator[str]:
     pools: dict[tuple[object, object], list[str]] = {}
     for name, window in sorted(selection.windows.items(), key=lambda item: item[1].start):
         pools.setdefault((window.start, window.end), []).append(name)
+    by_pool = _rotations_by_pool(report, selection)
     for names in pools.values():
         window, zone = selection.windows[names[0]], report.zone_of(names[0])
-        count = sum(bool(each.rotation) and each.claim.pool in names for each in report.plan.lives)
+        count = sum(by_pool[name] for name in names)
         state = "open window" if window.start <= report.plan.now else "next window"
         owner = f" of {parts.some(names)}" if len(pools) > 1 or selection.pool else ""
         hours = (
@@ -74,9 +75,22 @@ def window_sentences(report: Report, selection: Selection) -> Iterator[str]:
         yield text
 
 
+def _rotations_by_pool(report: Report, selection: Selection) -> Counter[str]:
+    """Count the rotations that start in each NodePool's window. One in progress may have started earlier."""
+    windows = selection.windows or {}
+    return Counter(
+        life.claim.pool
+        for life in report.plan.lives
+        if life.rotation
+        and (window := windows.get(life.claim.pool))
+        and window.start <= life.rotation.start < window.end
+    )
+
+
 def _next_rotation(whole: Report, selection: Selection) -> Iterator[str]:
     for life in whole.plan.lives:
-        if life.rotation is not None and life.claim.pool in (selection.windows or ()):
+        is_ahead = life.rotation is not None and life.rotation.start >= whole.plan.now
+        if is_ahead and life.claim.pool in (selection.windows or ()):
             name = words.claim_and_node(life.claim.name, life.node_name)
             start = parts.when(whole, life.turn, life.claim.pool)
             yield f"The next rotation is that of {name} on {start}."

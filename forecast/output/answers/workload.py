@@ -28,7 +28,17 @@ def one_workload(
     if not any(replica.claim for replica in replicas):
         yield _without_moves(report, workload, replicas)
         return
-    scope = _scope(report, selection)
+    scope, pools = _scope(report, selection), report.fleet.node_pools
+    unplanned = sum(
+        claim.deleting or claim.pool not in pools or pools[claim.pool].deleting
+        for claim in (replica.claim for replica in replicas)
+        if claim is not None
+    )
+    if unplanned:
+        yield (
+            f"{workload.title} has {words.counted(unplanned, 'Pod')} on a node that is being drained"
+            " now, or whose NodePool is not in the plan. The rest of this answer ignores that node."
+        )
     if workload.finite:
         yield _job_headline(report, workload, scope)
     else:
@@ -39,6 +49,8 @@ def one_workload(
         yield _protection(replicas)
     if selection.windows is not None:
         yield Items("window", list(window_sentences(report, selection)))
+    if any(move.how == "rolled" for move in comparison.expected.moves[workload]):
+        yield "This assumes that the graceful drain applies to the Deployment, which needs a rolling update."
     yield parts.fatal_findings(report)
     yield _move_table(report, selection, workload)
     yield parts.late_nodes(report)._replace(wanted=1)
