@@ -217,6 +217,9 @@ def _deadline_verdict(plan: Plan) -> str:
     if not plan.lives:
         return "There are no nodes to plan for"
     fates = Counter(map(fate, plan.lives))
+    span = format_human_duration(plan.assumed.span)
+    if any(life.cause and life.cause.code == causes.KARPENTER_ALONE for life in plan.lives):
+        return f"Karpenter alone expires {counted(fates[EXPIRED], 'node')} in the next {span}"
     if fates[EXPIRED]:
         future_count = sum(life.missed and life.generation > 0 for life in plan.lives)
         future_note = (
@@ -228,7 +231,6 @@ def _deadline_verdict(plan: Plan) -> str:
         if fates[FALLBACK]
         else ""
     )
-    span = format_human_duration(plan.assumed.span)
     return f"No node will expire in the next {span}{fallback_note}"
 
 

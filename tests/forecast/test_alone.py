@@ -184,7 +184,9 @@ def test_a_missing_permission_is_not_mistaken_for_a_cluster_without_policies(
 def test_a_cluster_without_the_crd_can_be_planned(
     api_server: type[ApiServer], tmp_path: Path
 ) -> None:
-    resources = {each.kind: each for each in SERVED if each.group_path != ROTATIONPOLICIES.group_path}
+    resources = {
+        each.kind: each for each in SERVED if each.api_version != ROTATIONPOLICIES.api_version
+    }
     store = ObjectStore(lambda: NOW, resources.values())
     for item in (pool(), *node("a", "34h")["items"]):
         metadata = {"uid": item["kind"], **item["metadata"]}
