@@ -318,6 +318,7 @@ spec:
                   description: When the history of the NodePool began.
                 nodes:
                   type: object
+                  x-kubernetes-map-type: atomic
                   description: The nodes whose end has not been recorded yet, by the UID of the NodeClaim.
                   additionalProperties:
                     type: object
@@ -356,6 +357,15 @@ spec:
                         type: string
                         format: date-time
                         description: When the NodeClaim's expireAfter runs out.
+                      goneAt:
+                        type: string
+                        format: date-time
+                        description: >-
+                          When the NodeClaim was found to be gone, if its record is still to be written.
+                      lastSeenAt:
+                        type: string
+                        format: date-time
+                        description: When the NodeClaim was last seen, if its end was not observed promptly.
                       deletingSince:
                         type: string
                         format: date-time
@@ -466,6 +476,19 @@ spec:
                               type: string
                               maxLength: 1024
                               description: Why the attempt ended.
+                            outcome:
+                              type: string
+                              enum:
+                                - Rotated
+                                - Failed
+                                - Cancelled
+                                - Expired
+                                - Consolidated
+                                - Drifted
+                                - Interrupted
+                                - Deleted
+                                - Unknown
+                              description: Failed or Cancelled, once the end of the attempt is certain.
                 observed:
                   type: array
                   maxItems: 200

@@ -288,6 +288,7 @@ APP_NAME_LABEL: Final = "app.kubernetes.io/name"
 APP_INSTANCE_LABEL: Final = "app.kubernetes.io/instance"
 POD_TEMPLATE_HASH_LABEL: Final = "pod-template-hash"
 NODEPOOL_HASH_ANNOTATION: Final = "karpenter.sh/nodepool-hash"
+TERMINATION_TIME_ANNOTATION: Final = "karpenter.sh/nodeclaim-termination-timestamp"
 MIRROR_ANNOTATION: Final = "kubernetes.io/config.mirror"
 
 # --- Objects that noderotation installs or creates. ---
@@ -370,6 +371,7 @@ PRE_PULL_COMPLETED: Final = "PrePullCompleted"
 PRE_PULL_FAILED: Final = "PrePullFailed"
 PRE_PULL_SKIPPED: Final = "PrePullSkipped"
 PRE_PULL_UNAVAILABLE: Final = "PrePullUnavailable"
+HISTORY_UNAVAILABLE: Final = "HistoryUnavailable"
 JOB_RUNNING: Final = "JobRunning"
 NODE_CLOSED: Final = "NodeClosed"
 NODE_REOPENED: Final = "NodeReopened"
@@ -429,6 +431,7 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             "DriftLoop",
             "WriteRefused",
             PRE_PULL_UNAVAILABLE,
+            HISTORY_UNAVAILABLE,
         ),
         (NODEPOOL_KIND,),
     )

@@ -29,6 +29,7 @@ A write sent in this period might take effect after the next sync has started.
 """
 MAX_BODY_LIMIT: Final = 2**31 - 1
 MAX_THREADS: Final = 256
+MAX_RECORDS: Final = 50_000
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 METRICS_PORT: Final = 8080
 """The default port of the eviction server's metrics and health endpoints."""
@@ -83,6 +84,10 @@ class Settings:
     placeholder_annotations: Mapping[str, str]
     hook_timeout: timedelta
     suspend: bool
+    history: bool
+    """Whether the hook server writes RotationRecords and NodeInventories."""
+    history_max_age: timedelta
+    history_max_records: int
     rollout_timeout: timedelta
     """How long an eviction may be delayed while a new Pod starts. A Deployment can override this."""
     enabled_annotation: str
@@ -291,7 +296,23 @@ def _parse_enabled_annotation(text: str) -> str:
     return text
 
 
-def _parse_suspend(text: str) -> bool:
+def _parse_history_max_age(text: str) -> timedelta:
+    try:
+        age = parse_flag_duration(text)
+    except ValueError:
+        raise ValueError("must be a duration, like 400d") from None
+    if not timedelta(hours=1) <= age <= timedelta(days=3650):
+        raise ValueError("must be at least 1h and at most 3650d")
+    return age
+
+
+def _parse_history_max_records(text: str) -> int:
+    if not re.fullmatch("[0-9]{1,6}", text) or not 1 <= int(text) <= MAX_RECORDS:
+        raise ValueError(f"must be a whole number from 1 to {MAX_RECORDS}")
+    return int(text)
+
+
+def _parse_switch(text: str) -> bool:
     if text not in {"true", "false"}:
         raise ValueError("must be true or false")
     return text == "true"
@@ -367,7 +388,26 @@ OPTIONS: Final = (
         "the `timeout` fields in noderotation's DecoratorController.",
         _parse_hook_timeout,
     ),
-    Option("suspend", "false", "If true, no rotation starts in any NodePool.", _parse_suspend),
+    Option("suspend", "false", "If true, no rotation starts in any NodePool.", _parse_switch),
+    Option(
+        "history",
+        "true",
+        "If true, the server writes a RotationRecord for each rotation attempt and for each node "
+        "that ends in another way.",
+        _parse_switch,
+    ),
+    Option(
+        "history_max_age",
+        "400d",
+        "The age at which a RotationRecord is deleted.",
+        _parse_history_max_age,
+    ),
+    Option(
+        "history_max_records",
+        "5000",
+        "The number of RotationRecords above which the oldest are deleted.",
+        _parse_history_max_records,
+    ),
     Option(
         "rollout_timeout",
         "10m",

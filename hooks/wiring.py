@@ -15,6 +15,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
+from functools import partial
 from typing import Final
 
 import structlog
@@ -24,16 +25,19 @@ from hooks.admission.eviction import EvictionReview
 from hooks.app.routes import WsgiApp, create_app
 from hooks.cluster.connection import Connection
 from hooks.cluster.drain import DrainApiClient
+from hooks.cluster.history import HistoryApi
 from hooks.cluster.preflight import is_ready, preflight
 from hooks.cluster.sweep import sweep_stale
-from hooks.cluster.verbs import ApiClient
+from hooks.cluster.verbs import Api, ApiClient
 from hooks.customize import nodepool as customize_nodepool
 from hooks.customize import rotationpolicy as customize_rotationpolicy
+from hooks.history.retention import Retention
 from hooks.settings import Settings
 from hooks.sync import rotationpolicy as sync_rotationpolicy
 from hooks.sync.deployment import DeploymentSync
+from hooks.sync.history import HistoryWriter
 from hooks.sync.nodepool import NodePoolSync
-from hooks.telemetry.calls import CountedApi
+from hooks.telemetry.calls import CountedApi, call_and_count
 from hooks.telemetry.certificate import CertificateExpiryMetric
 from hooks.telemetry.drain_metrics import CountedDrainApi, EvictionMetrics, RolloutMetrics
 from hooks.telemetry.metrics import Metrics
@@ -47,21 +51,33 @@ def _wall_clock() -> datetime:
 
 
 def build_hook_app(
-    settings: Settings, connection: Connection, clock: Callable[[], datetime] = _wall_clock
+    settings: Settings,
+    connection: Connection,
+    clock: Callable[[], datetime] = _wall_clock,
+    at_exit: Callable[[Callable[[], None]], object] = lambda _: None,
 ) -> WsgiApp:
     """Return the WSGI application that serves Metacontroller's sync and customize hooks.
 
     ``clock`` returns the current time. The hooks use it to compute node ages, to decide whether a maintenance
-    window is open, and to detect timeouts.
+    window is open, and to detect timeouts. ``at_exit`` registers a job to run at a graceful shutdown.
     """
     metrics, rollouts = Metrics(), RolloutMetrics()
     metrics.add(rollouts)
     api = CountedApi(ApiClient(connection), metrics)
     drain_api = CountedDrainApi(DrainApiClient(connection), metrics)
+    sync_nodepool, after_hook = NodePoolSync(settings, api.within, clock, metrics=metrics), None
+    if settings.history:
+        history = HistoryWriter(
+            partial(_history_clients, connection, metrics),
+            clock,
+            Retention(settings.history_max_age, settings.history_max_records),
+        )
+        sync_nodepool.on_sync, after_hook = history.note_sync, history.schedule
+        at_exit(history.close)
     return create_app(
         settings,
         {
-            names.SYNC_NODEPOOL: NodePoolSync(settings, api.within, clock, metrics=metrics),
+            names.SYNC_NODEPOOL: sync_nodepool,
             names.CUSTOMIZE_NODEPOOL: lambda body, **_: customize_nodepool.customize(body),
             names.SYNC_ROTATIONPOLICY: lambda body, **_: sync_rotationpolicy.sync(
                 body, clock(), suspended=settings.suspend
@@ -73,7 +89,16 @@ def build_hook_app(
         },
         lambda: _not_ready_reason(connection),
         metrics,
+        after_hook=after_hook,
     )
+
+
+def _history_clients(
+    connection: Connection, metrics: Metrics, seconds: float
+) -> tuple[Api, HistoryApi]:
+    limited = connection.within(time.monotonic() + seconds)
+    history = HistoryApi(limited, partial(call_and_count, metrics))
+    return CountedApi(ApiClient(limited), metrics), history
 
 
 def build_eviction_app(

@@ -42,12 +42,16 @@ RIGHTS = {
     ("cluster", HOOKS, "", "persistentvolumes"): ["get"],
     ("cluster", HOOKS, "storage.k8s.io", "csinodes"): ["get"],
     ("cluster", HOOKS, "metacontroller.k8s.io", "decoratorcontrollers"): ["get"],
+    ("cluster", HOOKS, "noderotation.io", "rotationrecords"): ["list", "create", "delete"],
+    ("cluster", HOOKS, "noderotation.io", "nodeinventories"): ["get", "list", "create", "patch", "delete"],
     (SYSTEM, HOOKS, "", "pods"): ["get", "delete"],
     ("default", EVENTS, "events.k8s.io", "events"): ["create", "list"],
 }
 
 OBJECTS = {
     ("CustomResourceDefinition", None, "rotationpolicies.noderotation.io"),
+    ("CustomResourceDefinition", None, "rotationrecords.noderotation.io"),
+    ("CustomResourceDefinition", None, "nodeinventories.noderotation.io"),
     ("Namespace", None, SYSTEM),
     ("PriorityClass", None, "noderotation-placeholder"),
     ("PriorityClass", None, "noderotation-server"),

@@ -129,6 +129,7 @@ def test_how_grave_each_alert_is() -> None:
         "NodeRotationDrainStuck": {"severity": "critical"},
         "NodeRotationShortLead": {"severity": "warning"},
         "NodeRotationDeadlineNear": {"severity": "warning"},
+        "NodeRotationNodeTooOld": {"severity": "warning"},
         "NodeRotationRetries": {"severity": "warning"},
         "NodeRotationForcefulFallback": {"severity": "info"},
         "NodeRotationPolicyConflict": {"severity": "warning"},

@@ -19,12 +19,20 @@ placeholderAnnotations: {}
 # If true, no new rotation starts in the cluster. Rotations in progress continue.
 suspend: false
 
+# The durable history of rotations and nodes (docs/records.md).
+history:
+  # If false, the hook server writes no RotationRecords. Existing records are kept.
+  enabled: true
+  # Records are deleted at this age, and the oldest are deleted when there are more than maxRecords.
+  maxAge: 400d
+  maxRecords: 5000
+
 # The RotationPolicies to create, as a map from each policy's name to its spec. Leave this empty for the first
 # `helm install`, because Helm cannot create a CRD and its objects in one step.
 policies: {}
 
 crd:
-  # If true, the chart installs and upgrades the RotationPolicy CRD. `helm uninstall` does not delete the CRD.
+  # If true, the chart installs and upgrades noderotation's CRDs. `helm uninstall` does not delete the CRDs.
   install: true
 
 token:
@@ -98,6 +106,8 @@ drain:
 # dashboard.
 monitoring:
   enabled: false
+  # The alert NodeRotationNodeTooOld fires when a node is older than this number of days.
+  maxNodeAgeDays: 31
   # The labels by which your Prometheus selects ServiceMonitors and PrometheusRules, for example {release:
   # kube-prometheus-stack}.
   labels: {}

@@ -14,7 +14,7 @@ from types import MappingProxyType
 from typing import Final, Protocol, TypeAlias
 from uuid import uuid4
 
-from flask import Flask, Response, g, request
+from flask import Flask, Response, after_this_request, g, request
 from werkzeug.exceptions import NotFound, ServiceUnavailable
 
 from hooks import names
@@ -26,6 +26,8 @@ from hooks.telemetry.metrics import CONTENT_TYPE, Metrics
 
 WsgiApp: TypeAlias = Callable[..., Iterable[bytes]]
 """A WSGI application, as called by a WSGI server."""
+Runner: TypeAlias = Callable[[Callable[[], None]], None]
+"""A function that takes a job and runs it, now or later."""
 ARRIVAL_TIME_KEY: Final = "noderotation.arrival"
 """The WSGI environ key for the time at which the request arrived, in seconds on the monotonic clock."""
 BACKGROUND_RUNNER_KEY: Final = "noderotation.later"
@@ -71,6 +73,7 @@ def create_app(
     metrics: Metrics,
     *,
     reviews: Mapping[str, Reviewer] = NO_REVIEWS,
+    after_hook: Callable[[Runner], None] | None = None,
     clock: Callable[[], float] = time.monotonic,
 ) -> Flask:
     """Return the Flask application that serves the hooks, admission webhooks, health checks and metrics.
@@ -80,7 +83,8 @@ def create_app(
 
     ``ready`` returns the reason why the server is not ready, or None if it is ready. ``metrics``
     records each hook response and is served at ``/metrics``. ``clock`` returns the monotonic time in
-    seconds, on which deadlines are based.
+    seconds, on which deadlines are based. ``after_hook`` is called when the response of a hook's handler
+    has been sent, with a function that runs a job in the background.
     """
     app = Flask("noderotation", static_folder=None)
     # Treat a path with a doubled slash as a different path instead of redirecting it.
@@ -97,6 +101,8 @@ def create_app(
         deadline = arrival + settings.write_time.total_seconds()
         if clock() >= deadline:
             raise OutOfTime("The request timed out while it waited for a free server thread.")
+        if after_hook is not None:
+            after_this_request(partial(_call_when_sent, after_hook))
         answer = handlers[path](body, deadline=deadline, request_id=g.request_id)
         return Response(answer, mimetype=JSON)
 
@@ -139,6 +145,12 @@ def create_app(
     _instrument_requests(app, metrics, clock)
     app.register_error_handler(Exception, error_response)
     return app
+
+
+def _call_when_sent(after_hook: Callable[[Runner], None], response: Response) -> Response:
+    run_in_background = request.environ.get(BACKGROUND_RUNNER_KEY, _run_immediately)
+    response.call_on_close(partial(after_hook, run_in_background))
+    return response
 
 
 def _run_immediately(job: Callable[[], None]) -> None:

@@ -7,6 +7,7 @@ and requires no CRDs. It only needs an API server that responds.
 
 from __future__ import annotations
 
+import atexit
 import os
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -95,7 +96,7 @@ def command(only: str | None, **flag_values: str | None) -> None:
     def load() -> WsgiApp:
         connection = connect(find_access())
         if server is None or certificates is None:
-            return build_hook_app(settings, connection)
+            return build_hook_app(settings, connection, at_exit=atexit.register)
         return build_eviction_app(settings, connection, not_after=certificates.not_after)
 
     try:

@@ -42,6 +42,7 @@ UNPROCESSABLE: Final = 422
 OK: Final = range(200, 300)
 JSON: Final = "application/json"
 JSON_PATCH: Final = "application/json-patch+json"
+MERGE_PATCH: Final = "application/merge-patch+json"
 NO_QUERY: Mapping[str, str] = MappingProxyType({})
 
 
@@ -60,6 +61,11 @@ class Connection:
     deadline: float = math.inf
     retries: Retries | None = None
     """How to wait for a busy API server. The servers leave this unset, and never wait."""
+    accept: str = JSON
+
+    def accepting(self, media_types: str) -> Connection:
+        """Return a copy of this Connection that asks for another form of the objects, such as metadata."""
+        return replace(self, accept=media_types)
 
     def within(self, deadline: float) -> Connection:
         """Return a copy of this Connection that sends no request once the time ``deadline`` is reached.
@@ -140,6 +146,10 @@ class Connection:
                 f"the object {path} has changed: {failed['path']} is not {failed['value']!r}"
             ) from refused
 
+    def merge(self, path: str, patch: Json) -> Json:
+        """Apply a JSON merge patch and return the object. Raise Conflict if its resourceVersion is old."""
+        return self._call("PATCH", path, body=patch, content_type=MERGE_PATCH)
+
     def delete(self, path: str, *, uid: str, resource_version: str | None = None) -> None:
         """Delete the object at an API path, provided that its UID and optional resourceVersion match.
 
@@ -171,7 +181,7 @@ class Connection:
         compressed: bool = False,
     ) -> Json:
         url = f"{self.host}{path}" + (f"?{urlencode(query)}" if query else "")
-        headers = {"Accept": JSON, "User-Agent": "noderotation"}
+        headers = {"Accept": self.accept, "User-Agent": "noderotation"}
         if compressed:
             headers["Accept-Encoding"] = "gzip"
         payload = None

@@ -41,7 +41,13 @@ _KARPENTER: Final = "karpenter.sh"
 _METACONTROLLER: Final = "metacontroller.k8s.io"
 _WATCH: Final = "get list watch"
 
+_HISTORY: Final = (
+    *_rule("list create delete", names.POLICY_GROUP, "rotationrecords"),
+    *_rule("get list create patch delete", names.POLICY_GROUP, "nodeinventories"),
+)
+
 HOOK_SERVER: Final = (
+    *_HISTORY,
     *_rule("get list", _KARPENTER, "nodepools"),
     *_rule("get list patch delete", _KARPENTER, "nodeclaims"),
     *_rule("get list patch", "", "nodes"),
@@ -88,6 +94,7 @@ METACONTROLLER_FOR_DRAIN: Final = _rule(f"{_WATCH} update", "apps", "deployments
 
 OPTIONAL: Final = frozenset(
     (
+        *_HISTORY,
         *_rule("list", "apps", "daemonsets"),
         *_rule("get", "", "persistentvolumeclaims persistentvolumes"),
         *_rule("get", "storage.k8s.io", "csinodes"),
@@ -96,4 +103,4 @@ OPTIONAL: Final = frozenset(
         *_rule("patch", "", "pods", names.NAMESPACE),
     )
 )
-"""The permissions that only some clusters need, or without which rotations run with fewer checks."""
+"""The permissions that only some clusters need, or without which rotations still run."""

@@ -1,4 +1,4 @@
-"""Checks the versions of Kubernetes, Karpenter's API, Metacontroller and the RotationPolicy CRD."""
+"""Checks the versions of Kubernetes, Karpenter's API, Metacontroller and noderotation's CRDs."""
 
 from __future__ import annotations
 
@@ -34,6 +34,7 @@ def check_versions(installation: Installation) -> Iterator[Result]:
     yield from run("metacontroller-crds", partial(_metacontroller_crds, installation))
     yield from run("metacontroller-image", partial(_metacontroller_image, installation))
     yield from run("policy-crd", partial(_policy_crd, installation))
+    yield from run("history-crds", partial(_history_crds, installation))
 
 
 def _kubernetes(installation: Installation) -> Outcome:
@@ -94,6 +95,19 @@ def _policy_crd(installation: Installation) -> Outcome:
             _APPLY_CRD,
         )
     return passed("The RotationPolicy CRD has every policy field that this command knows.")
+
+
+def _history_crds(installation: Installation) -> Outcome:
+    kinds = (resources.ROTATIONRECORDS, resources.NODEINVENTORIES)
+    crds = (f"{kind.plural}.{names.POLICY_GROUP}" for kind in kinds)
+    missing = [name for name in crds if _schema(installation, name, names.POLICY_VERSION) is None]
+    if missing:
+        return warning(
+            f"These CRDs are not installed: {', '.join(missing)}. Nodes are rotated, but no history "
+            "is recorded.",
+            _APPLY_CRD,
+        )
+    return passed("The CRDs for the history of rotations are installed.")
 
 
 def _major_and_minor(version: str, of: str = "") -> tuple[int, int]:

@@ -35,5 +35,14 @@ def _all_gaps(inventory: NodeInventory, since: datetime) -> Iterator[Gap]:
         if interval.since > covered:
             yield Gap(covered, interval.since, model.NOT_OBSERVED)
         covered = max(covered, interval.until)
-    if all(gap.until is not None for gap in inventory.gaps):
-        yield Gap(covered, None, model.UNCONFIRMED)
+    still_open = min((gap.since for gap in inventory.gaps if gap.until is None), default=None)
+    if still_open is None or still_open > covered:
+        yield Gap(covered, still_open, model.UNCONFIRMED)
+    ends = (
+        end
+        for node in inventory.nodes.values()
+        for end in (node.last_seen_at, node.gone_at, *(a.ended_at for a in node.attempts))
+    )
+    # These ends are known, but their records have not been written yet.
+    if (first := min(filter(None, ends), default=None)) is not None:
+        yield Gap(first, None, model.NOT_WRITTEN)

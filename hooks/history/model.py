@@ -122,6 +122,8 @@ class Attempt:
     ended_at: datetime | None = None
     """When a sync decided to end the attempt and keep the node. ``message`` explains why."""
     message: str = ""
+    outcome: Outcome | None = None
+    """Failed or Cancelled, once the end of the attempt is certain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +145,9 @@ class TrackedNode:
     """The detail of ``cause``, such as ``Underutilized``."""
     blocked_by: BlockedBy | None = None
     attempts: tuple[Attempt, ...] = ()
+    last_seen_at: datetime | None = None
+    gone_at: datetime | None = None
+    """When the NodeClaim was found to be gone. The entry stays until its record has been written."""
 
 
 @dataclass(frozen=True, slots=True, order=True)

@@ -59,6 +59,7 @@ from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision
 
 _REGISTERED: Final = "Registered"
 _DRIFTED: Final = "Drifted"
+_DISRUPTION_REASON: Final = "DisruptionReason"
 _NODES: Final = "nodes"
 _IN: Final = "In"
 _AUTO_MODE_GROUP: Final = "eks.amazonaws.com"
@@ -125,6 +126,7 @@ def claim_from(shape: ClaimShape) -> Claim:
     labels = meta.get("labels") or {}
     node_name = status.get("nodeName") or ""
     ready = registered = drifted = False
+    disruption = ""
     for condition in status.get("conditions") or ():
         kind = condition["type"]
         if kind == READY:
@@ -133,6 +135,8 @@ def claim_from(shape: ClaimShape) -> Claim:
             registered = condition["status"] == CONDITION_TRUE
         elif kind == _DRIFTED:
             drifted = condition["status"] == CONDITION_TRUE
+        elif kind == _DISRUPTION_REASON and condition["status"] == CONDITION_TRUE:
+            disruption = condition.get("reason") or ""
     deleted = meta.get("deletionTimestamp")
     annotations = meta.get("annotations") or {}
     # Once the hashes are taken out, most NodeClaims have no annotations left to parse.
@@ -155,6 +159,9 @@ def claim_from(shape: ClaimShape) -> Claim:
         expire_after=parse_karpenter_duration(spec.get("expireAfter")),
         termination_grace_period=parse_karpenter_duration(spec.get("terminationGracePeriod")),
         revision=Revision(status.get("imageID") or "", *hashes),
+        zone=labels.get("zone", ""),
+        capacity_type=labels.get("capacity_type", ""),
+        disruption=disruption,
     )
     return _with_annotations(claim, annotations) if annotations else claim
 
@@ -189,6 +196,7 @@ def _with_annotations(claim: Claim, annotations: ClaimAnnotations) -> Claim:
         # An invalid record is overwritten, and the pre-pull starts again.
         pre_pull=_valid_record(PullRecord, annotations.get("pre_pull")),
         due_requested=annotations.get("due") == names.TRUE,
+        terminates_at=parse_timestamp(annotations.get("terminates_at")),
     )
 
 

@@ -47,16 +47,25 @@ class ClaimAnnotations(TypedDict, total=False):
     pre_pull: Annotated[str, Field(alias=names.PRE_PULL)]
     surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]
     due: Annotated[str, Field(alias=names.DUE)]
+    terminates_at: Annotated[str, Field(alias=names.TERMINATION_TIME_ANNOTATION)]
     nodepool_hash: Annotated[str, Field(alias=names.NODEPOOL_HASH_ANNOTATION)]
     nodeclass_hash: Annotated[str, Field(validation_alias=_NODECLASS_HASH_KEYS)]
 
 
 class ClaimLabels(TypedDict, total=False):
-    """The labels of a NodeClaim that give its NodePool, instance type and hostname."""
+    """The labels of a NodeClaim that give its NodePool, its hostname and the kind of its machine."""
 
     pool: Annotated[str, Field(alias=names.NODEPOOL_LABEL)]
     instance_type: Annotated[str, Field(alias=names.INSTANCE_TYPE_LABEL)]
     hostname: Annotated[str, Field(alias=names.HOSTNAME_LABEL)]
+    zone: Annotated[str, Field(alias=names.ZONE_LABEL)]
+    capacity_type: Annotated[str, Field(alias=names.CAPACITY_TYPE_LABEL)]
+
+
+class ClaimCondition(ConditionShape):
+    """A condition of a NodeClaim, with its reason."""
+
+    reason: NotRequired[str | None]
 
 
 class ClaimMeta(TypedDict):
@@ -83,7 +92,7 @@ class ClaimStatus(TypedDict, total=False):
 
     nodeName: str | None
     imageID: str | None
-    conditions: list[ConditionShape] | None
+    conditions: list[ClaimCondition] | None
 
 
 class ClaimShape(TypedDict):

@@ -102,6 +102,8 @@ class NodePoolSync:
         default_factory=lambda: LRUCache(LOG_CACHE_SIZE)
     )
     """A timestamp for each rotation, used to measure how long its placeholder Pod has been missing."""
+    on_sync: Callable[[Observation, Sequence[Decision]], None] = lambda _obs, _decisions: None
+    """Receives each request with the decisions that were applied, even if the sync then fails."""
 
     def __call__(self, body: bytes, *, deadline: float, request_id: str = "") -> bytes:
         """Handle one sync request for a NodePool and return the response body for Metacontroller.
@@ -121,9 +123,13 @@ class NodePoolSync:
             examined=self.examined.known(now),
         )
         api, lanes = self.within(deadline), lanes_to_sync(obs)
-        if self.superseded.is_superseded(obs.pool, api):
-            return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))
-        decisions = self._sync_lanes(lanes, api, request_id)
+        decisions = list[Decision]()
+        try:
+            if self.superseded.is_superseded(obs.pool, api):
+                return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))
+            decisions = self._sync_lanes(lanes, api, request_id)
+        finally:
+            self.on_sync(obs, decisions)
         self.superseded.remember(obs.pool, decisions)
         return render(*decisions)
 

@@ -110,6 +110,10 @@ HEALTH_UNKNOWN: Final = _gauge(
 CLOSED_NODES: Final = _gauge(
     "closed_nodes", "Number of Nodes that are closed to new Pods so that their Jobs can finish."
 )
+OLDEST_NODE_AGE: Final = _gauge(
+    "oldest_node_age_seconds",
+    "Age of the NodePool's oldest NodeClaim, even if it is being deleted. 0 if there is none.",
+)
 HALT_INFO: Final = Metric(
     "noderotation_halt_info",
     "gauge",
@@ -226,6 +230,7 @@ POOL_GAUGES: Final = (
     ROTATE_AHEAD_NODES,
     HEALTH_UNKNOWN,
     CLOSED_NODES,
+    OLDEST_NODE_AGE,
 )
 """The gauges that are recomputed in every sync of a NodePool."""
 HOOK_SERVER_METRICS: Final = (

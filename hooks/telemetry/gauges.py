@@ -49,6 +49,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.ROTATE_AHEAD_NODES: figures.ahead,
         definitions.HEALTH_UNKNOWN: figures.health_unknown,
         definitions.CLOSED_NODES: figures.closed_nodes,
+        definitions.OLDEST_NODE_AGE: figures.oldest_age.total_seconds(),
     }
 
 

@@ -96,6 +96,16 @@ rules:
     resources: [decoratorcontrollers]
     resourceNames: [graceful-drain]
     verbs: [get]
+  # The hook server creates the records of the history. It lists and deletes records to apply the retention,
+  # and cannot change a record.
+  - apiGroups: [noderotation.io]
+    resources: [rotationrecords]
+    verbs: [list, create, delete]
+  # The hook server keeps one inventory of nodes for each NodePool, so that it notices the end of every node.
+  # It lists and deletes inventories to clean up after deleted NodePools.
+  - apiGroups: [noderotation.io]
+    resources: [nodeinventories]
+    verbs: [get, list, create, patch, delete]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -162,7 +172,7 @@ metadata:
 rules:
   # The hook server creates Events that report the results and failures of rotations. It never patches an
   # Event. If a placeholder Pod is missing, the hook server lists Metacontroller's SyncError Events to quote
-  # the API server's rejection of the Pod.
+  # the API server's rejection of the Pod. It lists Karpenter's Events to record why a node was deleted.
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, list]

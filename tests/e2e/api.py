@@ -48,6 +48,8 @@ PATHS = {
     "PersistentVolumeClaim": "/api/v1/persistentvolumeclaims",
     "Namespace": "/api/v1/namespaces",
     "ServiceAccount": "/api/v1/serviceaccounts",
+    "RotationRecord": "/apis/noderotation.io/v1alpha1/rotationrecords",
+    "NodeInventory": "/apis/noderotation.io/v1alpha1/nodeinventories",
     "KWOKNodeClass": "/apis/karpenter.kwok.sh/v1alpha1/kwoknodeclasses",
     "DecoratorController": "/apis/metacontroller.k8s.io/v1alpha1/decoratorcontrollers",
 }

@@ -19,9 +19,6 @@ HOOKS = "noderotation-hooks"
 """The hook server's service account, which is asked about unless another one is named."""
 WRITES = frozenset({"create", "update", "patch", "delete", "deletecollection"})
 
-UNUSED: Mapping[Right, str] = {}
-"""The rights that no scenario uses, each with the reason why it is granted all the same."""
-
 
 @dataclass(frozen=True, slots=True)
 class Call:
@@ -50,6 +47,13 @@ class Right(NamedTuple):
         """Whether a call needs no more than this."""
         what = (one.call.verb, one.group, one.call.resource)
         return what == self[:3] and self.namespace in {"", one.namespace}
+
+
+UNUSED: Mapping[Right, str] = {
+    Right("delete", "noderotation.io", resource): "no scenario outlasts the retention of the history"
+    for resource in ("rotationrecords", "nodeinventories")
+}
+"""The rights that no scenario uses, each with the reason why it is granted all the same."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -54,6 +54,17 @@ STATES = [
         ),
     ),
     (
+        replace(AT_REST, oldest_age=timedelta(days=31, hours=1)),
+        replace(AT_REST, oldest_age=timedelta(days=31)),
+        15,
+        Fired(
+            "NodeRotationNodeTooOld",
+            "A node of NodePool api is older than the maximum node age.",
+            "The oldest node of NodePool api is 31d 1h 0m 0s old. To see why the node has not been"
+            " replaced, run `noderotation status api`.",
+        ),
+    ),
+    (
         replace(AT_REST, retry_count=3),
         replace(AT_REST, retry_count=2),
         0,

@@ -16,7 +16,7 @@ CHART = "charts/noderotation"
 PEM = "-----BEGIN CERTIFICATE-----\n"
 ON = {"enabled": True}
 ON_HOST = {**ON, "hostNetwork": True}
-CRD = "CustomResourceDefinition/rotationpolicies.noderotation.io"
+CRDS = ("rotationpolicies", "rotationrecords", "nodeinventories")
 
 
 def by_name(text: str) -> dict[str, Any]:
@@ -53,7 +53,8 @@ def test_it_has_the_objects_of_the_manifests(
     found = render(shell, values)
     # What those who use kustomize do by hand.
     assert len(base64.b64decode(found.pop("Secret/noderotation-hook-token")["data"]["token"])) == 64
-    assert found[CRD]["metadata"].pop("annotations") == {"helm.sh/resource-policy": "keep"}
+    for crd in (found[f"CustomResourceDefinition/{plural}.noderotation.io"] for plural in CRDS):
+        assert crd["metadata"].pop("annotations") == {"helm.sh/resource-policy": "keep"}
     for name in (HOOKS, EVICTION) if "drain" in values else ():
         pod = found[f"Deployment/{name}"]["spec"]["template"]
         assert list(pod["metadata"].pop("annotations")) == ["checksum/drain"]
@@ -182,6 +183,18 @@ def test_host_network_moves_only_the_webhook_to_the_host_ports(shell: Shell) -> 
 def test_host_network_changes_nothing_without_the_graceful_drain(shell: Shell) -> None:
     values = {"monitoring": ON, "token": {"create": False}}
     assert render(shell, {**values, "drain": {"hostNetwork": True}}) == render(shell, values)
+
+
+def test_the_history_and_the_maximum_node_age_can_be_set(shell: Shell) -> None:
+    history = {"enabled": False, "maxAge": "90d", "maxRecords": 20000}
+    found = render(shell, {"history": history, "monitoring": {**ON, "maxNodeAgeDays": 21}})
+    (container,) = found[f"Deployment/{HOOKS}"]["spec"]["template"]["spec"]["containers"]
+    assert {one["name"]: one["value"] for one in container["env"] if "HISTORY" in one["name"]} == {
+        "NODEROTATION_HISTORY": "false",
+        "NODEROTATION_HISTORY_MAX_AGE": "90d",
+        "NODEROTATION_HISTORY_MAX_RECORDS": "20000",
+    }
+    assert "age_seconds) > 21 * 24 * 3600" in str(found["PrometheusRule/noderotation"])
 
 
 def test_what_others_bring_is_left_out(shell: Shell) -> None:

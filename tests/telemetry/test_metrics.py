@@ -54,6 +54,7 @@ WHOLE = PoolGauges(
     canary=True,
     health_unknown=True,
     closed_nodes=3,
+    oldest_age=timedelta(hours=2),
     halt=HALT,
     drift_loop=True,
     pre_pull=True,
@@ -156,6 +157,7 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_rotate_ahead_nodes": 6,
         "noderotation_health_unknown": 1,
         "noderotation_closed_nodes": 3,
+        "noderotation_oldest_node_age_seconds": 7200,
     }
     assert tuple(gauge_values_of(WHOLE)) == definitions.POOL_GAUGES
 

@@ -41,6 +41,17 @@
     {{- with $values.placeholderAnnotations }}
       {{- $_ := set $env "NODEROTATION_PLACEHOLDER_ANNOTATIONS" (toJson .) }}
     {{- end }}
+    {{- /* A variable is set only if its value differs from the server's default. */}}
+    {{- $history := $values.history | default dict }}
+    {{- if not (dig "enabled" true $history) }}
+      {{- $_ := set $env "NODEROTATION_HISTORY" "false" }}
+    {{- end }}
+    {{- if ne (dig "maxAge" "400d" $history) "400d" }}
+      {{- $_ := set $env "NODEROTATION_HISTORY_MAX_AGE" $history.maxAge }}
+    {{- end }}
+    {{- if ne (int (dig "maxRecords" 5000 $history)) 5000 }}
+      {{- $_ := set $env "NODEROTATION_HISTORY_MAX_RECORDS" (int $history.maxRecords) }}
+    {{- end }}
     {{- if $values.suspend }}
       {{- $_ := set $env "NODEROTATION_SUSPEND" "true" }}
     {{- end }}
@@ -93,6 +104,13 @@
 
   {{- else if has .kind (list "ServiceMonitor" "PrometheusRule") }}
     {{- $_ := merge .metadata.labels ($values.monitoring.labels | default dict) }}
+    {{- range .spec.groups }}
+      {{- range .rules }}
+        {{- if eq (get . "alert") "NodeRotationNodeTooOld" }}
+          {{- $_ := set . "expr" (replace "> 31 *" (printf "> %v *" ($values.monitoring.maxNodeAgeDays | default 31)) .expr) }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
   {{- end }}
 
   {{- if $wanted }}

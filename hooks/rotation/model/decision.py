@@ -133,6 +133,8 @@ class PoolGauges:
     pre_pull: bool = False
     """Whether the policy enables the pre-pull, so that its counter is exported."""
     closed_nodes: int = 0
+    oldest_age: timedelta = ZERO
+    """The age of the NodePool's oldest NodeClaim."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -117,7 +117,7 @@ class Claim:
     surge_claim: str | None = None
     pre_pull: PullRecord | None = None
     due_requested: bool = False
-    # The remaining fields are set only if the NodeClaim was read from the API server. They are empty if the
+    # The next five fields are set only if the NodeClaim was read from the API server. They are empty if the
     # NodeClaim came from Metacontroller's request.
     requirements: tuple[Requirement, ...] = ()
     allocatable: Resources | None = None
@@ -125,6 +125,12 @@ class Claim:
     capacity: Resources | None = None
     drifted_at: ParsedTime = None
     """When the ``Drifted`` condition last changed."""
+    # Only the history reads the last four fields. They are set whatever the source of the NodeClaim is.
+    zone: str = field(default="", compare=False)
+    capacity_type: str = field(default="", compare=False)
+    disruption: str = ""
+    """The reason in Karpenter's ``DisruptionReason`` condition, such as ``Underutilized``."""
+    terminates_at: ParsedTime = field(default=None, compare=False)
 
     @property
     def initialized(self) -> bool:

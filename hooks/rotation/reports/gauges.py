@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from hooks.rotation.context import Governed, View
 from hooks.rotation.model.decision import Decision, PoolGauges
-from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.durations import ZERO, elapsed
 from hooks.rotation.model.objects import Claim
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import has_drift_loop
@@ -62,6 +62,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         ),
         # Gauges that depend on an expiry time are zero if expireAfter is Never or invalid.
         slack=ZERO if nearest is None else nearest - view.now,
+        oldest_age=elapsed(min((claim.created for claim in claims), default=view.now), view.now),
     )
     # If no valid RotationPolicy governs the NodePool, the gauges that are derived from a policy stay
     # zero.

@@ -259,6 +259,22 @@ spec:
               no rotation starts, run `noderotation status {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationdeadlinenear
 
+        - alert: NodeRotationNodeTooOld
+          # Replace the 31 days with the maximum node age that your organization allows. The Helm chart sets the number
+          # from monitoring.maxNodeAgeDays. NodePools that no RotationPolicy selects are left out.
+          expr: |
+            max by (nodepool) (noderotation_oldest_node_age_seconds) > 31 * 24 * 3600
+            unless on (nodepool) max by (nodepool) (noderotation_reason{reason="NoPolicy"})
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: A node of NodePool {{ $labels.nodepool }} is older than the maximum node age.
+            description: >-
+              The oldest node of NodePool {{ $labels.nodepool }} is {{ humanizeDuration $value }} old. To see why the node
+              has not been replaced, run `noderotation status {{ $labels.nodepool }}`.
+            runbook_url: docs/runbook.md#noderotationnodetooold
+
         - alert: NodeRotationRetries
           expr: max by (nodepool) (noderotation_retry_count) >= 3
           labels:

@@ -57,6 +57,12 @@ ROTATIONPOLICIES: Final = Resource(
     namespaced=False,
     has_status=True,
 )
+ROTATIONRECORDS: Final = Resource(
+    ROTATIONPOLICIES.api_version, "rotationrecords", names.RECORD_KIND, namespaced=False
+)
+NODEINVENTORIES: Final = Resource(
+    ROTATIONPOLICIES.api_version, "nodeinventories", names.INVENTORY_KIND, namespaced=False
+)
 DECORATORCONTROLLERS: Final = Resource(
     "metacontroller.k8s.io/v1alpha1",
     "decoratorcontrollers",
@@ -110,6 +116,8 @@ SERVED: Final = (
     NODECLAIMS,
     KWOKNODECLASSES,
     ROTATIONPOLICIES,
+    ROTATIONRECORDS,
+    NODEINVENTORIES,
     DECORATORCONTROLLERS,
     COMPOSITECONTROLLERS,
     VALIDATINGWEBHOOKCONFIGURATIONS,

@@ -6,9 +6,10 @@ So a rotation is cheap, and a seed decides everything, also what falls between t
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
+from types import MappingProxyType
 from typing import Self
 from urllib.parse import parse_qsl, unquote, urlsplit
 
@@ -53,17 +54,27 @@ class Replica:
         connection = _Connection("", urllib3.PoolManager(), lambda: None, respond=stage.call_api)
         settings = read_settings(stage.environment)
         assert prepare_cluster(settings, connection, stage.now()) is None
-        self._client = Client(build_hook_app(settings, connection, stage.now), use_cookies=False)
+        self._at_exit: list[Callable[[], None]] = []
+        app = build_hook_app(settings, connection, stage.now, self._at_exit.append)
+        self._client = Client(app, use_cookies=False)
+
+    def shut_down(self) -> None:
+        """Do what the server does when it gets SIGTERM."""
+        for job in self._at_exit:
+            job()
 
     def post(self, path: str, body: bytes) -> Reply:
         """Call one of its hooks."""
         headers = {"Authorization": f"Bearer {TOKEN}"}
-        answer = self._client.post(path, data=body, content_type=JSON, headers=headers)
+        answer = self._client.post(path, data=body, content_type=JSON, headers=headers, buffered=True)
         return Reply(answer.status_code, answer.data, answer.headers.get("Retry-After", ""))
 
 
 class DirectStage(EmbeddedStage):
     """Whoever wants faults overrides :meth:`call_hook` and :meth:`call_api`."""
+
+    settings: Mapping[str, str] = MappingProxyType({"NODEROTATION_HISTORY": "false"})
+    """The history has its own storms, in ``tests/history``."""
 
     @override
     def __enter__(self) -> Self:
@@ -73,6 +84,7 @@ class DirectStage(EmbeddedStage):
         self.environment = {
             "NODEROTATION_TOKEN_FILE": str(token),
             "NODEROTATION_NAMESPACE": names.NAMESPACE,
+            **self.settings,
         }
         self.cluster.metacontroller.dial = lambda url, *_: _Transport(url, self)
         self._install_before_hooks()

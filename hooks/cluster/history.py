@@ -1,0 +1,123 @@
+"""The API calls with which the hook server writes the history: RotationRecords and NodeInventories."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final, TypeAlias, TypeVar
+
+from hooks import names
+from hooks.cluster.connection import Connection
+from hooks.cluster.errors import AlreadyExists, Conflict, NotFound
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.resources import NODEINVENTORIES, ROTATIONRECORDS, Resource
+from hooks.cluster.responses import Json
+from hooks.history.manifests import inventory_manifest, record_manifest, to_json
+from hooks.history.model import NodeInventory, RotationRecord
+from hooks.history.retention import StoredRecord
+from hooks.protocol.history import parse_node_inventory
+from hooks.rotation.model.durations import parse_timestamp
+
+T = TypeVar("T")
+Count: TypeAlias = Callable[[str, str, Callable[[], Any]], Any]
+"""A function that takes a verb, a resource and an API call. It makes the call and counts it."""
+
+_METADATA: Final = "application/json;as=PartialObjectMetadata{};g=meta.k8s.io;v=v1,application/json"
+
+
+@dataclass(frozen=True, slots=True)
+class HistoryApi:
+    """Reads and writes the objects of the history. Every method raises a ClusterError if its call fails."""
+
+    connection: Connection
+    count: Count
+
+    def read_inventory(self, pool: str) -> tuple[NodeInventory | None, Json]:
+        """Return a NodePool's inventory and its metadata, or None and ``{}`` if it does not exist."""
+        path = NODEINVENTORIES.object_path(pool)
+        try:
+            found = self._call("get", NODEINVENTORIES, lambda: self.connection.get(path))
+        except NotFound:
+            return None, {}
+        inventory = parse_api_object(parse_node_inventory, f"NodeInventory {pool}", found)
+        return inventory, found["metadata"]
+
+    def write_inventory(self, old: NodeInventory | None, meta: Json, new: NodeInventory) -> Json:
+        """Change the inventory from ``old`` to ``new``, and return its new metadata.
+
+        Raise Conflict or NotFound if the stored inventory no longer has the resourceVersion in ``meta``.
+        """
+        # Only the difference is sent and only the metadata is received, whatever the size of the NodePool.
+        brief = self.connection.accepting(_METADATA.format(""))
+        if old is None:
+            path, body = NODEINVENTORIES.collection_path(), inventory_manifest(new)
+            return self._call(
+                "create", NODEINVENTORIES, lambda: brief.create(path, body)["metadata"]
+            )
+        path = NODEINVENTORIES.object_path(new.node_pool)
+        body = {
+            "metadata": {"resourceVersion": meta["resourceVersion"]},
+            "spec": _merge_patch(to_json(old), to_json(new)),
+        }
+        return self._call("patch", NODEINVENTORIES, lambda: brief.merge(path, body)["metadata"])
+
+    def delete_inventory(self, pool: str, meta: Json) -> None:
+        """Delete an inventory, unless it has changed since ``meta`` was read."""
+        self._delete(NODEINVENTORIES, pool, meta["uid"], meta["resourceVersion"])
+
+    def inventory_names(self) -> list[str]:
+        """Return the names of all inventories."""
+        return self._list(NODEINVENTORIES, lambda meta: str(meta["name"]))
+
+    def create_record(self, record: RotationRecord) -> bool:
+        """Create a record. Return False if the record already exists."""
+        path, body = ROTATIONRECORDS.collection_path(), record_manifest(record)
+        try:
+            self._call("create", ROTATIONRECORDS, lambda: self.connection.create(path, body))
+        except AlreadyExists:
+            return False
+        return True
+
+    def stored_records(self) -> list[StoredRecord]:
+        """Return the metadata of all records."""
+        return list(filter(None, self._list(ROTATIONRECORDS, _stored_record)))
+
+    def delete_record(self, record: StoredRecord) -> None:
+        """Delete a record, unless another replica has done so."""
+        self._delete(ROTATIONRECORDS, record.name, record.uid, None)
+
+    def _list(self, kind: Resource, pick: Callable[[Json], T]) -> list[T]:
+        items = self.connection.accepting(_METADATA.format("List")).items(kind.collection_path())
+        return self._call("list", kind, lambda: [pick(item["metadata"]) for item in items])
+
+    def _delete(self, kind: Resource, name: str, uid: str, version: str | None) -> None:
+        path, connection = kind.object_path(name), self.connection
+        with suppress(NotFound, Conflict):
+            self._call(
+                "delete", kind, lambda: connection.delete(path, uid=uid, resource_version=version)
+            )
+
+    def _call(self, verb: str, kind: Resource, call: Callable[[], T]) -> T:
+        result: T = self.count(verb, kind.plural, call)
+        return result
+
+
+def _stored_record(meta: Json) -> StoredRecord | None:
+    created = parse_timestamp(meta.get("creationTimestamp"))
+    if not isinstance(created, datetime) or meta.get("deletionTimestamp"):
+        return None
+    pool = (meta.get("labels") or {}).get(names.NODEPOOL_LABEL, "")
+    return StoredRecord(created, meta["name"], meta["uid"], pool)
+
+
+def _merge_patch(old: Json, new: Json) -> Json:
+    """Return the JSON merge patch that turns ``old`` into ``new``."""
+    patch: Json = dict.fromkeys(old.keys() - new.keys())
+    for key, value in new.items():
+        before = old.get(key)
+        if value != before:
+            is_nested = isinstance(value, dict) and isinstance(before, dict)
+            patch[key] = _merge_patch(old[key], value) if is_nested else value
+    return patch

@@ -1,0 +1,188 @@
+"""Derives the attempts to rotate a node from the annotations on its NodeClaim and its NodePool.
+
+The start time identifies an attempt. A surge stores that time on the NodeClaim (``started-at``), and an
+attempt without a successor stores it on the NodePool (``draining-at``).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks import names
+from hooks.history.model import Attempt, Outcome, Successor
+from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.objects import Claim, ClaimState, Mode, Policy, Pool
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Move
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.policy.due import is_due, is_requested
+from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.windows import open_occurrence
+from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
+
+MAX_WORKLOADS: Final = 30
+_MODES: Final = {Mode.SURGE: "Surge", Mode.RECREATE: "Recreate", Mode.FALLBACK: "Fallback"}
+_START_DELAY: Final = timedelta(minutes=1)
+"""How long after the choice of a node its attempt still counts as started in the same window."""
+_STEPS_THAT_KEEP_THE_NODE: Final = frozenset(
+    {
+        Step.ROLL_BACK,
+        Step.ABORT_FALLBACK,
+        Step.WITHDRAW_FALLBACK,
+        Step.GIVE_WAY,
+        Step.GOVERNANCE_LOST,
+    }
+)
+_WITHOUT_DETAILS: Final = {
+    Outcome.FAILED: "The attempt failed and was rolled back. The cause was not recorded.",
+    Outcome.CANCELLED: "The attempt was cancelled. The cause was not recorded.",
+}
+
+
+def lane_rotating(pool: Pool, claim: Claim) -> Pool | None:
+    """Return the lane of the NodePool that is rotating the NodeClaim, or None."""
+    lanes = (lane for lane in lanes_of(pool) if is_rotating_claim(lane, claim.name, claim.uid))
+    return next(lanes, None)
+
+
+def current_attempt(
+    lane: Pool, claim: Claim, policy: Policy | None, claims: Mapping[str, Claim]
+) -> Attempt | None:
+    """Return the attempt that ``lane`` is making on the NodeClaim, or None if none has begun.
+
+    ``claims`` are the NodePool's NodeClaims by UID.
+    """
+    started = claim.started_at if lane.mode is Mode.SURGE else lane.draining_at
+    if not isinstance(started, datetime):
+        return None
+    number = None
+    if isinstance(claim.retry_count, int):
+        # An aborted attempt without a successor is counted on the NodeClaim before it leaves the NodePool.
+        failed = claim.failed_at if lane.mode is not Mode.SURGE else None
+        counted = isinstance(failed, datetime) and failed >= started
+        number = max(claim.retry_count + (not counted), 1)
+    attempt = replace(
+        attempt_of_lane(lane, started, policy),
+        number=number,
+        reason=_why_started(lane, claim, policy, started),
+    )
+    new = next((other for other in claims.values() if other.name == claim.surge_claim), None)
+    if new is None:
+        return attempt
+    return replace(attempt, successor=Successor(new.name, new.node_name, new.revision.image))
+
+
+def attempt_of_lane(lane: Pool, started: datetime, policy: Policy | None) -> Attempt:
+    """Return what the NodePool's annotations alone say about the lane's attempt."""
+    move, decided = lane.moving, lane.draining_at
+    chosen = move.started if move and abs(started - move.started) <= _START_DELAY else started
+    is_ready = lane.mode is Mode.SURGE and lane.delete_decided
+    return replace(
+        Attempt(started) if move is None else attempt_of_move(move),
+        started_at=started,
+        mode=_MODES[lane.mode],
+        reason="Drift" if lane.for_drift == lane.anchor else "",
+        in_window=None if policy is None else open_occurrence(policy.windows, chosen) is not None,
+        last_chance=lane.last_chance == lane.anchor,
+        successor_ready_at=decided if is_ready and isinstance(decided, datetime) else None,
+    )
+
+
+def attempt_of_move(move: Move) -> Attempt:
+    """Return what a ``moving`` or ``verifying`` annotation says about its attempt."""
+    titles = sorted(workload.title for workload in move.workloads)
+    image = move.new.image if move.new else ""
+    return Attempt(
+        move.started,
+        canary=move.canary,
+        successor=Successor(name=move.successor, image_id=image) if move.successor else None,
+        workloads=tuple(titles[:MAX_WORKLOADS]),
+        more_workloads=len(titles[MAX_WORKLOADS:]),
+    )
+
+
+def _why_started(lane: Pool, claim: Claim, policy: Policy | None, started: datetime) -> str:
+    if lane.for_drift == claim.name:
+        return "Drift"
+    if is_requested(lane, claim):
+        return "Requested"
+    if policy is None:
+        return ""
+    schedule = compute_schedule(policy, lane, started)
+    old_enough = is_due(policy, lane, replace(claim, drifted=False), schedule, started)
+    return "Ahead" if policy.rotate_ahead and not old_enough else "Age"
+
+
+def merge_attempts(known: Iterable[Attempt], newer: Iterable[Attempt]) -> tuple[Attempt, ...]:
+    """Return the attempts of both groups, oldest first. An attempt that is in both appears once."""
+    merged = {attempt.started_at: attempt for attempt in known}
+    for new in newer:
+        old = merged.get(new.started_at)
+        merged[new.started_at] = new if old is None else combine(old, new)
+    return tuple(merged[started] for started in sorted(merged))
+
+
+def combine(old: Attempt, new: Attempt) -> Attempt:
+    """Return two views of one attempt as one: its start as first seen, and its progress as last seen."""
+    moved = new if new.workloads else old
+    ended = old if old.outcome or not (new.outcome or new.ended_at) else new
+    successor = new.successor or old.successor
+    if successor and old.successor and old.successor.name == successor.name:
+        successor = successor if successor.node_claim else old.successor
+    return Attempt(
+        old.started_at,
+        old.mode or new.mode,
+        old.number or new.number,
+        old.reason or new.reason,
+        new.in_window if old.in_window is None else old.in_window,
+        old.last_chance or new.last_chance,
+        old.canary or new.canary,
+        successor,
+        new.successor_ready_at or old.successor_ready_at,
+        moved.workloads,
+        moved.more_workloads,
+        ended.ended_at,
+        ended.message,
+        ended.outcome,
+    )
+
+
+def after_decision(attempt: Attempt, decision: Decision, now: datetime) -> Attempt:
+    """Return the attempt with its end, if the applied decision ends the attempt and keeps the node."""
+    anchor = names.lane_key(decision.lane, names.ACTIVE_ROTATION)
+    if decision.step not in _STEPS_THAT_KEEP_THE_NODE or anchor not in decision.annotations:
+        return attempt
+    event = next((write for write in decision.writes if isinstance(write, EmitEvent)), None)
+    why = ": ".join(filter(None, (decision.reason, decision.detail)))
+    message = event.note if event else f"The attempt was cancelled before the drain ({why})."
+    # The other steps end an attempt only through the hook response, which can still be lost.
+    outcome = Outcome.CANCELLED if decision.step is Step.ROLL_BACK else None
+    if event is not None and event.reason == Reason.ROTATION_FAILED:
+        outcome = Outcome.FAILED
+    return replace(attempt, ended_at=now, message=message, outcome=outcome)
+
+
+def is_running(attempt: Attempt, claim: Claim, pool: Pool | None, *, is_last: bool) -> bool:
+    """Return whether the attempt is still in progress, or will end together with its node."""
+    if isinstance(claim.started_at, datetime):
+        return claim.started_at == attempt.started_at
+    if claim.deleting and is_last and claim.state in {ClaimState.DRAINING, ClaimState.EXPIRED}:
+        return True
+    lane = None if pool is None else lane_rotating(pool, claim)
+    return (
+        lane is not None and lane.mode is not Mode.SURGE and lane.draining_at == attempt.started_at
+    )
+
+
+def concluded(attempt: Attempt, *, failed: bool, at: datetime) -> Attempt:
+    """Return an attempt that is known to be over with its outcome, and with an end if none was noted."""
+    outcome = Outcome.FAILED if failed else Outcome.CANCELLED
+    return replace(
+        attempt,
+        outcome=outcome,
+        ended_at=attempt.ended_at or max(at, attempt.started_at),
+        message=attempt.message or _WITHOUT_DETAILS[outcome],
+    )

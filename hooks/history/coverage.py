@@ -1,0 +1,74 @@
+"""Keeps track of the periods in which a NodePool was being synced, without a heartbeat in the cluster.
+
+Each process remembers its own periods, and adds them to the NodeInventory when it writes the inventory
+anyway. The periods of a process that is killed are lost, so the gap around a crash is wider than the
+outage. It is never narrower.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks.history.model import Interval
+
+SILENCE: Final = timedelta(seconds=150)
+"""The longest normal time between two syncs of a NodePool on one replica, if two replicas alternate."""
+LONG_SILENCE: Final = timedelta(minutes=15)
+"""The time without a sync that is too long to be explained by other replicas getting the requests."""
+MAX_INTERVALS: Final = 200
+
+
+class Coverage:
+    """The periods in which one process, which began at ``started``, has synced one NodePool."""
+
+    def __init__(self, started: datetime) -> None:
+        self.started = started
+        self._intervals: list[Interval] = []
+        self._version = ""
+
+    def note_sync(self, now: datetime, version: str) -> bool:
+        """Add a sync of the NodePool at this resourceVersion. Return whether it follows a long silence."""
+        # Karpenter updates a NodePool's status whenever a node is added or removed. While the version is
+        # the same, no node can have come and gone unseen.
+        unchanged, self._version = version == self._version, version
+        if not self._intervals:
+            since = self.started if now - self.started <= SILENCE else now
+            self._intervals = [Interval(min(since, now), now)]
+            return True
+        last = self._intervals[-1]
+        silence = now - last.until
+        if silence <= (LONG_SILENCE if unchanged else SILENCE):
+            self._intervals[-1] = Interval(last.since, max(now, last.until))
+        else:
+            self._intervals = [*self._intervals[1 - MAX_INTERVALS :], Interval(now, now)]
+        return silence > LONG_SILENCE
+
+    def note_shutdown(self, now: datetime) -> bool:
+        """Extend the last period to the shutdown. Return whether the process has any period to store."""
+        # The period then overlaps that of the next process, so a rolling restart leaves no gap.
+        if self._intervals and now - self._intervals[-1].until <= SILENCE:
+            self.note_sync(now, self._version)
+        return bool(self._intervals)
+
+    def added_to(self, stored: Iterable[Interval], until: datetime | None) -> tuple[Interval, ...]:
+        """Return the union of ``stored`` and this process's periods, which are cut off at ``until``."""
+        own = (
+            Interval(each.since, min(each.until, until or each.until))
+            for each in self._intervals
+            if until is None or each.since <= until
+        )
+        merged: list[Interval] = []
+        for each in sorted((*stored, *own)):
+            if merged and self._joins(merged[-1].until, each.since):
+                merged[-1] = Interval(merged[-1].since, max(merged[-1].until, each.until))
+            else:
+                merged.append(each)
+        # Dropping a period only widens a gap, so the shortest periods can be dropped safely.
+        earlier = sorted(merged[:-1], key=lambda each: each.until - each.since)
+        return (*sorted(earlier[1 - MAX_INTERVALS :]), *merged[-1:])
+
+    def _joins(self, end: datetime, start: datetime) -> bool:
+        # A short space is no outage if this process was running, and would have answered a request.
+        return start <= end or (end >= self.started and start - end <= SILENCE)

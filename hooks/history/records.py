@@ -1,0 +1,92 @@
+"""Builds the RotationRecords of a node from its entry in the NodeInventory."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+from hooks.history.endings import NODEPOOL_DELETED, UNUSED_SUCCESSOR
+from hooks.history.model import Attempt, NodeFacts, Outcome, RotationRecord, Times, TrackedNode
+
+_MAX_MESSAGE: Final = 1024
+_MESSAGES: Final[dict[str, str]] = {
+    Outcome.ROTATED: "noderotation rotated the node.",
+    Outcome.EXPIRED: "Karpenter deleted the node, because its expireAfter had run out.",
+    Outcome.CONSOLIDATED: "Karpenter consolidated the node.",
+    Outcome.DRIFTED: "Karpenter replaced the node, because it had drifted.",
+    Outcome.INTERRUPTED: "Karpenter deleted the node, because its machine was interrupted or unhealthy.",
+    Outcome.DELETED: "A user or another controller deleted the node. The cause is not known.",
+    Outcome.UNKNOWN: "The node was deleted while noderotation was not observing the NodePool.",
+    UNUSED_SUCCESSOR: "noderotation deleted the node, because it was the unused successor of an attempt.",
+    NODEPOOL_DELETED: "The node was deleted together with its NodePool.",
+}
+
+
+def records_of(pool: str, policy: str, uid: str, node: TrackedNode) -> Iterator[RotationRecord]:
+    """Yield the records that are ready to be written for a node. The record of its end comes last."""
+    running = None
+    for attempt in node.attempts:
+        if attempt.outcome is None or attempt.ended_at is None:
+            running = attempt
+            continue
+        facts, times = _facts(uid, node, attempt.ended_at), Times(attempt.ended_at)
+        message = attempt.message[:_MAX_MESSAGE]
+        yield _with_attempt(
+            RotationRecord(pool, attempt.outcome, facts, times, policy, message=message), attempt
+        )
+    if node.gone_at is None or node.cause is None:
+        return
+    end = RotationRecord(
+        pool,
+        node.cause,
+        _facts(uid, node, node.gone_at),
+        Times(node.gone_at, drain_started_at=node.deleting_since, last_seen_at=node.last_seen_at),
+        policy,
+        node.reason,
+        _MESSAGES.get(node.reason) or _MESSAGES[node.cause],
+        node.blocked_by,
+    )
+    if running is not None and node.cause is not Outcome.ROTATED:
+        detail = f" ({node.reason})" if node.reason else ""
+        message = f"{end.message} This{detail} ended an attempt to rotate the node."
+        end = replace(end, message=message)
+    yield end if running is None else _with_attempt(end, running)
+
+
+def _facts(uid: str, node: TrackedNode, ended: datetime) -> NodeFacts:
+    created = node.created_at
+    return NodeFacts(
+        node.node_claim,
+        # A rotation that the Go controller began does not store the UID, so its entry uses the name.
+        "" if uid == node.node_claim else uid,
+        node.name,
+        node.image_id,
+        node.instance_type,
+        node.zone,
+        node.capacity_type,
+        created,
+        node.expires_at,
+        None if created is None else max(int((ended - created).total_seconds()), 0),
+    )
+
+
+def _with_attempt(record: RotationRecord, attempt: Attempt) -> RotationRecord:
+    return replace(
+        record,
+        times=replace(
+            record.times,
+            started_at=attempt.started_at,
+            successor_ready_at=attempt.successor_ready_at,
+        ),
+        reason=attempt.reason,
+        mode=attempt.mode,
+        attempt=attempt.number,
+        in_window=attempt.in_window,
+        last_chance=attempt.last_chance,
+        canary=attempt.canary,
+        successor=attempt.successor,
+        workloads=attempt.workloads,
+        more_workloads=attempt.more_workloads,
+    )

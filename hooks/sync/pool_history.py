@@ -1,0 +1,137 @@
+"""Brings the stored history of one NodePool up to date with its :class:`hooks.history.ledger.Ledger`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from hooks import names
+from hooks.cluster import resources
+from hooks.cluster.errors import Conflict, NotFound, NotServed, Refused
+from hooks.cluster.history import HistoryApi
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.responses import Json
+from hooks.cluster.verbs import Api
+from hooks.history.coverage import LONG_SILENCE
+from hooks.history.ledger import Ledger
+from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.rotation.model.objects import Claim, Observation, Pool
+
+_MAX_WRITE_ATTEMPTS: Final = 3
+_MAX_REFUSALS: Final = 5
+"""The number of refused records after which the others are left for the next try."""
+_MAX_EVENTS: Final = 50
+
+
+@dataclass(frozen=True, slots=True)
+class Clients:
+    """The API clients for one round of history work. Both have the same deadline."""
+
+    api: Api
+    history: HistoryApi
+    on_create: Callable[[], None]
+    """Called for each record that this process creates."""
+
+
+class PoolHistory:
+    """Reads and writes the history of one NodePool. If nothing has changed, it makes no API call."""
+
+    def __init__(self, pool: str, started: datetime, now: datetime) -> None:
+        self.ledger = Ledger(pool, started)
+        self.check_at: datetime | None = now + LONG_SILENCE
+        """When to check whether the NodePool still exists, unless a sync arrives first."""
+        self.metadata: Json | None = None
+        """The metadata of the stored inventory, or None if the inventory must be read."""
+
+    def note_sync(self, obs: Observation) -> None:
+        """Remember that Metacontroller has sent the NodePool to this process."""
+        self.check_at = obs.now + LONG_SILENCE
+        now = obs.now.replace(microsecond=0)
+        if self.ledger.coverage.note_sync(now, obs.pool.resource_version):
+            self.ledger.must_store_coverage, self.metadata = True, None
+
+    def write(self, clients: Clients, now: datetime) -> None:
+        """Create the records that are due, and then update the inventory. Raise ClusterError on failure."""
+        ledger, refusal = self.ledger, None
+        if ledger.lacks_a_cause():
+            self.metadata = None
+        for attempts_left in reversed(range(_MAX_WRITE_ATTEMPTS)):
+            if self.metadata is None:
+                stored, self.metadata = clients.history.read_inventory(ledger.pool)
+                ledger.adopt(stored, now)
+            self._confirm_ends(clients.api, now)
+            refusal = self._create_records(clients)
+            inventory = ledger.changed_inventory()
+            if inventory is None:
+                break
+            # If the write fails, the stored inventory is unknown.
+            meta, self.metadata = self.metadata, None
+            try:
+                self.metadata = clients.history.write_inventory(ledger.stored, meta, inventory)
+            except (Conflict, NotFound):
+                if not attempts_left:
+                    raise
+            else:
+                ledger.mark_stored(inventory)
+                break
+        if refusal is not None:
+            raise refusal
+
+    def _confirm_ends(self, api: Api, now: datetime) -> None:
+        ledger = self.ledger
+        for uid, name in ledger.unconfirmed():
+            # An attempt that ends with its node marks the NodeClaim before it leaves the NodePool, so the
+            # NodePool is read first.
+            pool = self._read_pool(api) if ledger.has_attempts(uid) else None
+            found = api.get_nodeclaim(name)
+            ledger.confirm(uid, None if found is None else _parse_claim(found), pool, now)
+        for uid, is_vague in ledger.undecided(now):
+            ledger.conclude(uid, _events_about(api, uid) if is_vague else ())
+
+    def _read_pool(self, api: Api) -> Pool | None:
+        found = api.get_nodepool(self.ledger.pool)
+        what = f"NodePool {self.ledger.pool}"
+        return None if found is None else parse_api_object(parse_nodepool, what, found)
+
+    def _create_records(self, clients: Clients) -> Refused | NotServed | None:
+        """Create the records that are ready, and return the last refusal. Refused records stay due."""
+        refusals: dict[str, Refused | NotServed] = {}
+        for uid, record in self.ledger.records():
+            if uid in refusals or len(refusals) == _MAX_REFUSALS:
+                continue
+            try:
+                if clients.history.create_record(record):
+                    clients.on_create()
+            except (Refused, NotServed) as error:
+                refusals[uid] = error
+            else:
+                self.ledger.mark_recorded(uid, record)
+        return next(reversed(refusals.values()), None)
+
+    def follow_deleted_pool(self, clients: Clients, now: datetime) -> bool:
+        """Record the last nodes of a NodePool that no longer exists. Return False if the NodePool exists."""
+        name = self.ledger.pool
+        if self._read_pool(clients.api) is not None:
+            return False
+        left = clients.api.list_all(resources.NODECLAIMS, labels=f"{names.NODEPOOL_LABEL}={name}")
+        claims = tuple(map(_parse_claim, left))
+        self.ledger.observe(Observation(now, Pool(name, deleting=True), claims=claims), ())
+        self.metadata = None
+        self.write(clients, now)
+        return True
+
+
+def _parse_claim(found: Json) -> Claim:
+    return parse_api_object(parse_nodeclaim, f"NodeClaim {found['metadata']['name']}", found)
+
+
+def _events_about(api: Api, uid: str) -> list[tuple[str, str]]:
+    """Return the reason and the note of each Event about a NodeClaim, or nothing without the permission."""
+    fields = f"regarding.uid={resources.escape_field_value(uid)}"
+    with suppress(Refused):
+        found = api.list_all(resources.EVENTS, fields, _MAX_EVENTS, namespace=names.EVENT_NAMESPACE)
+        return [(str(event.get("reason")), str(event.get("note"))) for event in found]
+    return []

@@ -1,0 +1,96 @@
+"""After a night with a killed hook server, the records must match an independent observer."""
+
+from __future__ import annotations
+
+import time
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from hooks import names
+from hooks.history import model
+from hooks.history.gaps import declared_gaps
+from hooks.protocol.history import parse_node_inventory
+from simulator.verdict.node_history import differences, happenings, unfounded
+from tests.e2e.conftest import Say
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.history import Recorder
+from tests.e2e.installation import Installation
+from tests.e2e.stage import HookServer, RealStage
+from tests.scenarios.driver import RotationDriver, begin
+from tests.scenarios.manifests import Shape
+from tests.scenarios.stage import Object
+
+
+def play_the_night(stage: RealStage, driver: RotationDriver) -> tuple[datetime, datetime]:
+    """Abort one attempt, rotate three nodes, delete one, and return when the hook server was down."""
+    first, second, third = driver.originals
+    driver.govern(surge={"retryBackoff": "1s"})
+    driver.world.register_after("4s")
+    driver.ask_for(first)
+    driver.placeholder()
+    driver.world.annotate_pool(abort=first)
+    driver.failed(first)
+    driver.world.register_after("0s")
+    driver.gone(first)
+
+    driver.ask_for(second)
+    driver.deleted(second)
+    stage.hooks.kill()
+    killed = stage.now()
+    stage.api.delete("NodeClaim", third)
+    driver.gone(third)
+    stage.hooks.start()
+    restarted = stage.now()
+    # Metacontroller would otherwise wait for its back-off.
+    driver.world.annotate_pool(test="restarted")
+    driver.finish((first, second, third))
+    last = driver.world.claims()[0]
+    driver.ask_for(last)
+    driver.finish([last])
+    return killed, restarted
+
+
+def test_the_records_match_the_observer(
+    plane: ControlPlane, installation: Installation, history: Recorder, say: Say
+) -> None:
+    zero = datetime.now(UTC) - timedelta(seconds=time.monotonic())
+
+    def records(pool: str) -> list[Object]:
+        selector = f"{names.NODEPOOL_LABEL}={pool}"
+        return [one["spec"] for one in plane.api.find("RotationRecord", labelSelector=selector)]
+
+    with HookServer(plane, installation, "night") as server:
+        stage = RealStage("night", plane, history, server, crowded=True)
+        try:
+            driver = begin(stage, Shape(stateful=1, stateless=2), "-long")
+            brief = begin(stage, Shape(stateful=0, stateless=1, lifetime="15s"), "-brief")
+            brief.govern()
+            brief.world.live_for("720h")
+            brief.gone(brief.originals[0])
+            outage = play_the_night(stage, driver)
+            stage.wait_until("the last rotation is recorded", lambda: len(records(driver.pool)) >= 5)
+        finally:
+            stage.api.delete("RotationPolicy", "night-brief")
+            changes, stopped = stage.changes, stage.now()
+    # The server has shut down gracefully, so its last period is stored too.
+    try:
+        for pool in (driver.pool, brief.pool):
+            truth = happenings(changes, pool, lambda one: zero + timedelta(seconds=one.at))
+            inventory = parse_node_inventory(plane.api.get("NodeInventory", pool))
+            gaps = declared_gaps(inventory, inventory.recording_since, stopped.replace(microsecond=0))
+            periods = [(gap.since, gap.until or stopped) for gap in gaps]
+            assert differences(truth, records(pool), periods) == []
+            assert len(records(pool)) == len(truth), "no node was born and deleted in the outage"
+            assert [gap.cause for gap in gaps] == [model.NOT_OBSERVED]
+            assert unfounded(periods, [outage]) == []
+        outcomes = [one["outcome"] for pool in (driver.pool, brief.pool) for one in records(pool)]
+        assert {"Failed", "Rotated", "Unknown", "Expired"} <= set(outcomes)
+        table = plane.api.kubectl("get", "rotationrecords", f"-l{names.NODEPOOL_LABEL}={driver.pool}")
+        say(table)
+        assert all(len(row.split()) == 8 for row in table.splitlines() if " Rotated " in row)
+        with pytest.raises(Exception, match="cannot be changed"):
+            plane.api.patch("RotationRecord", table.split("\n")[1].split()[0], {"spec": {"policy": "x"}})
+    finally:
+        with HookServer(plane, installation, "night") as server:
+            RealStage("night", plane, history, server, crowded=True).clear()
