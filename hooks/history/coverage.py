@@ -26,12 +26,15 @@ class Coverage:
     def __init__(self, started: datetime) -> None:
         self.started = started
         self._intervals: list[Interval] = []
-        self._version = ""
+        self._version: object = None
 
-    def note_sync(self, now: datetime, version: str) -> bool:
-        """Add a sync of the NodePool at this resourceVersion. Return whether it follows a long silence."""
-        # Karpenter updates a NodePool's status whenever a node is added or removed. While the version is
-        # the same, no node can have come and gone unseen.
+    def note_sync(self, now: datetime, version: object) -> bool:
+        """Add a sync of the NodePool, and return whether it is the first or follows a long silence.
+
+        ``version`` stands for the NodePool's resourceVersion and the UIDs of its NodeClaims.
+        """
+        # Karpenter counts the nodes in the NodePool's status. While the version is the same, no node can
+        # have come and gone unseen.
         unchanged, self._version = version == self._version, version
         if not self._intervals:
             since = self.started if now - self.started <= SILENCE else now

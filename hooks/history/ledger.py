@@ -45,6 +45,7 @@ class Ledger:
         self.coverage = Coverage(started)
         self._nodes: dict[str, TrackedNode] = {}
         self._policy = ""
+        self._is_governed = False
         self._recording_since: datetime | None = None
         self._gaps: list[Gap] = []
         self._open_gaps: dict[str, tuple[bool, datetime]] = {}
@@ -65,6 +66,7 @@ class Ledger:
         obs = replace(obs, now=obs.now.replace(microsecond=0))
         governance = resolve_governance(obs.policies, obs.pool.labels)
         policy, governed = governance.policy, bool(governance.names)
+        self._is_governed = governed
         if governed:
             self._policy = governance.names[0]
             self._recording_since = self._recording_since or obs.now
@@ -257,7 +259,7 @@ class Ledger:
         if stored is None:
             if before is not None:
                 # The user may have deleted the records too, so the history begins again.
-                self._recording_since = now if self._last else None
+                self._recording_since = now if self._is_governed else None
             return
         self._policy = self._policy or stored.policy
         self._recording_since = stored.recording_since

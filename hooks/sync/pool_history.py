@@ -50,7 +50,8 @@ class PoolHistory:
         """Remember that Metacontroller has sent the NodePool to this process."""
         self.check_at = obs.now + LONG_SILENCE
         now = obs.now.replace(microsecond=0)
-        if self.ledger.coverage.note_sync(now, obs.pool.resource_version):
+        version = obs.pool.resource_version, [claim.uid for claim in obs.claims]
+        if self.ledger.coverage.note_sync(now, version):
             self.ledger.must_store_coverage, self.metadata = True, None
 
     def write(self, clients: Clients, now: datetime) -> None:

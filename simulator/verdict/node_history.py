@@ -161,5 +161,5 @@ def unfounded(gaps: Sequence[Period], outages: Sequence[Period]) -> list[str]:
     return [
         f"nothing was down from {start:%H:%M:%S} to {end:%H:%M:%S}"
         for start, end in gaps
-        if not any(since <= end and start <= until for since, until in outages)
+        if not any(since <= end + _ROUNDING and start <= until for since, until in outages)
     ]

@@ -221,6 +221,10 @@ class RealStage:
     def clear(self) -> None:
         """Remove what the scenario brought; nothing waits for Karpenter."""
         self.hooks.start()
+        self.remove_objects()
+
+    def remove_objects(self) -> None:
+        """Delete the scenario's workloads, policies and NodePools, with or without a hook server."""
         workloads = (*WORKLOADS, "ReplicaSet", "Job")
         for kind in (*workloads, "PodDisruptionBudget", "RotationPolicy", "NodePool"):
             for one in self.api.find(kind):

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
+from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta
 
 import pytest
+import requests
 
 from hooks import names
 from hooks.history import model
@@ -19,10 +22,13 @@ from tests.e2e.installation import Installation
 from tests.e2e.stage import HookServer, RealStage
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import Shape
+from tests.scenarios.policies import policy
 from tests.scenarios.stage import Object
 
+LONG, BRIEF = "night-long", "night-brief"
 
-def play_the_night(stage: RealStage, driver: RotationDriver) -> tuple[datetime, datetime]:
+
+def play_the_night(stage: RealStage, driver: RotationDriver, has_expired: Callable[[], bool]) -> tuple[datetime, datetime]:
     """Abort one attempt, rotate three nodes, delete one, and return when the hook server was down."""
     first, second, third = driver.originals
     driver.govern(surge={"retryBackoff": "1s"})
@@ -33,6 +39,7 @@ def play_the_night(stage: RealStage, driver: RotationDriver) -> tuple[datetime, 
     driver.failed(first)
     driver.world.register_after("0s")
     driver.gone(first)
+    stage.wait_until("the expiry in the other NodePool is recorded", has_expired)
 
     driver.ask_for(second)
     driver.deleted(second)
@@ -54,43 +61,40 @@ def play_the_night(stage: RealStage, driver: RotationDriver) -> tuple[datetime, 
 def test_the_records_match_the_observer(
     plane: ControlPlane, installation: Installation, history: Recorder, say: Say
 ) -> None:
-    zero = datetime.now(UTC) - timedelta(seconds=time.monotonic())
+    zero, api = datetime.now(UTC) - timedelta(seconds=time.monotonic()), plane.api
 
     def records(pool: str) -> list[Object]:
         selector = f"{names.NODEPOOL_LABEL}={pool}"
-        return [one["spec"] for one in plane.api.find("RotationRecord", labelSelector=selector)]
+        return [one["spec"] for one in api.find("RotationRecord", labelSelector=selector)]
 
-    with HookServer(plane, installation, "night") as server:
-        stage = RealStage("night", plane, history, server, crowded=True)
-        try:
-            driver = begin(stage, Shape(stateful=1, stateless=2), "-long")
-            brief = begin(stage, Shape(stateful=0, stateless=1, lifetime="15s"), "-brief")
-            brief.govern()
+    with ExitStack() as cleanup:
+        with HookServer(plane, installation, "night") as server:
+            stage = RealStage("night", plane, history, server, crowded=True)
+            cleanup.callback(stage.remove_objects)
+            api.apply_objects(policy(BRIEF, suspend=True))
+            brief = begin(stage, Shape(stateful=0, stateless=1, lifetime="20s"), "-brief")
             brief.world.live_for("720h")
-            brief.gone(brief.originals[0])
-            outage = play_the_night(stage, driver)
-            stage.wait_until("the last rotation is recorded", lambda: len(records(driver.pool)) >= 5)
-        finally:
-            stage.api.delete("RotationPolicy", "night-brief")
-            changes, stopped = stage.changes, stage.now()
-    # The server has shut down gracefully, so its last period is stored too.
-    try:
-        for pool in (driver.pool, brief.pool):
+            driver = begin(stage, Shape(stateful=1, stateless=2), "-long")
+            outage = play_the_night(stage, driver, lambda: bool(records(BRIEF)))
+            stage.wait_until("the last rotation is recorded", lambda: len(records(LONG)) >= 5)
+            changes, stopped = stage.changes, stage.now().replace(microsecond=0)
+
+        # The server has shut down gracefully, so its last period is stored too.
+        for pool in (LONG, BRIEF):
             truth = happenings(changes, pool, lambda one: zero + timedelta(seconds=one.at))
-            inventory = parse_node_inventory(plane.api.get("NodeInventory", pool))
-            gaps = declared_gaps(inventory, inventory.recording_since, stopped.replace(microsecond=0))
+            inventory = parse_node_inventory(api.get("NodeInventory", pool))
+            gaps = declared_gaps(inventory, inventory.recording_since, stopped)
             periods = [(gap.since, gap.until or stopped) for gap in gaps]
             assert differences(truth, records(pool), periods) == []
             assert len(records(pool)) == len(truth), "no node was born and deleted in the outage"
             assert [gap.cause for gap in gaps] == [model.NOT_OBSERVED]
             assert unfounded(periods, [outage]) == []
-        outcomes = [one["outcome"] for pool in (driver.pool, brief.pool) for one in records(pool)]
-        assert {"Failed", "Rotated", "Unknown", "Expired"} <= set(outcomes)
-        table = plane.api.kubectl("get", "rotationrecords", f"-l{names.NODEPOOL_LABEL}={driver.pool}")
-        say(table)
-        assert all(len(row.split()) == 8 for row in table.splitlines() if " Rotated " in row)
-        with pytest.raises(Exception, match="cannot be changed"):
-            plane.api.patch("RotationRecord", table.split("\n")[1].split()[0], {"spec": {"policy": "x"}})
-    finally:
-        with HookServer(plane, installation, "night") as server:
-            RealStage("night", plane, history, server, crowded=True).clear()
+
+    outcomes = {one["outcome"] for pool in (LONG, BRIEF) for one in records(pool)}
+    assert {"Failed", "Rotated", "Unknown", "Expired"} <= outcomes
+    table = api.kubectl("get", "rotationrecords", f"-l{names.NODEPOOL_LABEL} in ({LONG},{BRIEF})")
+    say(table)
+    header, *rows = table.splitlines()
+    assert all(len(row.split()) == 8 for row in rows if " Rotated " in row), header
+    with pytest.raises(requests.HTTPError, match="422"):
+        api.patch("RotationRecord", rows[0].split()[0], {"spec": {"policy": "other"}})

@@ -105,6 +105,6 @@ def test_the_records_match_the_observer(seed: int) -> None:
         assert len(truths) >= 2
         assert outcomes.total() >= 3
         for pool in stage.inventories():
-            assert stage.differences(pool) == []
+            assert not (found := stage.differences(pool)), "\n".join(found)
             assert unfounded(periods(stage.gaps(pool, model.NOT_OBSERVED)), stage.outages) == []
             assert stage.gaps(pool, model.NOT_WRITTEN, model.NOT_GOVERNED) == []
