@@ -43,7 +43,13 @@ RIGHTS = {
     ("cluster", HOOKS, "storage.k8s.io", "csinodes"): ["get"],
     ("cluster", HOOKS, "metacontroller.k8s.io", "decoratorcontrollers"): ["get"],
     ("cluster", HOOKS, "noderotation.io", "rotationrecords"): ["list", "create", "delete"],
-    ("cluster", HOOKS, "noderotation.io", "nodeinventories"): ["get", "list", "create", "patch", "delete"],
+    ("cluster", HOOKS, "noderotation.io", "nodeinventories"): [
+        "get",
+        "list",
+        "create",
+        "patch",
+        "delete",
+    ],
     (SYSTEM, HOOKS, "", "pods"): ["get", "delete"],
     ("default", EVENTS, "events.k8s.io", "events"): ["create", "list"],
 }

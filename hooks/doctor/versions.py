@@ -12,7 +12,7 @@ from hooks.cluster import resources
 from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
 from hooks.doctor.installation import Installation
-from hooks.doctor.results import CannotCheck, Outcome, Result, failed, passed, run
+from hooks.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
 from hooks.doctor.workloads import find
 from hooks.protocol.policy_shapes import PolicySpec
 from hooks.protocol.unknown_fields import fields_of

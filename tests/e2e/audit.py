@@ -50,7 +50,9 @@ class Right(NamedTuple):
 
 
 UNUSED: Mapping[Right, str] = {
-    Right("delete", "noderotation.io", resource): "no scenario outlasts the retention of the history"
+    Right(
+        "delete", "noderotation.io", resource
+    ): "no scenario outlasts the retention of the history"
     for resource in ("rotationrecords", "nodeinventories")
 }
 """The rights that no scenario uses, each with the reason why it is granted all the same."""

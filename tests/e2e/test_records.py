@@ -28,7 +28,9 @@ from tests.scenarios.stage import Object
 LONG, BRIEF = "night-long", "night-brief"
 
 
-def play_the_night(stage: RealStage, driver: RotationDriver, has_expired: Callable[[], bool]) -> tuple[datetime, datetime]:
+def play_the_night(
+    stage: RealStage, driver: RotationDriver, has_expired: Callable[[], bool]
+) -> tuple[datetime, datetime]:
     """Abort one attempt, rotate three nodes, delete one, and return when the hook server was down."""
     first, second, third = driver.originals
     driver.govern(surge={"retryBackoff": "1s"})

@@ -109,7 +109,9 @@ class HistoryStage(FaultyStage):
             for uid in change.object["spec"]["nodes"]
         }
         ended = {uid for uid, attempt in truth if not attempt}
-        recorded = {r["node"]["uid"] for r in records if r["outcome"] not in {"Failed", "Cancelled"}}
+        recorded = {
+            r["node"]["uid"] for r in records if r["outcome"] not in {"Failed", "Cancelled"}
+        }
         lost = [f"{uid} was listed, but has no record" for uid in (listed & ended) - recorded]
         return lost + differences(truth, records, periods(self.gaps(pool)))
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from random import Random
 
 import pytest
@@ -59,7 +59,9 @@ def roll_the_servers(_: Operators, driver: RotationDriver) -> Iterator[None]:
 
 def scale_up_and_down(_: Operators, driver: RotationDriver) -> Iterator[None]:
     for replicas in (2, 1):
-        driver.stage.api.patch("Deployment", f"{BRIEF}-0", {"spec": {"replicas": replicas}}, NAMESPACE)
+        driver.stage.api.patch(
+            "Deployment", f"{BRIEF}-0", {"spec": {"replicas": replicas}}, NAMESPACE
+        )
         yield
 
 
@@ -83,7 +85,9 @@ def add_brief_pool(stage: HistoryStage) -> None:
 
 
 @pytest.mark.parametrize("seed", range(int(FIRST), int(LAST or FIRST) + 1))
-def test_the_records_match_the_observer(seed: int) -> None:
+def test_the_records_match_the_observer(
+    seed: int, record_property: Callable[[str, object], None]
+) -> None:
     lot = Random(seed)
     with HistoryStage("storm", seed) as stage:
         stage.api.delete("CompositeController", names.COMPOSITE_CONTROLLER)
@@ -101,7 +105,8 @@ def test_the_records_match_the_observer(seed: int) -> None:
         stage.restart(gracefully=True)
         outcomes = Counter(record["outcome"] for record in stage.records())
         truths = [stage.truth(pool) for pool in stage.inventories()]
-        print(f"seed {seed}: {sum(map(len, truths))} happened, {dict(outcomes)}")
+        record_property("happened", sum(map(len, truths)))
+        record_property("recorded", dict(outcomes))
         assert len(truths) >= 2
         assert outcomes.total() >= 3
         for pool in stage.inventories():

@@ -66,7 +66,9 @@ class Replica:
     def post(self, path: str, body: bytes) -> Reply:
         """Call one of its hooks."""
         headers = {"Authorization": f"Bearer {TOKEN}"}
-        answer = self._client.post(path, data=body, content_type=JSON, headers=headers, buffered=True)
+        answer = self._client.post(
+            path, data=body, content_type=JSON, headers=headers, buffered=True
+        )
         return Reply(answer.status_code, answer.data, answer.headers.get("Retry-After", ""))
 
 
