@@ -23,7 +23,8 @@ PROXY = f"{PODS}/hooks-1:8080/proxy/metrics"
 CONTROLLERS = "/apis/metacontroller.k8s.io/v1alpha1"
 DECORATOR = f"{CONTROLLERS}/decoratorcontrollers/node-rotation"
 COMPOSITE = f"{CONTROLLERS}/compositecontrollers/rotation-policy"
-CRD = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/rotationpolicies.noderotation.io"
+CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+CRD = f"{CRDS}/rotationpolicies.noderotation.io"
 SERVICE = "/api/v1/namespaces/default/services/kubernetes"
 EVENTS = "/api/v1/namespaces/default/events"
 Cluster = dict[str, Any]
@@ -63,14 +64,14 @@ def metacontroller(cluster: Cluster, tag: str) -> None:
 @pytest.fixture
 def cluster(server: StandIn, monkeypatch: pytest.MonkeyPatch) -> Cluster:
     monkeypatch.setattr("hooks.doctor.hook_calls.POLL_SECONDS", 0.01)
-    (crd,) = (one for one in ALL if one["kind"] == "CustomResourceDefinition")
+    crds = (one for one in ALL if one["kind"] == "CustomResourceDefinition")
     responses: Cluster = copy.deepcopy(
         {
             "/version": {"gitVersion": "v1.33.1-eks-1"},
             DEPLOYMENT: the("Deployment", SYSTEM, HOOKS),
             DECORATOR: the("DecoratorController", None, "node-rotation"),
             COMPOSITE: the("CompositeController", None, "rotation-policy"),
-            CRD: crd,
+            **{f"{CRDS}/{crd['metadata']['name']}": crd for crd in crds},
             PODS: {"items": [pod(), pod()]},
             SERVICE: {"spec": {"clusterIP": "10.0.0.1"}},
             EVENTS: {"items": []},
@@ -109,6 +110,14 @@ def test_the_version_of_kubernetes(run: Run, cluster: Cluster, version: str, sta
 def test_the_image_of_metacontroller(run: Run, cluster: Cluster, tag: str, status: str) -> None:
     metacontroller(cluster, tag)
     assert result(run, "metacontroller-image")["status"] == status
+
+
+def test_a_missing_crd_of_the_history_is_a_warning(run: Run, cluster: Cluster) -> None:
+    assert result(run, "history-crds")["status"] == "passed"
+    del cluster[f"{CRDS}/nodeinventories.noderotation.io"]
+    found = result(run, "history-crds")
+    assert found["status"] == "warning"
+    assert "not installed: nodeinventories.noderotation.io." in found["message"]
 
 
 def test_an_older_crd_fails_with_the_missing_fields(run: Run, cluster: Cluster) -> None:

@@ -35,6 +35,9 @@ def test_the_page_about_the_rotation_lists_every_annotation() -> None:
         names.PREFIX,
         names.REPORTING_CONTROLLER,
         names.WORKLOAD_LABEL,
+        # These two are on RotationRecords, which are no state of a rotation.
+        names.OUTCOME_LABEL,
+        names.NODE_AGE,
     } | {names.DO_NOT_DISRUPT}
 
 

@@ -163,7 +163,8 @@ def test_each_event_is_of_a_kind_and_type_that_the_names_know_and_all_are_seen()
                 assert write["type"] == ("Normal" if normal else "Warning"), fixture.name
                 seen.add((write["reason"], kind))
     known = {(reason, kind) for reason, kinds in names.EVENTS.items() for kind in kinds}
-    assert seen == known
+    # No sync emits the Warning about the history. tests/history/test_writing.py sees it.
+    assert seen == known - {(names.HISTORY_UNAVAILABLE, names.NODEPOOL_KIND)}
 
 
 OUTCOMES = {
