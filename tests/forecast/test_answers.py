@@ -132,6 +132,15 @@ def test_a_pod_whose_node_is_already_draining_is_not_called_safe() -> None:
     assert text.startswith("ReplicaSet shop/web-5d8 has 1 Pod on a node that is being drained now")
 
 
+def test_a_protected_job_finishes_before_the_rotation_but_not_beyond_the_expiry() -> None:
+    objects = policy(), pool(), node("a", "44h"), job_pod("a")
+    text = ask("--workload shop/report", *objects)[1]
+    assert text.startswith("Job shop/report is not interrupted")
+    assert "stops a Pod that is still running on Tue 03 Nov 21:00 UTC" in text
+    (move,) = planned(*objects, flags="--workload shop/report")["selection"]["workload"]["moves"]
+    assert (move["how"], move["stops"]) == ("finishes", None)
+
+
 def test_a_fatal_finding_counts_only_for_its_own_pool() -> None:
     broken = policy(zone="Nowhere", nodePoolSelector={"matchLabels": {"tier": "db"}})
     broken["metadata"]["name"] = "broken"

@@ -111,7 +111,7 @@ def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Blo
     yield parts.fatal_findings(report)
     yield parts.late_nodes(report)
     tonight = select(report, pool, None, None, next_window=True)
-    yield Items("window", list(window_sentences(narrow(report, tonight), tonight)), wanted=2)
+    yield Items("window", list(window_sentences(narrow(report, tonight), tonight)), is_urgent=True)
     # Of the nodes that do not exist yet, only those that are late deserve a row on a short list.
     lives = (life for life in plan.lives if complete or life.cause or not life.generation)
     yield parts.node_table(report, words.worst_first(lives), wanted=3)

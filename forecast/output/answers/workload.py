@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from datetime import datetime
 
 from forecast.model.comparison import Side, downtime_of
 from forecast.model.moves import POD_START, PodMove
@@ -41,6 +42,12 @@ def one_workload(
         )
     if workload.finite:
         yield _job_headline(report, workload, scope)
+        stops = [move.left for move in comparison.alone.moves[workload] if move.left]
+        if report.has_policy and stops:
+            yield (
+                "If no rotation comes first, Karpenter expires the node and stops a Pod that is still"
+                f" running on {parts.when(report, min(stops))}."
+            )
     else:
         yield f"{workload.title} {_fate(report, comparison.expected, workload, scope)}"
         if report.has_policy:
@@ -146,7 +153,7 @@ def _move_table(report: Report, selection: Selection, workload: Workload) -> Tab
             (
                 f"{name}+{life.generation}" if life.generation else name,
                 life.node_name or life.claim.name,
-                parts.when(report, move.left or move.drain.start, life.claim.pool),
+                parts.when(report, _stop(report, move) or move.drain.start, life.claim.pool),
                 _how(report, move),
                 parts.when(report, other and other.left, life.claim.pool).rsplit(" ", 1)[0],
             )
@@ -167,19 +174,24 @@ def _how(report: Report, move: PodMove) -> str:
     return words.fate(move.drain.life) if move.how == "evicted" else move.how
 
 
+def _stop(report: Report, move: PodMove) -> datetime | None:
+    """Return when the drain stops the Pod, or None if the Pod finishes first or blocks the drain."""
+    return None if _how(report, move) == "finishes" else move.left
+
+
 def workload_fields(report: Report, workload: Workload) -> dict[str, object]:
     """Return the JSON object that describes the workload and the moves of its Pods."""
 
-    def moves(side: Side, *, is_alone: bool) -> list[dict[str, object]]:
+    def moves(side: Side) -> list[dict[str, object]]:
         return [
             {
                 "pod": move.replica.pod.name,
                 "nodeClaim": move.drain.life.claim.name,
                 "node": move.drain.life.node_name or None,
                 "generation": move.drain.life.generation,
-                "how": (_how(report, move) if not is_alone or move.how != "evicted" else "expired"),
-                "stops": move.left and format_timestamp(move.left),
-                "readyAgain": move.back and format_timestamp(move.back),
+                "how": _how(report, move),
+                "stops": (stop := _stop(report, move)) and format_timestamp(stop),
+                "readyAgain": stop and move.back and format_timestamp(move.back),
             }
             for move in side.moves.get(workload, ())
         ]
@@ -188,6 +200,6 @@ def workload_fields(report: Report, workload: Workload) -> dict[str, object]:
         "namespace": workload.namespace,
         "kind": workload.kind,
         "name": workload.name,
-        "moves": moves(report.comparison.expected, is_alone=False),
-        "movesWithKarpenterAlone": moves(report.comparison.alone, is_alone=True),
+        "moves": moves(report.comparison.expected),
+        "movesWithKarpenterAlone": moves(report.comparison.alone),
     }
