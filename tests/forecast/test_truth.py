@@ -21,8 +21,8 @@ from tests.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.scenarios.stage import Object
 from tests.scenarios.world import World
 
-SEEDS = range(int(os.environ.get("NODEROTATION_FORECASTS", "0"))) or (0, 1, 2, 4, 11, 14)
-"""The usual ones have all modes, lanes, two pools and misses among them."""
+SEEDS = range(int(os.environ.get("NODEROTATION_FORECASTS", "0"))) or (0, 1, 2, 4, 11, 14, 19)
+"""The usual ones have all modes, lanes, two pools, misses and a workload that is still recovering."""
 MINUTE = timedelta(minutes=1)
 ASSUMED = Assumptions(75 * MINUTE, timedelta(seconds=64), timedelta(seconds=6))
 """What the machines of these worlds take."""
