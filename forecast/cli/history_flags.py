@@ -59,7 +59,7 @@ class Scope:
     def narrow(self, archive: Archive) -> Archive:
         """Return the part of the archive that ``--pool`` selects."""
         for pool in self.pools:
-            require_name("NodePool", pool, archive.pools)
+            require_name("--pool", "NodePool", pool, archive.pools)
         return archive.of_pools(self.pools) if self.pools else archive
 
     def screen(self) -> Screen:
@@ -68,8 +68,8 @@ class Scope:
         return Screen(min(max(columns, _MIN_WIDTH), _MAX_WIDTH), unlimited=self.everything)
 
 
-def require_name(kind: str, name: str, known: Iterable[str]) -> None:
-    """Raise ClickException with the closest of the ``known`` names, unless ``name`` is one of them."""
+def require_name(flag: str, kind: str, name: str, known: Iterable[str]) -> None:
+    """Raise BadParameter with the closest of the ``known`` names, unless ``name`` is one of them."""
     choices = sorted(set(known) - {""})
     if name in choices:
         return
@@ -78,7 +78,7 @@ def require_name(kind: str, name: str, known: Iterable[str]) -> None:
     hint = (
         f"The closest names are: {printable(', '.join(closest))}." if closest else "It names none."
     )
-    raise click.ClickException(f"The history has no {kind} {name[:253]!r}. {hint}")
+    raise click.BadParameter(f"The history has no {kind} {name[:253]!r}. {hint}", param_hint=flag)
 
 
 def history_flags(since_default: str) -> Callable[[Callable[..., None]], Callable[..., None]]:

@@ -11,6 +11,7 @@ from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
 from forecast.history.period import Period
 from forecast.history.screen import Screen
 from forecast.history.selection import History
+from forecast.history.unknowns import ATTEMPT_NOT_RECORDED
 from forecast.output.words import counted, local
 from hooks.history.model import RotationRecord
 
@@ -42,6 +43,8 @@ def _node_lines(age: NodeAge, history: History, screen: Screen) -> list[str]:
     if not blocks:
         why = "" if age.governed else " No RotationPolicy governs the NodePool."
         return [*head, "", f"The node has no {'matching ' * bool(own)}records.{why}"]
+    if any(each.code == ATTEMPT_NOT_RECORDED and node.node_claim in each.objects for each in history.unknowns):
+        head.append("An earlier attempt has no record.")
     cut: list[str] = []
     while len(blocks) > 1 and (screen.room_after(head, cut, history.notes * 2, *blocks) or 0) < 0:
         blocks.pop(0)

@@ -23,6 +23,7 @@ from hooks.history import model
 from hooks.history.gaps import declared_gaps
 from hooks.history.model import Interval, NodeInventory, Outcome
 
+ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"
 MISSING_INPUT: Final = "MissingInput"
 NO_INVENTORY: Final = "NoInventory"
 NO_POLICY: Final = "NoPolicy"
@@ -125,6 +126,7 @@ def _pools_without_inventory(archive: Archive, period: Period) -> Iterator[Unkno
         pools = _name_pools(gaps)
         message = (
             f"No RotationPolicy governs {pools}, so nodes that ended there are not recorded."
+            " Use --pool to choose other NodePools."
             if code == NO_POLICY
             else f"There is no NodeInventory for {pools}, so nodes that ended there may be missing."
         )
@@ -266,7 +268,7 @@ def _missing_attempts(archive: Archive, period: Period) -> Iterator[Unknown]:
         if len(numbers) <= max(numbers) - lowest:
             incomplete.append(node.node_claim)
     if incomplete:
-        yield _about_nodes("AttemptNotRecorded", "An earlier attempt has no record for", incomplete)
+        yield _about_nodes(ATTEMPT_NOT_RECORDED, "An earlier attempt has no record for", incomplete)
 
 
 def _about_nodes(

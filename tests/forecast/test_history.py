@@ -112,6 +112,8 @@ def test_a_node_shows_all_its_attempts_with_their_details() -> None:
         "Successor api-new Workloads Deployment shop/web",
     ):
         assert part in text
+    assert "has no record" not in text
+    assert "An earlier attempt has no record." in said("history --node api-a", *healthy(), NIGHT[-3])
     assert "is running, and is 5d old" in said("history --node api-new", *NIGHT)
     assert "Replaced api-a at 2026-11-01 21:00 UTC" in said("history --node api-new", *NIGHT)
 
@@ -136,24 +138,24 @@ def test_a_quiet_night_points_to_the_latest_record_and_to_an_outage() -> None:
 
 
 @pytest.mark.parametrize(
-    ("words", "status", "message"),
+    ("words", "message"),
     [
-        ("history --pool bacth", 1, "no NodePool 'bacth'. The closest names are: batch"),
-        ("report --pool bacth", 1, "no NodePool 'bacth'. The closest names are: batch"),
-        ("history --node api-odl", 1, "The closest names are: api-old"),
-        ("history --workload web", 1, "The closest names are: shop/web."),
-        ("history --outcome Done", 2, "'Done' is not one of"),
-        ("history --since yesterday", 2, "'yesterday' is not a time. Write a duration"),
-        ("history --since -3h", 2, "'-3h' is not a time"),
-        ("history --since 1h --until 2h", 2, "is after the end of the period"),
-        ("history --timezone Berlin", 2, "Write Europe/Berlin"),
-        ("report --max-age 21", 2, "--max-age"),
-        ("report --max-age 0s", 2, "'0s' is less than one second"),
+        ("history --pool bacth", "no NodePool 'bacth'. The closest names are: batch"),
+        ("report --pool bacth", "no NodePool 'bacth'. The closest names are: batch"),
+        ("history --node api-odl", "The closest names are: api-old"),
+        ("history --workload web", "The closest names are: shop/web."),
+        ("history --outcome Done", "'Done' is not one of"),
+        ("history --since yesterday", "'yesterday' is not a time. Write a duration"),
+        ("history --since -3h", "'-3h' is not a time"),
+        ("history --since 1h --until 2h", "is after the end of the period"),
+        ("history --timezone Berlin", "Write Europe/Berlin"),
+        ("report --max-age 21", "--max-age"),
+        ("report --max-age 0s", "'0s' is less than one second"),
     ],
 )
-def test_bad_flags_are_refused_with_advice(words: str, status: int, message: str) -> None:
+def test_bad_flags_are_refused_with_advice(words: str, message: str) -> None:
     result = run(words, *NIGHT)
-    assert (result.exit_code, result.stdout) == (status, "")
+    assert (result.exit_code, result.stdout) == (2, "")
     assert message in result.stderr
 
 
