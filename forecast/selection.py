@@ -9,13 +9,13 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from difflib import get_close_matches
 from typing import Final
 
 from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan
 from forecast.model.simulated_node import SimulatedNode
 from forecast.report import JOB_NOTE, Report
+from hooks.protocol.suggestions import closest_names
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.objects import Claim, Pod
 from hooks.rotation.model.records import Workload
@@ -24,7 +24,6 @@ from hooks.rotation.policy.governance import resolve_governance
 WITHOUT_WINDOW: Final = timedelta(hours=24)
 """How far ``--next-window`` looks ahead if none of the selected NodePools has a window in the plan."""
 _MAX_NAME_LENGTH: Final = 253
-_MAX_SUGGESTIONS: Final = 3
 
 
 class SelectionError(ValueError):
@@ -73,11 +72,7 @@ def select(
 
 def _unknown(flag: str, kind: str, name: str, known: Iterable[str]) -> SelectionError:
     name, names = name[:_MAX_NAME_LENGTH], sorted(known)
-    text = name.casefold()
-    # A part of a name, such as a workload without its namespace, is a better hint than a similar spelling.
-    containing = sorted((each for each in names if text and text in each.casefold()), key=len)
-    closest = dict.fromkeys([*containing, *get_close_matches(text, names, _MAX_SUGGESTIONS, 0)])
-    listed = ", ".join(map(repr, list(closest)[:_MAX_SUGGESTIONS]))
+    listed = ", ".join(map(repr, closest_names(name, names)))
     hint = f"The closest names are {listed}." if names else f"The input contains no {kind}."
     return SelectionError(flag, f"There is no {kind} named {name!r}. {hint}")
 

@@ -69,7 +69,9 @@ def command(
         moved = {each for record in archive.records for each in record.workloads}
         # Only the form that the user has tried is suggested.
         form = 0 if " " in workload else 1
-        require_name("--workload", "workload", workload, (workload_names(each)[form] for each in moved))
+        require_name(
+            "--workload", "workload", workload, (workload_names(each)[form] for each in moved)
+        )
 
     def default_since(until: datetime) -> datetime:
         first = [record.times.ended_at for record in archive.records[:1] if node or workload]

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
-from difflib import get_close_matches
 from functools import wraps
 from typing import Any, Final
 
@@ -18,11 +17,10 @@ from forecast.cli.source import Source
 from forecast.history.archive import Archive
 from forecast.history.period import Period
 from forecast.history.screen import Screen
-from forecast.output.words import printable
 from hooks.cli.access import connection_flags
 from hooks.cli.inputs import file_flags
 from hooks.cli.shared_flags import parse_time_flag
-from hooks.protocol.suggestions import as_sentence, time_zone_hint
+from hooks.protocol.suggestions import as_sentence, closest_names, time_zone_hint
 from hooks.rotation.model.durations import ZERO, parse_flag_duration
 from hooks.rotation.policy.zones import is_known_zone, load_zone
 
@@ -70,15 +68,14 @@ class Scope:
 
 def require_name(flag: str, kind: str, name: str, known: Iterable[str]) -> None:
     """Raise BadParameter with the closest of the ``known`` names, unless ``name`` is one of them."""
-    choices = sorted(set(known) - {""})
-    if name in choices:
-        return
-    containing = [each for each in choices if name.casefold() in each.casefold()]
-    closest = containing[:3] or get_close_matches(name[:253], choices, 3, 0)
-    hint = (
-        f"The closest names are: {printable(', '.join(closest))}." if closest else "It names none."
-    )
-    raise click.BadParameter(f"The history has no {kind} {name[:253]!r}. {hint}", param_hint=flag)
+    choices = set(known) - {""}
+    if name not in choices:
+        name = name[:253]
+        listed = ", ".join(map(repr, closest_names(name, choices)))
+        hint = f" The closest names are {listed}." if listed else ""
+        raise click.BadParameter(
+            f"The history has no {kind} named {name!r}.{hint}", param_hint=flag
+        )
 
 
 def history_flags(since_default: str) -> Callable[[Callable[..., None]], Callable[..., None]]:

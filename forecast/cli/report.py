@@ -80,7 +80,9 @@ def command(*, source: Source, scope: Scope, limit: timedelta | None, output: st
     period = scope.period(now, partial(_default_since, archive))
 
     if "NodePool" in archive.missing_kinds and not scope.pools:
-        notes.append("Without NodePools in the input, a NodePool with no nodes and no history is not covered.")
+        notes.append(
+            "Without NodePools in the input, a NodePool with no nodes and no history is not covered."
+        )
 
     def find_blockers(claims: frozenset[str]) -> Mapping[str, BlockedBy]:
         # What blocks a rotation now does not explain a period that has ended earlier.

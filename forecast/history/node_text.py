@@ -43,7 +43,10 @@ def _node_lines(age: NodeAge, history: History, screen: Screen) -> list[str]:
     if not blocks:
         why = "" if age.governed else " No RotationPolicy governs the NodePool."
         return [*head, "", f"The node has no {'matching ' * bool(own)}records.{why}"]
-    if any(each.code == ATTEMPT_NOT_RECORDED and node.node_claim in each.objects for each in history.unknowns):
+    if any(
+        each.code == ATTEMPT_NOT_RECORDED and node.node_claim in each.objects
+        for each in history.unknowns
+    ):
         head.append("An earlier attempt has no record.")
     cut: list[str] = []
     while len(blocks) > 1 and (screen.room_after(head, cut, history.notes * 2, *blocks) or 0) < 0:

@@ -276,6 +276,14 @@ def field_name_hint(value: str, names: Iterable[str]) -> str:
     return f"write {words[matches[0]]}" if matches else ""
 
 
+def closest_names(name: str, known: Iterable[str]) -> list[str]:
+    """Return the three of the ``known`` object names that the user most likely meant by ``name``."""
+    text, names = name.casefold(), sorted(known)
+    # A part of a name, such as a workload without its namespace, is a better hint than a similar spelling.
+    containing = sorted((each for each in names if text and text in each.casefold()), key=len)
+    return list(dict.fromkeys([*containing, *get_close_matches(text, names, 3, 0)]))[:3]
+
+
 def _normalize(value: object) -> str:
     """Convert a string or integer to lowercase text, without surrounding quotes or spaces.
 

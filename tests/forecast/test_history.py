@@ -113,7 +113,9 @@ def test_a_node_shows_all_its_attempts_with_their_details() -> None:
     ):
         assert part in text
     assert "has no record" not in text
-    assert "An earlier attempt has no record." in said("history --node api-a", *healthy(), NIGHT[-3])
+    assert "An earlier attempt has no record." in said(
+        "history --node api-a", *healthy(), NIGHT[-3]
+    )
     assert "is running, and is 5d old" in said("history --node api-new", *NIGHT)
     assert "Replaced api-a at 2026-11-01 21:00 UTC" in said("history --node api-new", *NIGHT)
 
@@ -140,10 +142,10 @@ def test_a_quiet_night_points_to_the_latest_record_and_to_an_outage() -> None:
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        ("history --pool bacth", "no NodePool 'bacth'. The closest names are: batch"),
-        ("report --pool bacth", "no NodePool 'bacth'. The closest names are: batch"),
-        ("history --node api-odl", "The closest names are: api-old"),
-        ("history --workload web", "The closest names are: shop/web."),
+        ("history --pool bacth", "no NodePool named 'bacth'. The closest names are 'batch'"),
+        ("report --pool bacth", "no NodePool named 'bacth'. The closest names are 'batch'"),
+        ("history --node api-odl", "The closest names are 'api-old'"),
+        ("history --workload web", "The closest names are 'shop/web'"),
         ("history --outcome Done", "'Done' is not one of"),
         ("history --since yesterday", "'yesterday' is not a time. Write a duration"),
         ("history --since -3h", "'-3h' is not a time"),

@@ -1,0 +1,144 @@
+"""`history` and `report` against an API server: real records, long lists, and missing CRDs or permissions."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from datetime import datetime
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner, Result
+from tests.history.stage import HistoryStage
+
+from hooks.cli.main import group
+from simulator.cluster.httpapi.bodies import NOT_SERVED, answer
+from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
+from simulator.cluster.httpapi.server import ApiServer
+from tests.cluster.kubeconfigs import kubeconfig
+from tests.forecast.dumps import NOW, Object, budget, pod
+from tests.forecast.histories import healthy, record, running
+from tests.forecast.served import serving
+from tests.scenarios.driver import begin
+from tests.scenarios.manifests import Shape
+
+FORBIDDEN = answer({"kind": "Status", "reason": "Forbidden", "message": "not for you"}, 403)
+OVERDUE = [running("api-a", "25d", life="720h"), pod("db", "api-a"), budget("db")]
+
+
+def run(server: ApiServer, folder: Path, words: str, now: datetime = NOW) -> Result:
+    flags = ["--at", now.isoformat(), "--kubeconfig", kubeconfig(folder, server.url, {})]
+    return CliRunner().invoke(group, [*words.split(), *flags], catch_exceptions=False)
+
+
+def refuse(monkeypatch: pytest.MonkeyPatch, answers: Mapping[str, Answer]) -> None:
+    respond = ApiServer.respond
+
+    def refusing(server: ApiServer, request: Request) -> Answer | Stream:
+        return answers.get(request.path.rpartition("/")[2]) or respond(server, request)
+
+    monkeypatch.setattr(ApiServer, "respond", refusing)
+
+
+def test_both_commands_explain_what_the_hook_server_has_recorded(tmp_path: Path) -> None:
+    with HistoryStage("api") as stage:
+        driver = begin(stage, Shape(stateful=0, stateless=1))
+        driver.govern(None, surge={"readyTimeout": "60s", "retryBackoff": "1s"})
+        (old,) = driver.originals
+        driver.world.register_after("10m")
+        driver.ask_for(old)
+        driver.failed(old)
+        driver.world.register_after("0s")
+        driver.gone(old)
+        stage.pause(120)
+        (new,) = driver.world.claims()
+        stage.go_down()
+        stage.api.delete("NodeClaim", new)
+        stage.pause(400)
+        with ApiServer(stage.cluster.store) as server:
+
+            def ask(words: str) -> Result:
+                return run(server, tmp_path, words, stage.now())
+
+            def text(words: str) -> str:
+                return " ".join(ask(words).stdout.split())
+
+            assert f"gone without a record for 1 node: {new}." in text("history")
+            stage.come_back(killed=True)
+            stage.pause(130)
+
+            night = text("history")
+            for part in ("1 rotated, 1 failed", "surge.readyTimeout", "was not observed running"):
+                assert part in night
+            (rotated,) = (each for each in stage.records() if each["outcome"] == "Rotated")
+            details = text(f"history --node {rotated['node']['name']}")
+            for part in ("Attempt 1: Failed", "Attempt 2: Rotated", f"Successor {new}"):
+                assert part in details
+            assert "1 rotated" in text(f"history --workload {rotated['workloads'][0].split()[1]}")
+
+            assert ask("report --max-age 21d").exit_code == 0
+            assert ask("report --max-age 21d --since 30d").exit_code == 3
+            found = json.loads(ask("report --max-age 30s -o json").stdout)
+    nodes = {each["nodeClaim"]: each for each in found["nodes"]}
+    seen = {
+        c.object["metadata"]["name"]
+        for c in stage.changes
+        if c.kind == "NodeClaim" and c.object.get("status", {}).get("nodeName")
+    }
+    assert set(nodes) == seen
+    assert (nodes[old]["ageSeconds"], nodes[old]["cause"]) == (
+        rotated["node"]["ageSeconds"],
+        "AttemptsFailed",
+    )
+    assert nodes[new]["minAgeSeconds"] < nodes[new]["ageSeconds"]
+    assert (found["verdict"], found["summary"]["rotatedInWindow"]) == ("over", 1)
+
+
+def test_a_long_history_is_read_in_compressed_pages_and_without_pods(tmp_path: Path) -> None:
+    records = [record(f"api-{n}") for n in range(600)]
+    with serving([*healthy(), *records]) as server:
+        result = run(server, tmp_path, "report --max-age 21d")
+        assert "601 ended, 1 running" in result.stdout
+        assert [call.resource for call in server.calls] == [
+            *("nodeinventories", "rotationpolicies", "nodepools", "nodeclaims"),
+            *("rotationrecords", "rotationrecords"),
+        ]
+        assert server.bytes_sent < len(json.dumps(records)) / 3
+
+
+def test_the_cause_of_a_running_node_is_looked_up(tmp_path: Path) -> None:
+    with serving([*healthy(), *OVERDUE]) as server:
+        result = run(server, tmp_path, "report --max-age 21d")
+    assert (result.exit_code, "DisruptionNotAllowed" in result.stdout) == (1, True)
+
+
+@pytest.mark.parametrize("command", ["history", "report"])
+@pytest.mark.parametrize(
+    ("refusal", "advice"),
+    [
+        (NOT_SERVED, "Apply crds/rotationrecords.yaml"),
+        (FORBIDDEN, "allows `list` on rotationrecords"),
+    ],
+)
+def test_without_access_to_the_records_the_error_says_what_to_do(
+    command: str, refusal: Answer, advice: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    refuse(monkeypatch, {"rotationrecords": refusal, "nodeinventories": refusal})
+    with serving(healthy()) as server:
+        result = run(server, tmp_path, command)
+    assert (result.exit_code, result.stdout) == (1, "")
+    assert advice in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("plural", "more", "status"),
+    [("nodeclaims", [], 3), ("nodeinventories", [], 3), ("rotationpolicies", OVERDUE, 1)],
+)
+def test_another_missing_permission_is_named_and_never_gives_a_clean_verdict(
+    plural: str, more: list[Object], status: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    refuse(monkeypatch, {plural: FORBIDDEN})
+    with serving([*healthy(), *more]) as server:
+        result = run(server, tmp_path, "report --max-age 21d")
+    assert result.exit_code == status
+    assert f"note: You do not have permission to list {plural}." in result.stdout
