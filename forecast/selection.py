@@ -24,6 +24,7 @@ from hooks.rotation.policy.governance import resolve_governance
 WITHOUT_WINDOW: Final = timedelta(hours=24)
 """How far ``--next-window`` looks ahead if none of the selected NodePools has a window in the plan."""
 _MAX_NAME_LENGTH: Final = 253
+_MAX_SUGGESTIONS: Final = 3
 
 
 class SelectionError(ValueError):

@@ -79,6 +79,8 @@ def command(*, source: Source, scope: Scope, limit: timedelta | None, output: st
     archive = scope.narrow(whole)
     period = scope.period(now, partial(_default_since, archive))
 
+    if scope.since is None and period.until - period.since < _DEFAULT_PERIOD:
+        notes.append("The period is shorter than 30d, because the complete history begins later.")
     if "NodePool" in archive.missing_kinds and not scope.pools:
         notes.append(
             "Without NodePools in the input, a NodePool with no nodes and no history is not covered."

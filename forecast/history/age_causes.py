@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Container, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -20,6 +21,7 @@ from hooks.rotation.model.objects import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import GovernanceKind
 
+_WHICH_ATTEMPT: Final = re.compile(r"^Attempt \d+ to rotate NodeClaim \S+ failed\. ")
 _WITHOUT_VALID_POLICY: Final = {
     GovernanceKind.CONFLICT: BlockedBy(Reason.POLICY_CONFLICT),
     GovernanceKind.INVALID: BlockedBy(Reason.POLICY_INVALID),
@@ -56,6 +58,13 @@ def cause_of(age: NodeAge, limit: timedelta, archive: Archive) -> AgeCause:
         return AgeCause("EndNotObserved", summary)
     passed = created + limit
     found = [*_why_not_rotated(age, passed, archive), *_why_not_gone(age, created, passed)]
+    attempts = archive.records_of(age.node.node_claim, age.node.uid)
+    if (
+        found[0].code == causes.ATTEMPTS_FAILED
+        and (attempts[0].times.started_at or passed) > passed
+    ):
+        # The node was over the limit before the first attempt, so the failures only added to its age.
+        found.insert(0, found.pop())
     return AgeCause(
         found[0].code,
         " ".join(cause.summary for cause in found),
@@ -71,7 +80,9 @@ def _why_not_rotated(age: NodeAge, passed: datetime, archive: Archive) -> Iterat
     failed = [record for record in records if record.outcome is Outcome.FAILED]
     if failed:
         which = "Failed attempt" if len(failed) == 1 else f"Last of {len(failed)} failed attempts"
-        detail = failed[-1].message and f"{which}: {causes.with_period(failed[-1].message)}"
+        detail = (
+            failed[-1].message and f"{which}: {causes.with_period(cause_in(failed[-1].message))}"
+        )
         yield AgeCause(causes.ATTEMPTS_FAILED, "noderotation failed to rotate the node.", detail)
     if age.blocked_by is not None and not (
         failed and age.blocked_by.reason == Reason.ROTATION_FAILED
@@ -112,6 +123,11 @@ def _why_not_gone(age: NodeAge, created: datetime, passed: datetime) -> Iterator
 
 def _expires_by(age: NodeAge, at: datetime) -> bool:
     return age.node.expires_at is not None and age.node.expires_at <= at
+
+
+def cause_in(message: str) -> str:
+    """Return a record's message without an opening sentence that only says which attempt failed."""
+    return _WHICH_ATTEMPT.sub("", message)
 
 
 def describe_blocker(reason: str) -> str:

@@ -11,12 +11,12 @@ from forecast.history.age_causes import AgeCause, cause_of
 from forecast.history.archive import Archive
 from forecast.history.node_ages import RUNNING, NodeAge, Verdict, node_ages
 from forecast.history.outcomes import describe_counts
-from forecast.history.period import Period
+from forecast.history.period import Period, format_age
 from forecast.history.unknowns import Unknown, unknowns_of
 from forecast.output.words import counted
 from hooks.history.model import BlockedBy, Outcome
 from hooks.lazy import lazy
-from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.durations import ZERO, format_human_duration
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +106,8 @@ class AgeReport:
         if not self.rows or self.rows[0].age.most is None:
             return ""
         age = self.rows[0].age
-        return f"The oldest node, {age.node.node_claim}, reached {age.age_text}."
+        bound = "at most " * (age.least != age.most)
+        return f"The oldest node, {age.node.node_claim}, reached {bound}{format_age(age.most or ZERO)}."
 
     def summary(self) -> Iterator[str]:
         """Yield sentences with the period, the numbers of nodes, and the share rotated inside a window."""

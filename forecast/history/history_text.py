@@ -8,7 +8,7 @@ from datetime import timedelta
 from statistics import median_low
 from typing import Final
 
-from forecast.history.age_causes import describe_blocker
+from forecast.history.age_causes import cause_in, describe_blocker
 from forecast.history.outcomes import describe_counts
 from forecast.history.period import format_age
 from forecast.history.screen import Entry, Screen, short_node_name
@@ -31,7 +31,7 @@ _ROOM_FOR_GAPS: Final = 3
 def history_text(history: History, screen: Screen) -> str:
     """Return the text of ``noderotation history``."""
     head = [line for text in _summary(history) for line in screen.wrap(text, most=2)]
-    tail = _gap_lines(history, screen)
+    tail = _gap_lines(history, screen, _ROOM_FOR_GAPS)
     newest_first = history.records[::-1]
     others = [record for record in newest_first if record.outcome not in _PROBLEMS]
     entries = [
@@ -57,7 +57,9 @@ def history_text(history: History, screen: Screen) -> str:
         body.append(f"... and {counted(left, 'more record')}. Add --all to see them.")
     if history.records and not screen.unlimited:
         body.append("Add --node NAME for the details of a node, or --since 7d for a longer period.")
-    return "\n".join([*head, *body, *tail])
+    # The gaps get the lines that the records have left.
+    spare = screen.room_after(head, body, tail) or 0
+    return "\n".join([*head, *body, *_gap_lines(history, screen, _ROOM_FOR_GAPS + spare)])
 
 
 def _summary(history: History) -> Iterator[str]:
@@ -95,7 +97,7 @@ def _summary(history: History) -> Iterator[str]:
         yield f"Of the rotated nodes: {', '.join(f'{n:,} {text}' for text, n in unusual.items() if n)}."
 
 
-def _gap_lines(history: History, screen: Screen) -> list[str]:
+def _gap_lines(history: History, screen: Screen, room: int) -> list[str]:
     """Return the lines about the gaps in the period, followed by the notes."""
     # If nothing was recorded, the reader needs to know that noderotation may have been down.
     is_empty = not any(
@@ -103,7 +105,7 @@ def _gap_lines(history: History, screen: Screen) -> list[str]:
     )
     everything = screen.unlimited or is_empty
     gaps = [each.message for each in history.unknowns if everything or not each.routine]
-    lines = screen.bullets(gaps, None if everything else _ROOM_FOR_GAPS)
+    lines = screen.bullets(gaps, None if screen.unlimited else room)
     notes = [line for note in history.notes for line in screen.wrap(f"note: {note}", most=2)]
     return [*(["Gaps in the history:", *lines] if gaps else []), *notes]
 
@@ -113,7 +115,7 @@ def _problem(record: RotationRecord, history: History) -> Entry:
         record.blocked_by,
         history.archive.records_of(record.node.node_claim, record.node.uid),
     )
-    summary, detail = "", record.message
+    summary, detail = "", cause_in(record.message)
     if blocker is not None:
         summary, detail = describe_blocker(blocker.reason), blocker.message
     elif record.outcome.ends_node and any(each.outcome is Outcome.FAILED for each in own):

@@ -177,16 +177,14 @@ def _from_inventory(
         node.created_at,
         node.expires_at,
     )
-    # While its record cannot be written, a node stays in the inventory although it is gone.
-    seen = node.deleting_since or min(
-        [last_written(inventory), *(gap.since for gap in inventory.gaps if gap.until is None)]
-    )
+    # A node that is gone stays in the inventory until its record has been written.
+    seen = node.last_seen_at or node.gone_at or node.deleting_since or last_written(inventory)
     return NodeAge(
         inventory.node_pool,
         facts,
-        state,
+        NOT_RECORDED if node.gone_at else state,
         seen,
-        max(seen, now),
+        max(seen, node.gone_at or now),
         node.deleting_since,
         node.blocked_by,
     )

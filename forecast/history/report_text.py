@@ -26,10 +26,12 @@ def report_text(report: AgeReport, screen: Screen) -> str:
     head = [line for text in sentences for line in screen.wrap(text, most=2)]
     tail = [line for note in report.notes for line in screen.wrap(f"note: {note}", most=2)]
     room = screen.room_after(head, tail)
-    # The nodes over the limit get most of the screen.
+    # The nodes over the limit get most of the screen, and the gaps get back what those nodes leave free.
     unknowns = _unknown_lines(report, screen, room and (room // 3 if report.findings else room - 4))
     room = screen.room_after(head, unknowns, tail)
     findings = _finding_lines(report, screen, room)
+    if report.findings:
+        unknowns = _unknown_lines(report, screen, screen.room_after(head, findings, tail))
     others = _other_lines(report, screen, screen.room_after(head, findings, unknowns, tail))
     return "\n".join([*head, *findings, *unknowns, *others, *tail])
 

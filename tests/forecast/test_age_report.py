@@ -164,6 +164,18 @@ def test_a_gap_is_declared_and_spoils_the_verdict_only_if_it_can_hide_a_node(
     assert all(gap["message"][:60] in text for gap in found["gaps"] if gap["code"] in expected)
 
 
+def test_a_node_whose_record_is_still_to_be_written_has_its_exact_age() -> None:
+    objects = healthy()
+    entry = {"nodeClaim": "api-a", "createdAt": at("-600h"), "goneAt": at("-240h")}
+    objects[3]["spec"]["nodes"]["api-a"] = entry
+    found = report(*objects)
+    assert (row(found, "api-a")["ageSeconds"], row(found, "api-a")["verdict"]) == (
+        360 * 3600,
+        "within",
+    )
+    assert gaps(found) == {"NotWritten": True, "EndNotRecorded": False}
+
+
 def test_an_inventory_that_lags_behind_the_cluster_shows_that_noderotation_may_be_down() -> None:
     stale = healthy(observed=(Interval(ago("100d"), ago("2d")),))
     assert "was down" not in run("report --max-age 21d", *stale).stdout
@@ -174,6 +186,7 @@ def test_an_inventory_that_lags_behind_the_cluster_shows_that_noderotation_may_b
 def test_the_default_period_starts_where_the_history_does(spec: dict[str, Any]) -> None:
     found = report(*healthy(**spec), flags="")
     assert (found["verdict"], found["since"]) == ("within", at("-240h"))
+    assert "The period is shorter than 30d" in found["notes"][0]
 
 
 def test_a_pool_without_a_policy_is_marked_and_can_be_left_out() -> None:
@@ -213,6 +226,11 @@ OLD = running("api-a", "25d", life="720h")
             "No capacity.",
         ),
         ([record("api-a", ended="1d", age="140d", life="200d")], "BeforeRecording", "200d"),
+        (
+            [OLD, record("api-a", "Failed", "1d", "24d", message="Late")],
+            "ExpireAfterTooLong",
+            "Late.",
+        ),
         ([OLD], "ExpireAfterTooLong", "expireAfter is 30d"),
         ([running("api-a", "25d")], "Overdue", "Karpenter has not deleted it"),
         ([running("api-a", "25d", life="720h", marks=KEPT)], "OptedOut", "do-not-disrupt"),

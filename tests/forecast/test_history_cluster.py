@@ -43,7 +43,9 @@ def refuse(monkeypatch: pytest.MonkeyPatch, answers: Mapping[str, Answer]) -> No
 def test_both_commands_explain_what_the_hook_server_has_recorded(tmp_path: Path) -> None:
     with HistoryStage("api") as stage:
         driver = begin(stage, Shape(stateful=0, stateless=1))
-        driver.govern(None, surge={"readyTimeout": "60s", "retryBackoff": "1s"})
+        driver.govern()
+        stage.pause(1)
+        driver.amend(surge={"readyTimeout": "60s", "retryBackoff": "1s"})
         (old,) = driver.originals
         driver.world.register_after("10m")
         driver.ask_for(old)
@@ -68,7 +70,11 @@ def test_both_commands_explain_what_the_hook_server_has_recorded(tmp_path: Path)
             stage.pause(130)
 
             night = text("history")
-            for part in ("1 rotated, 1 failed", "surge.readyTimeout", "was not observed running"):
+            for part in (
+                "1 rotated, 1 failed",
+                "1 failed attempt. No replacement node was ready",
+                "was not observed running",
+            ):
                 assert part in night
             (rotated,) = (each for each in stage.records() if each["outcome"] == "Rotated")
             details = text(f"history --node {rotated['node']['name']}")
