@@ -59,12 +59,15 @@ class NodeAge:
     @property
     def least(self) -> timedelta | None:
         """The age that the node certainly reached, or None if its creation time is not known."""
-        return self.node.created_at and max(self.seen_at - self.node.created_at, ZERO)
+        return self._age_at(self.seen_at)
 
     @property
     def most(self) -> timedelta | None:
         """The highest age that the node can have reached, or None if its creation time is not known."""
-        return self.node.created_at and max(self.ended_by - self.node.created_at, ZERO)
+        return self._age_at(self.ended_by)
+
+    def _age_at(self, at: datetime) -> timedelta | None:
+        return None if self.node.created_at is None else max(at - self.node.created_at, ZERO)
 
     @property
     def age_text(self) -> str:

@@ -20,12 +20,12 @@ _LABEL_WIDTH: Final = 13
 
 def node_text(history: History, screen: Screen) -> str:
     """Return the facts and the records of each node that has the name that the user asked for."""
-    blocks = ["\n".join(_node_lines(age, history, screen)) for age in history.nodes]
     notes = [line for note in history.notes for line in screen.wrap(f"note: {note}")]
+    blocks = ["\n".join(_node_lines(age, history, screen, notes)) for age in history.nodes]
     return "\n".join(["\n\n".join(blocks), *notes])
 
 
-def _node_lines(age: NodeAge, history: History, screen: Screen) -> list[str]:
+def _node_lines(age: NodeAge, history: History, screen: Screen, notes: list[str]) -> list[str]:
     node, period = age.node, history.period
     states = {
         RUNNING: f"is running, and is {age.age_text} old",
@@ -49,7 +49,7 @@ def _node_lines(age: NodeAge, history: History, screen: Screen) -> list[str]:
     ):
         head.append("An earlier attempt has no record.")
     cut: list[str] = []
-    while len(blocks) > 1 and (screen.room_after(head, cut, history.notes * 2, *blocks) or 0) < 0:
+    while len(blocks) > 1 and (screen.room_after(head, cut, notes, *blocks) or 0) < 0:
         blocks.pop(0)
         cut = [f"Add --all to see {counted(len(records) - len(blocks), 'earlier record')}."]
     return [*head, *cut, *(line for block in blocks for line in block)]

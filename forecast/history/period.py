@@ -6,6 +6,8 @@ import re
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
 
+from typing_extensions import override
+
 from forecast.output.words import local
 from hooks.rotation.model.durations import format_human_duration
 
@@ -21,6 +23,7 @@ class Period:
     def __contains__(self, at: datetime) -> bool:
         return self.since <= at <= self.until
 
+    @override
     def __str__(self) -> str:
         return self.between(self.since, self.until)
 

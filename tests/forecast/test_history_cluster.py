@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner, Result
-from tests.history.stage import HistoryStage
 
 from hooks.cli.main import group
 from simulator.cluster.httpapi.bodies import NOT_SERVED, answer
@@ -19,6 +18,7 @@ from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import NOW, Object, budget, pod
 from tests.forecast.histories import healthy, record, running
 from tests.forecast.served import serving
+from tests.history.stage import HistoryStage
 from tests.scenarios.driver import begin
 from tests.scenarios.manifests import Shape
 
