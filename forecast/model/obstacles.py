@@ -21,6 +21,14 @@ from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 DRAIN_FORCED: Final = "DrainForced"
 SINGLE_REPLICA: Final = "SingleReplica"
+SINGLE_REPLICA_MEANING: Final = (
+    "a Deployment has only one replica, so the Deployment will be down during the drain until its new"
+    " Pod is Ready"
+)
+SINGLE_REPLICA_ADVICE: Final = (
+    "Run two replicas of the Deployment, or install noderotation's optional eviction webhook, which"
+    " starts the new Pod before the old Pod is evicted."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,17 +111,10 @@ def find_obstacles(
             yield Obstacle(
                 node,
                 SINGLE_REPLICA,
-                (
-                    "a Deployment has only one replica, so the Deployment will be down during the "
-                    "drain until its new Pod is Ready"
-                ),
+                SINGLE_REPLICA_MEANING,
                 f"Evicting {join_first(single_replicas_on_node)} leaves its Deployment "
                 "with no running Pod.",
-                (
-                    "Run two replicas of the Deployment, or install noderotation's optional "
-                    "eviction webhook, which starts the new Pod before the "
-                    "old Pod is evicted."
-                ),
+                SINGLE_REPLICA_ADVICE,
             )
 
 

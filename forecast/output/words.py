@@ -76,6 +76,8 @@ _MAX_CONVERTIBLE_TIME: Final = datetime(9999, 12, 30, tzinfo=UTC)
 class Trouble:
     """A problem that the forecast found in one NodePool, with the affected nodes and advice for the user."""
 
+    # The code of the cause, such as "WindowsFull".
+    code: str
     # "expired" if the nodes expire before they are rotated, "fallback" if time runs short and the nodes are
     # drained before a new node exists, or empty if the problem is only a warning.
     fate: str
@@ -117,13 +119,16 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
             code = life.cause.code
             key = (fate(life), causes.meaning(code))
             group = Trouble(
-                *key, causes.advice_for(life.cause), [text for text in tried if code in tried[text]]
+                code,
+                *key,
+                causes.advice_for(life.cause),
+                [text for text in tried if code in tried[text]],
             )
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
     # Other warnings come last.
     for obstacle in pool.obstacles:
         if obstacle.life.cause is None or obstacle.life.cause.code != obstacle.code:
-            group = Trouble("", obstacle.meaning, obstacle.advice)
+            group = Trouble(obstacle.code, "", obstacle.meaning, obstacle.advice)
             groups.setdefault(("", obstacle.meaning), group).nodes.append(
                 (obstacle.life, obstacle.detail)
             )

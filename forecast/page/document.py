@@ -7,6 +7,7 @@ page's own script to run.
 from __future__ import annotations
 
 from base64 import b64encode
+from collections.abc import Sequence
 from hashlib import sha256
 from typing import Final
 
@@ -17,6 +18,10 @@ from forecast.model.plan import Plan
 from forecast.model.pool_status import pool_status_of
 from forecast.model.simulated_node import SimulatedNode
 from forecast.output import words
+from forecast.output.comparison import measures_table
+from forecast.page import overview
+from forecast.page.findings import first_few, group_by_cause
+from forecast.page.fleet_chart import FleetChart
 from forecast.page.timeline import Timeline
 from forecast.report import Report
 
@@ -29,7 +34,9 @@ _TEMPLATES: Final = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_TEMPLATES.globals.update(words=words, Timeline=Timeline, with_period=with_period)
+_TEMPLATES.globals.update(
+    words=words, Timeline=Timeline, with_period=with_period, first_few=first_few
+)
 
 
 def render_html(report: Report, *, live: bool = False) -> str:
@@ -38,12 +45,22 @@ def render_html(report: Report, *, live: bool = False) -> str:
     If ``live`` is true, the page's script polls the server of ``noderotation page`` for updates.
     """
     plan, script = report.plan, _TEMPLATES.get_template("page.js").render()
+    pools = overview.pool_rows(report)
+    level, verdict = overview.verdict(report, pools)
     page = _TEMPLATES.get_template("page.html").render(
         report=report,
         plan=plan,
         live=live,
         script_hash=b64encode(sha256(script.encode()).digest()).decode(),
-        rows=_row_ids(plan),
+        level=level,
+        verdict=verdict,
+        pools=pools,
+        fleet_chart=FleetChart(plan, pools, report.zone_of()),
+        windows=overview.coming_windows(pools),
+        measures=measures_table(report.comparison).rows,
+        groups=group_by_cause(report, pools),
+        id_of=_id_of,
+        rows=_row_ids(pools),
         standings={
             p.pool.name: pool_status_of(report.fleet, p.pool, plan.now, p.lives) for p in plan.pools
         },
@@ -57,16 +74,18 @@ def render_svg(plan: Plan) -> str:
     return _TEMPLATES.get_template("picture.svg").render(plan=plan)
 
 
-def _row_ids(plan: Plan) -> dict[SimulatedNode, str]:
-    """Return the nodes that get a table row on the page, each mapped to the HTML id of its row.
-
-    The id is derived from the NodeClaim's name, so the id stays the same when the live page is refreshed.
-    """
-    existing = [life for life in plan.lives if not life.generation]
-    future = words.worst_first(life for life in plan.lives if life.generation)[
-        :MAX_FUTURE_NODE_ROWS
+def _row_ids(pools: Sequence[overview.PoolRow]) -> dict[SimulatedNode, str]:
+    """Return the nodes that get a table row on the page, each mapped to the HTML id of its row."""
+    existing = [life for pool in pools for life in pool.plan.lives if not life.generation]
+    # In a NodePool without a RotationPolicy, every future node expires, so a row would add nothing.
+    future = [
+        life for pool in pools if pool.is_selected for life in pool.plan.lives if life.generation
     ]
-    return {
-        life: "n" + sha256(ascii(life.claim.name).encode()).hexdigest()[:12]
-        for life in (*existing, *future)
-    }
+    future.sort(key=lambda life: (life.turn is None, life.turn))
+    shown = (*existing, *words.worst_first(future)[:MAX_FUTURE_NODE_ROWS])
+    return {life: _id_of("node", life.claim.name) for life in shown}
+
+
+def _id_of(kind: str, name: object) -> str:
+    """Return an HTML id that depends only on ``name``, so that it survives an update of the live page."""
+    return f"{kind}-{sha256(ascii(name).encode()).hexdigest()[:12]}"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Final
 
 from forecast.model.plan import Plan, PoolPlan
@@ -58,11 +58,11 @@ class Zoom:
 class Timeline:
     """The drawing data for one NodePool's timeline: zoom levels, maintenance windows and node shapes."""
 
-    def __init__(self, plan: Plan, pool: PoolPlan) -> None:
+    def __init__(self, plan: Plan, pool: PoolPlan, zone: tzinfo | None = None) -> None:
         self._now, self._until, self._pool = plan.now, plan.until, pool
         first_created = min((life.claim.created for life in pool.lives), default=plan.now)
         self._earliest = max(min(first_created, plan.now), plan.now - _MAX_LOOKBACK)
-        self.zone = words.zone_of(pool.policy)
+        self.zone = zone or words.zone_of(pool.policy)
         busy_windows = [window for window in pool.windows if window.started][:_MAX_WINDOW_ZOOMS]
         ends = (
             node.deadline or plan.until for node in pool.lives if node.cause or not node.generation
@@ -123,22 +123,27 @@ class Timeline:
         return "".join(f"M{left} 0H{right}V24H{left}Z" for left, right in edges if left < right)
 
     def _zoom(self, name: str, start: datetime, end: datetime) -> Zoom:
-        width = (end - start) / _MINUTE
-        step = next(
-            (interval for interval in _TICK_INTERVALS if width / interval <= _MAX_TICKS),
-            _TICK_INTERVALS[-1],
-        )
-        time_format = "%d %b" if step >= _DAY else "%a %H:%M" if width > _DAY else "%H:%M"
-        margin, ticks = (end - start) / 16, []
-        at = start.astimezone(self.zone).replace(hour=0, minute=0, second=0, microsecond=0)
-        while at < end - margin:
-            if at > start + margin:
-                fraction = (at.astimezone(UTC) - start) / (end - start)
-                ticks.append(
-                    (
-                        round(100 * fraction, 2),
-                        at.strftime("%b %Y" if step == _TICK_INTERVALS[-1] else time_format),
-                    )
+        return zoom_to(name, start, end, self._now, self.zone)
+
+
+def zoom_to(name: str, start: datetime, end: datetime, now: datetime, zone: tzinfo) -> Zoom:
+    """Return the range from ``start`` to ``end``, with axis labels at round times of the time zone."""
+    width = (end - start) / _MINUTE
+    step = next(
+        (interval for interval in _TICK_INTERVALS if width / interval <= _MAX_TICKS),
+        _TICK_INTERVALS[-1],
+    )
+    time_format = "%d %b" if step >= _DAY else "%a %H:%M" if width > _DAY else "%H:%M"
+    margin, ticks = (end - start) / 16, []
+    at = start.astimezone(zone).replace(hour=0, minute=0, second=0, microsecond=0)
+    while at < end - margin:
+        if at > start + margin:
+            fraction = (at.astimezone(UTC) - start) / (end - start)
+            ticks.append(
+                (
+                    round(100 * fraction, 2),
+                    at.strftime("%b %Y" if step == _TICK_INTERVALS[-1] else time_format),
                 )
-            at += step * _MINUTE
-        return Zoom(name, f"{(start - self._now) / _MINUTE:.2f} 0 {width:.2f} 24", ticks)
+            )
+        at += step * _MINUTE
+    return Zoom(name, f"{(start - now) / _MINUTE:.2f} 0 {width:.2f} 24", ticks)

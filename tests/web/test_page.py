@@ -80,7 +80,7 @@ def test_the_mouse_and_the_keyboard_get_a_node_s_story(page: Page, example: str)
     page.keyboard.press("Escape")
     expect(tip).to_be_hidden()
     page.keyboard.press("Tab")
-    expect(page.locator("summary").first).to_be_focused()
+    expect(page.locator(".pool .fold summary").first).to_be_focused()
 
 
 def test_a_window_shows_the_phases_in_the_dark_and_paper_stays_white(
@@ -115,7 +115,7 @@ def test_it_is_a_plain_table_without_scripts_and_fits_a_phone(
         page.goto(example)
         table = page.get_by_role("table", name="The nodes of shop")
         expect(table.get_by_role("columnheader")).to_have_text(
-            ["NodeClaim", "When", "Outcome", "Deadline", "Details"]
+            ["NodeClaim and Node", "When", "Outcome", "Deadline", "Details"]
         )
         expect(table.get_by_role("cell").nth(1)).to_have_text("expired")
         assert page.evaluate("document.documentElement.scrollWidth") == 390
@@ -165,7 +165,9 @@ def test_the_live_page_follows_a_cluster_and_says_when_it_cannot(
             f"NodeClaim {driver.originals[0]} has been waiting for its replacement node"
         )
         expect(page.get_by_label("Find")).to_be_focused()
-        expect(page.locator(f"{ROWS} th")).to_have_text([driver.originals[0]])
+        expect(page.locator(f"{ROWS} th")).to_have_text(
+            [re.compile(rf"^{driver.originals[0]} \S+$")]
+        )
         assert page.evaluate("window.unreloaded")
 
         reachable.close()

@@ -60,9 +60,13 @@ function step(event) {
   tell(next);
 }
 
+// A link can lead to a row that a filter hides, or into a folded NodePool.
 function reveal(event) {
-  const link = event.target.closest("article a");
-  if (link) byId(link.hash.slice(1)).hidden = false;
+  const link = event.target.closest("a");
+  const target = link && byId(link.hash.slice(1));
+  if (!target) return;
+  target.hidden = false;
+  target.closest("details")?.setAttribute("open", "");
 }
 
 // Update only the DOM nodes that differ, to preserve the focus, the selection, the scroll position and open menus.
@@ -79,6 +83,8 @@ function morph(old, fresh) {
 function renew(html) {
   const fresh = new DOMParser().parseFromString(html, "text/html");
   const [focused, tipped] = [document.activeElement.id, told?.id];
+  const place = scrollY > 0 && all("article, .pool").findLast((each) => each.checkVisibility() && each.getBoundingClientRect().top <= 1);
+  const top = place && place.getBoundingClientRect().top;
   const choices = all("select, input, details").map((each) => [each.id, each.matches("details") ? { open: each.open } : { value: each.value }]);
   const choose = (page) => {
     for (const [id, choice] of choices) Object.assign(page.getElementById(id) ?? {}, choice);
@@ -86,8 +92,11 @@ function renew(html) {
   };
   choose(fresh);
   document.title = fresh.title;
+  morph(document.querySelector("nav"), fresh.querySelector("nav"));
   morph(document.querySelector("main"), fresh.querySelector("main"));
   choose(document);
+  // Findings and NodePools can appear or change places, so keep what the user is reading where it was.
+  if (place && byId(place.id)?.checkVisibility()) scrollBy(0, byId(place.id).getBoundingClientRect().top - top);
   if (focused) byId(focused)?.focus({ preventScroll: true });
   tell(tipped && byId(tipped));
 }
@@ -124,4 +133,8 @@ document.addEventListener("focusin", (event) => tell(rowOf(event)));
 document.addEventListener("keydown", step);
 document.addEventListener("click", reveal);
 all(".pool").forEach(arrange);
+// On a phone, the rows of many nodes would make the page too long to scroll through.
+if (matchMedia("screen and (max-width: 40rem)").matches && all(".nodes tbody tr").length > 60) {
+  for (const pool of all(".pool")) pool.open = pool.contains(byId(location.hash.slice(1)));
+}
 if (byId("heard")) follow(null);
