@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final, TypeAlias, TypeVar
 
@@ -57,9 +57,10 @@ class HistoryApi:
                 "create", NODEINVENTORIES, lambda: brief.create(path, body)["metadata"]
             )
         path = NODEINVENTORIES.object_path(new.node_pool)
+        changed = {uid for uid, _ in old.nodes.items() ^ new.nodes.items()}
         body = {
             "metadata": {"resourceVersion": meta["resourceVersion"]},
-            "spec": _merge_patch(to_json(old), to_json(new)),
+            "spec": _merge_patch(_json_with(old, changed), _json_with(new, changed)),
         }
         return self._call("patch", NODEINVENTORIES, lambda: brief.merge(path, body)["metadata"])
 
@@ -110,6 +111,13 @@ def _stored_record(meta: Json) -> StoredRecord | None:
         return None
     pool = (meta.get("labels") or {}).get(names.NODEPOOL_LABEL, "")
     return StoredRecord(created, meta["name"], meta["uid"], pool)
+
+
+def _json_with(inventory: NodeInventory, uids: set[str]) -> Json:
+    """Return the inventory's spec with only these nodes, because converting a thousand nodes is slow."""
+    nodes = {uid: inventory.nodes[uid] for uid in uids & inventory.nodes.keys()}
+    spec: Json = to_json(replace(inventory, nodes=nodes))
+    return spec
 
 
 def _merge_patch(old: Json, new: Json) -> Json:

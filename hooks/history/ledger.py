@@ -326,8 +326,10 @@ class Ledger:
         gaps = list(self._gaps)
         for gap in old.gaps:
             is_open, since = self._open_gaps.get(gap.cause, (True, gap.since))
-            ends = gap.until is None and not is_open and since >= gap.since
-            gaps.append(replace(gap, until=since) if ends else gap)
+            # Another replica may have opened the gap without this process noticing.
+            until = since if since >= gap.since or self._last is None else self._last.now
+            ends = gap.until is None and not is_open and until >= gap.since
+            gaps.append(replace(gap, until=until) if ends else gap)
         latest = max((gap.until for gap in old.gaps if gap.until), default=old.recording_since)
         gaps += [
             Gap(since, None, cause)

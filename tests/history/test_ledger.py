@@ -136,6 +136,16 @@ def test_a_full_inventory_declares_a_gap(monkeypatch: pytest.MonkeyPatch) -> Non
     assert store(ledger).gaps == (Gap(at(0), at(9), "NotWritten"),)
 
 
+def test_a_gap_that_a_dead_replica_left_open_is_closed() -> None:
+    dead, ledger = Ledger("api", at(0)), Ledger("api", at(0))
+    for each in (dead, ledger):
+        each.observe(seen(0, CLAIM), ())
+    dead.observe(replace(seen(10, CLAIM), policies=()), ())
+    ledger.observe(seen(50, CLAIM), ())
+    ledger.adopt(store(dead), at(50))
+    assert store(ledger).gaps == (Gap(at(10), at(50), model.NOT_GOVERNED),)
+
+
 def test_the_gaps_and_attempts_are_bounded_and_still_cover_every_loss() -> None:
     pool = replace(POOL, anchor="api-a", anchor_uid="uid-a")
     ledger = Ledger("api", at(0))

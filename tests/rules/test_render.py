@@ -55,7 +55,7 @@ def checkout(tmp_path: Path) -> Path:
 def test_all_objects_come_in_an_order_that_can_be_applied() -> None:
     kinds = [thing["kind"] for thing in objects(render(ROOT / "manifests"))]
     assert kinds[:2] == ["Namespace", "CustomResourceDefinition"]
-    assert len(kinds) == 18
+    assert len(kinds) == 20
     # Metacontroller calls as soon as it sees its object.
     assert kinds.index("Deployment") < kinds.index("CompositeController")
     assert kinds.index("Deployment") < kinds.index("DecoratorController")

@@ -62,7 +62,8 @@ def test_it_judges_by_the_clock_that_it_is_given(store: ObjectStore) -> None:
     for now in (NOW, NOW.replace(hour=3)):
         api_server = ApiServer(store)
         api_server.start()
-        with HookServer(api_server, VirtualClock(now).now) as server:
+        settings = {"NODEROTATION_HISTORY": "false"}
+        with HookServer(api_server, VirtualClock(now).now, settings=settings) as server:
             api_server.calls.clear()
             assert ask(server, server.token).status_code == 200
             asked.append([call.resource for call in api_server.calls])
