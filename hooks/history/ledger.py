@@ -225,7 +225,7 @@ class Ledger:
 
     def conclude(self, uid: str, events: Sequence[tuple[str, str]]) -> None:
         """Give a node that is gone its outcome. ``events`` are the reasons and notes of its Events."""
-        node, pool = self._nodes[uid], self._last and self._last.pool
+        node, pool = self._nodes[uid], self._last.pool if self._last else None
         moves = [] if pool is None else [pool.last_verified, *(p.verifying for p in lanes_of(pool))]
         verified = (attempts.attempt_of_move(m) for m in moves if m and m.claim == node.node_claim)
         completed = self._completed.pop(uid, None) or next(verified, None)
