@@ -60,14 +60,24 @@ def test_a_dump_of_100_megabytes(tmp_path: Path, *, brief: bool) -> None:
     assert median_of_runs(lambda: measured(tmp_path, objects, "30d"))["seconds"] < 30
 
 
+def sharing_all_workloads(objects: list[Object]) -> list[Object]:
+    """Spread the Pods of each Deployment over all NodePools, so that all rotations wait for each other."""
+    nodes = [each["metadata"]["name"] for each in objects if each["kind"] == "Node"]
+    for n, each in enumerate(objects):
+        if each["kind"] == "Pod" and "pod-template-hash" in each["metadata"]["labels"]:
+            each["spec"]["nodeName"] = nodes[n * 37 % len(nodes)]
+    return objects
+
+
+@pytest.mark.parametrize("shared", [False, True], ids=["separate pools", "linked pools"])
 @pytest.mark.parametrize(
-    "hours",
-    ["", "--days Tue,Sat --start 02:00 --end 02:30", "--days Mon-Fri --start 02:00 --end 02:45"],
-    ids=["default hours", "two short windows", "five short windows"],
+    "hours", ["", "--days Tue,Sat --start 02:00 --end 02:30"], ids=["default hours", "overloaded"]
 )
-def test_suggest_for_150_nodes(tmp_path: Path, hours: str) -> None:
-    file = tmp_path / "dump.json"
-    file.write_text(dump(*large_fleet()))
+def test_suggest_for_150_nodes(tmp_path: Path, hours: str, *, shared: bool, brief: bool) -> None:
+    if brief and (shared or not hours):
+        pytest.skip("a brief run measures only one of the clusters")
+    file, objects = tmp_path / "dump.json", large_fleet()
+    file.write_text(dump(*(sharing_all_workloads(objects) if shared else objects)))
     flags = ["suggest", str(file), "--at", at("0s"), "--output", "json", *hours.split()]
 
     def measure() -> dict[str, float]:

@@ -49,8 +49,7 @@ from hooks.cli.shared_flags import output_flag
     "span",
     metavar="DURATION",
     callback=parse_duration_flag,
-    help="How far into the future to test. The default is a day more than the longest expireAfter,"
-    " and at least 30d.",
+    help="How far into the future to test. The default is one node lifetime, and at least 31d.",
 )
 @file_flags
 @click.argument("more", nargs=-1, metavar="[FILE]...")

@@ -29,8 +29,8 @@ _MAX_PLAN_AGE: Final = timedelta(hours=6)
 class AheadPredictor:
     """Tracks the plan for the early rotations of one simulated NodePool that has ``rotateAhead``."""
 
-    def __init__(self, pool: Pool, policy: Policy, lanes: SimulatedLanes) -> None:
-        self.plan = NOTHING_AHEAD
+    def __init__(self, pool: Pool, policy: Policy, lanes: SimulatedLanes, *, quick: bool) -> None:
+        self.plan, self._quick = NOTHING_AHEAD, quick
         self._policy, self._lanes, self._until = policy, lanes, pool.ahead_until
         self._nodes: dict[str, SimulatedNode] = {}
         self._demands: dict[str, tuple[Claim, OrderKey, Demand]] = {}
@@ -83,7 +83,7 @@ class AheadPredictor:
         demands = paced_by_jobs(policy, demands)
         backlog = Backlog(policy, pool, now, demands, self._lanes.expected_free_times(now))
         self.plan, self._reusable_until = plan_ahead(backlog), None
-        if len(demands) > _LARGE_POOL:
+        if self._quick or len(demands) > _LARGE_POOL:
             times = self.plan.times
             self._turns = turns_with(backlog, times) if times else backlog.turns
             self._reusable_until = now + _MAX_PLAN_AGE

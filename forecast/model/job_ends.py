@@ -6,9 +6,12 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from forecast.model.fleet import Fleet
+from hooks.rotation.checks.jobs import awaited_pods
 from hooks.rotation.model.durations import ZERO, add_clamped, parse_duration
-from hooks.rotation.model.objects import Pod
+from hooks.rotation.model.objects import Jobs, Observation, Pod
+from hooks.rotation.policy.windows import HORIZON
 
+_HOUR: Final = timedelta(hours=1)
 SHORTEST_REST: Final = timedelta(hours=1)
 """How long a Job is assumed to keep running, at least, if nothing is known about its end."""
 
@@ -41,3 +44,20 @@ def expected_end(fleet: Fleet, pod: Pod, now: datetime, rest: timedelta | None) 
         rest = period - age if period and period > age else max(age, SHORTEST_REST)
     ends = filter(None, (limit, None if rest is None else add_clamped(now, rest)))
     return max(min(ends), now + timedelta(seconds=1))
+
+
+def longest_protected_job(
+    fleet: Fleet, obs: Observation, rest: timedelta | None = None
+) -> timedelta:
+    """Return the assumed duration of the NodePool's longest Job with ``do-not-disrupt``, in whole hours.
+
+    This is a suitable ``jobs.closeBefore``. The result is zero if the NodePool runs no such Job.
+    """
+    pods = (pod for c in obs.claims for pod in awaited_pods(Jobs(), fleet.pods_on(c.node_name)))
+    durations = (
+        expected_end(fleet, pod, obs.now, rest)
+        - (min(pod.started, obs.now) if isinstance(pod.started, datetime) else obs.now)
+        for pod in pods
+        if pod.do_not_disrupt
+    )
+    return -(-min(max(durations, default=ZERO), HORIZON) // _HOUR) * _HOUR

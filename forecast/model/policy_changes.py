@@ -42,14 +42,20 @@ class PolicyChange(NamedTuple):
     """Whether the change alters which Pods block a rotation, so that the nodes must be examined again."""
 
 
-def changes_of(policy: Policy, assumed: Assumptions, pool_size: int) -> Iterator[PolicyChange]:
-    """Yield the changes that may help a policy whose largest NodePool has ``pool_size`` nodes."""
+def changes_of(
+    policy: Policy, assumed: Assumptions, pool_size: int, job_time: timedelta
+) -> Iterator[PolicyChange]:
+    """Yield the changes that may help a policy whose largest NodePool has ``pool_size`` nodes.
+
+    ``job_time`` is the duration of the longest protected Job in the policy's NodePools.
+    """
     yield from _timing_changes(policy)
     yield from _window_changes(policy)
     yield from _failure_changes(policy, assumed.surge_time(policy))
     if policy.jobs is None:
-        with_jobs = replace(policy, jobs=Jobs())
-        yield PolicyChange("add `jobs: {}` to spec", with_jobs, _JOBS, affects_nodes=True)
+        jobs = Jobs(close_before=job_time or Jobs().close_before)
+        description = f"set jobs.closeBefore to {format_manifest_duration(jobs.close_before)}"
+        yield PolicyChange(description, replace(policy, jobs=jobs), _JOBS, affects_nodes=True)
     elif (closed := max_closed_nodes(policy.jobs, pool_size)) < pool_size:
         jobs = replace(policy.jobs, max_closed=2 * closed, is_percentage=False)
         description = f"set jobs.maxClosedNodes to {jobs.max_closed}"

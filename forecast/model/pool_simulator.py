@@ -114,7 +114,11 @@ class PoolSimulator:
         self._canaries = CanaryPredictor(obs, policy, evidence)
         self._closing = None if policy.jobs is None else ClosingPredictor(obs, policy.jobs)
         self._last_chances = LastChances(policy)
-        self._ahead = AheadPredictor(obs.pool, policy, self.lanes) if policy.rotate_ahead else None
+        self._ahead = (
+            AheadPredictor(obs.pool, policy, self.lanes, quick=assumed.quick)
+            if policy.rotate_ahead
+            else None
+        )
         self._cancelled: set[SimulatedNode] = set()
         self._schedules: dict[date, Schedule] = {}
         self._queue = RotationQueue(obs.now)

@@ -13,6 +13,7 @@ from typing import Final, TypeAlias
 
 from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.fleet import Fleet
+from forecast.model.job_ends import longest_protected_job
 from forecast.model.nodes import existing_nodes_of
 from forecast.model.policy_changes import (
     SHORT_OF_TIME,
@@ -123,7 +124,8 @@ def _test_policy(
     """Simulate each change of ``policy`` once, and yield it for every NodePool that it helps."""
     governed = [state for state in affected if state.governance.policy == policy]
     largest = max(len(state.lives) for state in governed)
-    trials = [(change, governed) for change in changes_of(policy, assumed, largest)]
+    job_time = max(longest_protected_job(fleet, s.obs, assumed.job_time) for s in governed)
+    trials = [(change, governed) for change in changes_of(policy, assumed, largest, job_time)]
     trials += [(own_recreate_policy(policy), [s]) for s in governed if s.obs.pool.static]
     for change, targets in trials:
         names = [state.obs.pool.name for state in targets]

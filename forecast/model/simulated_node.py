@@ -37,6 +37,8 @@ class Assumptions:
     working_hours: WorkingHours = field(default_factory=WorkingHours)
     # The time zone of the working hours. None means the zone of the first maintenance window, or else UTC.
     working_zone: str | None = None
+    # Whether to save time by planning early rotations less often, as is always done in a large NodePool.
+    quick: bool = False
 
     def surge_time(self, policy: Policy) -> timedelta:
         """Return the assumed time from the start of a rotation until the new node is Ready."""

@@ -36,7 +36,8 @@ class _Group:
     @property
     def policy(self) -> Policy:
         base = self.members[0].base
-        jobs = Jobs() if any(each.runs_protected_jobs for each in self.members) else None
+        longest = max(each.job_time for each in self.members)
+        jobs = Jobs(close_before=longest) if longest else None
         return replace(base, chances=min(e.chances for e in self.members), jobs=base.jobs or jobs)
 
     @property

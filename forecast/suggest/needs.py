@@ -11,10 +11,10 @@ from math import ceil
 from typing import Final
 
 from forecast.model.fleet import Fleet
+from forecast.model.job_ends import longest_protected_job
 from forecast.model.nodes import without_surge_usage
-from hooks.rotation.checks.jobs import awaited_pods
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.objects import Jobs, Observation, Policy, Pool, Selector, Window
+from hooks.rotation.model.objects import Observation, Policy, Pool, Selector, Window
 from hooks.rotation.policy.feasibility import AUTO_MODE_MAX_LIFETIME
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import resolve_governance
@@ -58,7 +58,8 @@ class Needs:
     """The mildest policy for the NodePool, without a name and a selector."""
     chances: int
     """The best ``minRotationChances`` for the NodePool, or 0 if the NodePool cannot be rotated."""
-    runs_protected_jobs: bool
+    job_time: timedelta
+    """The expected duration of the longest Job with do-not-disrupt, or zero if there is no such Job."""
     current: Policy | None
     """The policy that applies to the NodePool today."""
 
@@ -90,9 +91,8 @@ def needs_of(fleet: Fleet, pool: Pool, request: Request, now: datetime) -> Needs
     if not _best_chances(base, pool, now):
         changed = replace(changed, expire_after=_sufficient_lifetime(base, pool, now))
     chances = 0 if pool.built_in else _best_chances(base, changed, now)
-    jobs = (pod for c in obs.claims for pod in awaited_pods(Jobs(), fleet.pods_on(c.node_name)))
-    protected = any(pod.do_not_disrupt for pod in jobs)
-    return Needs(pool, changed if chances else pool, base, chances, protected, current)
+    job_time = longest_protected_job(fleet, obs)
+    return Needs(pool, changed if chances else pool, base, chances, job_time, current)
 
 
 def suits(policy: Policy, pool: Pool, now: datetime) -> bool:

@@ -19,7 +19,7 @@ from forecast.suggest.problems import MORE_HOURS, Problem
 from forecast.suggest.suggestion import Suggestion
 from forecast.suggest.tuning import SLOWDOWN
 from hooks.rotation.model.codes import Code
-from hooks.rotation.model.durations import format_human_duration, format_timestamp
+from hooks.rotation.model.durations import ZERO, format_human_duration, format_timestamp
 from hooks.rotation.policy.feasibility import format_name_list
 
 _HEADINGS: Final = {
@@ -50,11 +50,11 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
 
 
 def _jobs_caveat(draft: Draft) -> str:
-    pools = [each.pool.name for each in draft.members if each.runs_protected_jobs]
+    pools = [each.pool.name for each in draft.members if each.job_time]
     if not pools or draft.policy.jobs is None:
         return ""
     limit = format_human_duration(draft.policy.jobs.close_before)
-    return f"Nodes of {', '.join(pools)} can expire if a protected Job runs longer than {limit}."
+    return f"Nodes of {', '.join(pools)} can expire if a Job runs over {limit}."
 
 
 def summary_text(suggestion: Suggestion) -> str:
@@ -95,13 +95,23 @@ def _verdict(suggestion: Suggestion) -> str:
     nodes = counted(count, "node") if count else "No node"
     outcome = f"{nodes}{' under these policies' if skips_pools else ''} will expire"
     text = (
-        f"{outcome} in the next {format_human_duration(slow.span)}. Also tested with rotations"
+        f"{outcome} in the next {_period(suggestion)}. Also tested with rotations"
         f" {SLOWDOWN - 1:.0%} slower and {slow.failure_rate:.0%} failing."
     )
     pools = _dependent_pools(suggestion)
     if pools:
         text += f" This assumes the required changes. Without them, nodes of {', '.join(pools)} can expire."
     return text
+
+
+def _period(suggestion: Suggestion) -> str:
+    text, longest = (
+        format_human_duration(suggestion.span),
+        max(suggestion.spans.values(), default=ZERO),
+    )
+    if longest <= suggestion.span:
+        return text
+    return f"{text} (up to {format_human_duration(longest)} where nodes live longer)"
 
 
 def _dependent_pools(suggestion: Suggestion) -> list[str]:
@@ -140,14 +150,20 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
     slow = suggestion.slow
     return {
         "at": format_timestamp(suggestion.now),
-        "until": format_timestamp(suggestion.now + slow.span),
+        "until": format_timestamp(suggestion.now + suggestion.span),
         "summary": {
             "missed": suggestion.expiring,
             "dependsOnChangesTo": _dependent_pools(suggestion),
         },
         "policies": [manifest_of(draft.policy) for draft in suggestion.drafts],
         "nodePools": [
-            {"nodePool": each.pool.name, "policy": draft.policy.name}
+            {
+                "nodePool": each.pool.name,
+                "policy": draft.policy.name,
+                "until": format_timestamp(
+                    suggestion.now + suggestion.spans.get(each.pool.name, ZERO)
+                ),
+            }
             for draft in suggestion.drafts
             for each in draft.members
         ],

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from math import ceil
 from typing import Final
 
 from forecast.model.plan import initial_states_of
@@ -15,17 +14,18 @@ from forecast.suggest.drafts import Draft, changed_pools, draft_policies
 from forecast.suggest.needs import Needs, Request, needs_of
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
+from forecast.suggest.runs import plan_runs
 from forecast.suggest.tuning import Tuner, pessimistic
 from hooks.cli.check_report import Row, build_check_report
 from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool
 from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
 from hooks.rotation.policy.windows import DAY
 
-_SHORTEST_SPAN: Final = 30 * DAY
-_LONGEST_SPAN: Final = 1100 * DAY
+_SHORTEST_SPAN: Final = 31 * DAY
+"""This covers the default period of `noderotation plan`, and Karpenter's default ``expireAfter``."""
+_SHORTEST_SLOW_SPAN: Final = 10 * DAY
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +41,14 @@ class Suggestion:
     """What ``noderotation check`` reports once the policies and the required changes are applied."""
     slow: Assumptions
     """The assumptions of the pessimistic forecast."""
+    spans: Mapping[str, timedelta]
+    """How far the forecast looks ahead, by NodePool name."""
     notes: Sequence[str]
+
+    @property
+    def span(self) -> timedelta:
+        """The period that the forecast covers for all NodePools."""
+        return min(self.spans.values(), default=_SHORTEST_SPAN)
 
     @property
     def expiring(self) -> int:
@@ -69,11 +76,12 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
     changed = replace(
         fleet, policies=applied, node_pools={p.name: p for p in pools}, suspended=False
     )
-    slow = pessimistic(mildest.values(), request.span or _span(cluster, pools))
-    tuner = Tuner(initial_states_of(changed, now), now, slow)
+    states, slow = initial_states_of(changed, now), pessimistic(mildest.values())
+    tuner = Tuner(list(plan_runs(states, _SHORTEST_SLOW_SPAN, request.span)), now, slow)
     every_form = [*fleet.pools(), *pools]
     tuned = tuner.tune(mildest, {name: _governed(applied, name, every_form) for name in mildest})
-    expected = tuner.forecast(tuned, Assumptions(slow.span))
+    runs = list(plan_runs(states, _SHORTEST_SPAN, request.span))
+    expected = Tuner(runs, now, Assumptions()).forecast(tuned)
     inputs = replace(
         cluster.inputs, policies=(*others, *tuned.values()), pools=tuple(pools), policy_warnings=()
     )
@@ -83,23 +91,16 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
         request,
         drafts,
         pool_changes(needs, pools),
-        find_problems(needs, expected, tuner.forecast(tuned, slow)),
+        find_problems(needs, expected, tuner.forecast(tuned)),
         build_check_report(inputs, now).rows,
         slow,
+        {state.obs.pool.name: run.span for run in runs for state in run.states},
         [
             *_policy_notes(drafts, others, fleet.pools(), suspended=fleet.suspended),
             *_pool_notes([each for each in needs if each.chances], request),
             *(note for note in cluster.inputs.notes if not note.startswith("Ignored ")),
         ],
     )
-
-
-def _span(cluster: Snapshot, pools: Sequence[Pool]) -> timedelta:
-    """Return a period in which every node, and a node that is created now, reaches its deadline."""
-    claims = cluster.fleet.claims.values()
-    lifetimes = [*(pool.expire_after for pool in pools), *(claim.expire_after for claim in claims)]
-    longest = max(filter(None, map(duration_or_none, lifetimes)), default=DAY)
-    return max(_SHORTEST_SPAN, (ceil(min(longest, _LONGEST_SPAN - DAY) / DAY) + 1) * DAY)
 
 
 def _governed(

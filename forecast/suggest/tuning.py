@@ -11,14 +11,14 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
-from itertools import product
 from math import ceil
 from typing import Final, TypeAlias
 
-from forecast.model.remedies import Results, linked_groups, with_policy
+from forecast.model.remedies import Results, with_policy
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import InitialPoolState, simulate
 from forecast.suggest.needs import rotates_too_often, suits
+from forecast.suggest.runs import Run
 from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.objects import Policy, Pool
 from hooks.rotation.policy.backlog import max_closed_nodes
@@ -60,7 +60,7 @@ def _rotate_ahead(policy: Policy, scope: _Scope) -> Policy:
 
 
 def _parallelism(lanes: int, policy: Policy, scope: _Scope) -> Policy:
-    lanes = min(lanes, max(scope.size, 1))
+    lanes = max(min(lanes, scope.size), policy.parallelism)
     return policy if policy.recreate else replace(policy, parallelism=lanes)
 
 
@@ -73,7 +73,7 @@ def _closed_nodes(percent: int, policy: Policy, scope: _Scope) -> Policy:
 
 
 def _chances(count: int, policy: Policy, scope: _Scope) -> Policy:
-    changed = replace(policy, chances=count)
+    changed = replace(policy, chances=max(count, policy.chances))
     is_mild = policy.age_threshold is None and all(
         suits(changed, pool, scope.now) and not rotates_too_often(changed, pool, scope.now)
         for pool in scope.pools
@@ -101,95 +101,112 @@ _STEPS: Final[Sequence[Callable[[Policy, _Scope], Policy]]] = (
 )
 
 
-def pessimistic(policies: Iterable[Policy], span: timedelta) -> Assumptions:
+def pessimistic(policies: Iterable[Policy]) -> Assumptions:
     """Return assumptions under which rotations are slower than the policies expect, and some fail."""
     usual, provisioning, drain = Assumptions(), timedelta(), timedelta()
     for policy in policies:
         provisioning = max(provisioning, usual.surge_time(policy))
         drain = max(drain, usual.drain_time(policy, None))
     provisioning, drain = (ceil(t * SLOWDOWN / _MINUTE) * _MINUTE for t in (provisioning, drain))
-    return Assumptions(span, provisioning, drain, FAILURE_RATE)
+    return Assumptions(
+        provisioning=provisioning, drain=drain, failure_rate=FAILURE_RATE, quick=True
+    )
 
 
 class Tuner:
     """Simulates the NodePools under varying policies, and finds the mildest policies that work."""
 
-    def __init__(
-        self, states: Sequence[InitialPoolState], now: datetime, slow: Assumptions
-    ) -> None:
-        self._groups, self._now, self._slow = linked_groups(states), now, slow
+    def __init__(self, runs: Sequence[Run], now: datetime, assumed: Assumptions) -> None:
+        self._runs, self._now, self._assumed = runs, now, assumed
         self._cache: dict[object, Results] = {}
 
-    def forecast(self, policies: Policies, assumed: Assumptions) -> Results:
+    def forecast(self, policies: Policies) -> Results:
         """Return the simulated nodes of all NodePools under ``policies``, which are keyed by name."""
-        results = (self._simulate(group, policies, assumed) for group in self._groups)
-        return {name: nodes for result in results for name, nodes in result.items()}
+        nodes: dict[str, list[SimulatedNode]] = {}
+        for run in self._runs:
+            for name, later in self._simulate(run, policies).items():
+                earlier = [node for node in nodes.get(name, ()) if not self._is_for(run, node)]
+                nodes[name] = earlier + later
+        return nodes
 
     def tune(self, policies: Policies, pools: Mapping[str, Sequence[Pool]]) -> Policies:
         """Return the policies with the settings that save nodes. ``pools`` is keyed by policy name."""
-        states = [state for group in self._groups for state in group]
+        states = [state for run in self._runs for state in run.states]
         scopes = {}
         for name in policies:
             size = max((len(s.lives) for s in states if _name_of(s) == name), default=0)
-            scopes[name] = _Scope(pools[name], size, self._slow, self._now)
+            scopes[name] = _Scope(pools[name], size, self._assumed, self._now)
         # To save time, a setting is tried only on the NodePools that have late nodes. The other NodePools
         # are simulated again at the end, and cause another round if they have late nodes by then.
-        tried: set[str] = set()
-        while not tried.issuperset(harm := self._harm(self._groups, policies)):
-            tried.update(harm)
-            tuned = self._improve(policies, scopes)
-            if self._harm(self._groups, tuned).total() >= harm.total():
+        tried: set[Run] = set()
+        while not tried.issuperset(runs := [r for r in self._runs if self._harm([r], policies)]):
+            tried.update(runs)
+            tuned = self._improve(runs, policies, scopes)
+            if self._harm(self._runs, tuned).total() >= self._harm(runs, policies).total():
                 break
             policies = tuned
         return policies
 
-    def _improve(self, policies: Policies, scopes: Mapping[str, _Scope]) -> Policies:
-        groups = self._groups
-        for step, name in product(_STEPS, scopes):
-            groups = [group for group in groups if self._harm([group], policies)]
-            harmed = self._harm(groups, policies)
-            own = [
-                g
-                for g in groups
-                if any(_name_of(s) == name and s.obs.pool.name in harmed for s in g)
-            ]
-            trial = {**policies, name: step(policies[name], scopes[name])}
-            before, after = self._harm(own, policies), self._harm(own, trial)
-            helps = any(after[pool] <= harm * (1 - _LEAST_GAIN) for pool, harm in before.items())
-            if helps and after.total() < before.total():
-                policies = trial
+    def _improve(
+        self, runs: Sequence[Run], policies: Policies, scopes: Mapping[str, _Scope]
+    ) -> Policies:
+        for step in _STEPS:
+            for names, own in self._competing(runs, policies):
+                trial = {**policies, **{name: step(policies[name], scopes[name]) for name in names}}
+                before, after = self._harm(own, policies), self._harm(own, trial)
+                helps = any(after[pool] <= n * (1 - _LEAST_GAIN) for pool, n in before.items())
+                if helps and after.total() < before.total():
+                    policies = trial
+            runs = [run for run in runs if self._harm([run], policies)]
         return policies
 
-    def _harm(
-        self, groups: Iterable[Sequence[InitialPoolState]], policies: Policies
-    ) -> Counter[str]:
+    def _competing(
+        self, runs: Iterable[Run], policies: Policies
+    ) -> list[tuple[set[str], list[Run]]]:
+        """Return the sets of policies that have late nodes in the same runs, each with those runs.
+
+        The NodePools of such policies wait for each other, so the policies are changed together.
+        """
+        sets: list[tuple[set[str], list[Run]]] = []
+        for run in runs:
+            harm, own = self._harm([run], policies), [run]
+            names = {_name_of(state) for state in run.states if harm[state.obs.pool.name]}
+            for other in [other for other in sets if names & other[0]]:
+                sets.remove(other)
+                names, own = names | other[0], other[1] + own
+            sets.append((names, own))
+        return sets
+
+    def _harm(self, runs: Iterable[Run], policies: Policies) -> Counter[str]:
         """Return the harm that other settings might avoid, for each NodePool that has any."""
-        harm = Counter[str]()
-        for group in groups:
-            results = self._simulate(group, policies, self._slow)
-            for state in (state for state in group if _name_of(state) in policies):
-                windows, now, name = (
-                    policies[_name_of(state)].windows,
-                    self._now,
-                    state.obs.pool.name,
-                )
+        harm, now = Counter[str](), self._now
+        for run in runs:
+            results = self._simulate(run, policies)
+            for state in (state for state in run.states if _name_of(state) in policies):
+                windows, name = policies[_name_of(state)].windows, state.obs.pool.name
                 opens = now if open_occurrence(windows, now) else next_opening(windows, now) or now
-                harm[name] = sum(_avoidable_harm(node, opens) for node in results[name])
+                harm[name] += sum(_avoidable_harm(node, opens) for node in results[name])
         return +harm
 
-    def _simulate(
-        self, group: Sequence[InitialPoolState], policies: Policies, assumed: Assumptions
-    ) -> Results:
-        key = assumed, tuple((s.obs.pool.name, policies.get(_name_of(s))) for s in group)
+    def _simulate(self, run: Run, policies: Policies) -> Results:
+        key = run, tuple(policies.get(_name_of(state)) for state in run.states)
         if key not in self._cache:
             states = [
                 with_policy(s, replace(policies[_name_of(s)], suspend=False, dry_run=False))
                 if _name_of(s) in policies
                 else s
-                for s in group
+                for s in run.states
             ]
-            self._cache[key] = simulate(states, self._now, assumed)
+            results = simulate(states, self._now, replace(self._assumed, span=run.span))
+            self._cache[key] = {
+                name: [node for node in nodes if self._is_for(run, node)]
+                for name, nodes in results.items()
+            }
         return self._cache[key]
+
+    def _is_for(self, run: Run, node: SimulatedNode) -> bool:
+        """Return whether the node lives beyond the period that the runs before ``run`` cover."""
+        return not run.covered or node.deadline is None or node.deadline >= self._now + run.covered
 
 
 def _name_of(state: InitialPoolState) -> str:

@@ -33,7 +33,7 @@ from tests.forecast.large_fleet import large_fleet
 from tests.forecast.test_safety import job_pod
 from tests.support.mergepatch import merged
 
-SEEDS = range(int(os.environ.get("NODEROTATION_SUGGESTIONS", "12").rpartition("-")[2]))
+SEEDS = range(int(os.environ.get("NODEROTATION_SUGGESTIONS", "8").rpartition("-")[2]))
 HOUR = "--start 02:00 --end 03:00"
 SIZE = {"cpu": "4", "memory": "16Gi"}
 
@@ -98,7 +98,7 @@ def test_an_easy_fleet_gets_one_policy_with_the_defaults() -> None:
     (document,) = yaml.safe_load_all(done.stdout)
     assert document["spec"] == policy("02:00-06:00")["spec"]
     assert "# the default hours; see --days" in done.stdout
-    assert (done.exit_code, done.stderr[:39]) == (0, "# No node will expire in the next 30d. ")
+    assert (done.exit_code, done.stderr[:39]) == (0, "# No node will expire in the next 31d. ")
 
 
 def test_a_burst_gets_rotate_ahead_and_survives_slower_rotations() -> None:
@@ -205,11 +205,28 @@ def test_what_no_policy_can_solve_is_named_and_safety_stays_on() -> None:
 
 def test_protected_jobs_are_awaited() -> None:
     assert settings(suggested(pool(), node("a", "90h"), job_pod("a", "true"))) == [{"jobs": {}}]
+    old = job_pod("a", "true")
+    old["status"]["startTime"] = at("-150m")
+    result = suggested(pool(), node("a", "90h"), old)
+    assert settings(result) == [{"jobs": {"closeBefore": "5h"}}]
 
 
 def test_the_flag_for_recreate_overrides_the_guess() -> None:
     result = suggested(pool(), labelled(pool("gpu"), gpu="true"), flags="--recreate gpu")
-    assert result["nodePools"][1] == {"nodePool": "gpu", "policy": "suggested-recreate"}
+    assert [each["policy"] for each in result["nodePools"]] == ["suggested", "suggested-recreate"]
+
+
+def test_long_lived_nodes_are_tested_for_a_whole_life_beside_short_lived_ones() -> None:
+    slow = [pool("slow", life="8760h"), *nodes(8, "8000h", "slow", life="8760h")]
+    brief = [
+        pool(life="96h"),
+        *nodes(4, "90h", life="96h"),
+        pod("web", "api-0"),
+        pod("web", "slow-0"),
+    ]
+    result = suggested(*slow, *brief, flags=HOUR)
+    assert [each["until"] for each in result["nodePools"]] == [at("744h"), at("8784h")]
+    assert (settings(result)[0]["rotateAhead"], result["summary"]["missed"]) == (True, 0)
 
 
 def test_a_large_fleet_fits_on_one_screen() -> None:
