@@ -173,8 +173,8 @@ def test_a_short_life_gets_one_chance_or_a_longer_life() -> None:
 
 def test_existing_policies_lose_but_keep_their_choices() -> None:
     holiday = [{"start": at("48h"), "end": at("72h"), "reason": "sale: 50% #1"}]
-    kept = {"exclusions": holiday, "suspend": True, "safety": {"onLastChance": "Expire"}}
-    old = policy("22:00-23:00", **kept | {"nodePoolSelector": {"matchLabels": {"a": "b"}}})
+    kept: Object = {"exclusions": holiday, "suspend": True, "safety": {"onLastChance": "Expire"}}
+    old = policy("22:00-23:00", nodePoolSelector={"matchLabels": {"a": "b"}}, **kept)
     world = [
         old,
         policy() | {"metadata": {"name": "suggested"}},
@@ -289,7 +289,7 @@ def test_wrong_flags(flags: str, said: str) -> None:
 
 def a_pool(name: str, chance: Random) -> list[Object]:
     count, life = chance.choice([1, 3, 8]), chance.choice([20, 60, 168, 336, 336, 720, None])
-    kind = chance.choice([{}, {}, {}, {"replicas": count}, None])
+    kind: Object | None = chance.choice([{}, {}, {}, {"replicas": count}, None])
     made = limited(name, count, chance.choice([-4, 0, 4])) if kind is None else pool(name, **kind)
     grace = chance.choice([None, "5m", "1h", "24h"])
     template = {"expireAfter": f"{life}h" if life else "Never", "terminationGracePeriod": grace}

@@ -27,8 +27,8 @@ from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape
 from tests.scenarios.policies import closed_window, policy, stamp
 from tests.scenarios.world import World
 
-*_FIRST, _LAST = map(int, os.environ.get("NODEROTATION_SUGGESTIONS", "0").split("-"))
-SEEDS = range(*_FIRST, _LAST) or (3,)
+_FIRST, _, _LAST = os.environ.get("NODEROTATION_SUGGESTIONS", "0").rpartition("-")
+SEEDS = range(int(_FIRST or 0), int(_LAST)) or (3,)
 MINUTE, HOUR = timedelta(minutes=1), timedelta(hours=1)
 SPAN = 121 * HOUR
 """This is longer than the life of every node."""
