@@ -45,6 +45,7 @@ class SimulatedLanes:
         """When the verification of each lane's last rotation ends, by lane number."""
         self.canary_verified_at: datetime | None = None
         """When the verification of the last canary ends. No lane starts a rotation before that time."""
+        self._degraded: list[tuple[frozenset[str], datetime]] = []
         for each in pending:
             self._recovered_at[each.lane] = each.recovered_by
             self.verify_until(each.lane, each.until, canary=each.move.canary)
@@ -102,6 +103,20 @@ class SimulatedLanes:
         for number, recovered in self._recovered_at.items():
             if now < recovered:
                 yield self._pool_by_lane[number].last_workloads, recovered
+
+    def record_expiry(self, workloads: frozenset[str], now: datetime, ready_at: datetime) -> None:
+        """Record that an expired node's workloads lack Pods until its replacement is Ready."""
+        self._degraded = [
+            *(each for each in self._degraded if each[1] > now),
+            (workloads, ready_at),
+        ]
+
+    def degraded_until(self, workloads: frozenset[str], now: datetime) -> datetime | None:
+        """Return until when an expiry leaves any of the workloads short of Pods, or None if none does."""
+        for degraded, until in reversed(self._degraded):
+            if until > now and not degraded.isdisjoint(workloads):
+                return until
+        return None
 
     def verify_until(self, number: int, until: datetime, *, canary: bool) -> None:
         """Record that a verification blocks the lane until the given time. A canary's blocks all lanes."""

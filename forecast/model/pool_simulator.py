@@ -26,6 +26,7 @@ from forecast.model.lanes import SimulatedLanes
 from forecast.model.nodes import successor_of
 from forecast.model.simulated_node import Assumptions, Attempt, Cause, SimulatedNode
 from forecast.model.start_checks import (
+    AFTER_EXPIRY,
     CAPACITY_MODELS,
     CLAIM_CHECKS,
     EARLY_CLAIM_CHECKS,
@@ -197,6 +198,8 @@ class PoolSimulator:
         self._queue.leave(node)
         self._add_successor(node)
         self._canaries.record_new_node(node, self._all_ready_at)
+        if self._policy.safety.enforce and node.load.has_ready_workloads:
+            self.lanes.record_expiry(node.load.workloads, self._events.now, self._all_ready_at)
         self.schedule_sync(self._events.now)
 
     def _why_late(self, node: SimulatedNode) -> Cause:
@@ -532,7 +535,7 @@ def _cause_of_blocker(blocker: StartBlocker) -> Cause:
 
     For example, ``Draining`` and ``CoolingDown`` both become ``WindowsFull``.
     """
-    if blocker.detail == OTHER_SIZE_FIRST:
+    if blocker.detail in {OTHER_SIZE_FIRST, AFTER_EXPIRY}:
         return _WINDOWS_FULL
     return _CAUSE_BY_REASON.get(blocker.reason) or Cause(blocker.reason, blocker.detail)
 

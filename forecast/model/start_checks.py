@@ -98,6 +98,7 @@ OTHER_SIZE_FIRST: Final = (
     "This rotation cannot start while another rotation is waiting for a replacement node of a "
     "different size."
 )
+AFTER_EXPIRY: Final = "The Pods of an expired node are still waiting for a new node."
 _WORKLOAD_BUSY: Final = StartBlocker(Reason.WORKLOAD_BUSY)
 
 
@@ -157,7 +158,10 @@ def _drain_harms_no_pod(sync: SimulatedSync, node: SimulatedNode) -> StartBlocke
     # The last chance depends on the whole queue, so the caller decides which skipped node is rotated anyway.
     hazards = node.load.hazards_at(sync.now)
     if not hazards:
-        return None
+        until = sync.lanes.degraded_until(node.load.workloads, sync.now)
+        return (
+            None if until is None else StartBlocker(Reason.WORKLOAD_DEGRADED, until, AFTER_EXPIRY)
+        )
     hazard = blocking_hazard(hazards, sync.policy.safety, last_chance=False)
     ends = (each.until for each in node.load.hazards if each.until and each.until > sync.now)
     return None if hazard is None else StartBlocker(hazard.reason, min(ends, default=None))

@@ -178,3 +178,8 @@ def test_pods_that_wait_for_a_starting_node_recover_when_it_is_ready() -> None:
 def test_the_docs_show_the_status_of_a_halted_pool() -> None:
     printed = run("status", policy(), HALTED, A).stdout.partition("\n\nNodePool")[0]
     assert printed in (Path(__file__).parents[2] / "docs" / "plan.md").read_text(encoding="utf-8")
+
+
+def test_a_rotation_waits_while_an_expiry_leaves_its_workload_short_of_pods() -> None:
+    expiring = (node("z", "1h58m", marks=KEPT), pod("web", "z"))
+    assert starts(planned(policy(), pool(), A, ON_A, *expiring)) == "a 2 02:03"
