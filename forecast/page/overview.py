@@ -140,7 +140,8 @@ def verdict(report: Report, rows: Sequence[PoolRow]) -> tuple[str, str]:
         total = report.comparison.alone.total
         nodes = words.counted(total.expired, "node") if total.expired else "no node"
         span = format_human_duration(report.alone.assumed.span)
-        by_day = f", {total.in_working_hours:,} of them in working hours" if total.expired else ""
+        share = f"{total.in_working_hours:,}" if total.in_working_hours else "none"
+        by_day = f", {share} of them in working hours" if total.expired else ""
         return level, f"With Karpenter alone, {nodes} will expire in the next {span}{by_day}"
     sentence = words.verdict(report.plan)
     if unselected:

@@ -20,6 +20,8 @@ TITLES: Final[dict[str, str]] = {
     ObjectCode.DRIFT_OUTSIDE_WINDOWS: "Karpenter can replace drifted nodes outside the windows",
     ObjectCode.NODES_OPT_OUT: "The NodePool's template protects every node from rotation",
     ObjectCode.MIN_VALUES_CONFLICT: "The NodePool's minValues conflicts with the RotationPolicy",
+    ObjectCode.RECREATE_UNNEEDED: "Recreate drains first in a NodePool that could surge",
+    ObjectCode.SETTING_IGNORED: "A setting of the RotationPolicy has no effect",
     Code.NO_WINDOWS: "The maintenance windows never open",
     Code.K_BELOW_ONE: "minRotationChances is less than 1",
     Code.A_NON_POSITIVE: "expireAfter is too short for the maintenance windows",

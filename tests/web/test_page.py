@@ -80,7 +80,7 @@ def test_the_mouse_and_the_keyboard_get_a_node_s_story(page: Page, example: str)
     page.keyboard.press("Escape")
     expect(tip).to_be_hidden()
     page.keyboard.press("Tab")
-    expect(page.locator(".pool .fold summary").first).to_be_focused()
+    expect(page.locator(".nodes ~ .fold summary").first).to_be_focused()
 
 
 def test_a_window_shows_the_phases_in_the_dark_and_paper_stays_white(

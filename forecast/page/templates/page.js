@@ -133,8 +133,8 @@ document.addEventListener("focusin", (event) => tell(rowOf(event)));
 document.addEventListener("keydown", step);
 document.addEventListener("click", reveal);
 all(".pool").forEach(arrange);
-// On a phone, the rows of many nodes would make the page too long to scroll through.
-if (matchMedia("screen and (max-width: 40rem)").matches && all(".nodes tbody tr").length > 60) {
+// On a narrow screen, the rows of many nodes would make the page too long to scroll through.
+if (matchMedia("screen and (max-width: 66rem)").matches && all(".nodes tbody tr").length > 60) {
   for (const pool of all(".pool")) pool.open = pool.contains(byId(location.hash.slice(1)));
 }
 if (byId("heard")) follow(null);
