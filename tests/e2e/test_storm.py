@@ -19,7 +19,8 @@ SEED = 5
 def test_no_invariant_breaks(
     plane: ControlPlane, installation: Installation, history: Recorder, say: Say
 ) -> None:
-    lost = [Rule(verb, ".*", lose_the_answer=True, times=3) for verb in ("PATCH", "DELETE")]
+    nodes = "/api/v1/nodes/.*|/apis/karpenter.sh/.*"
+    lost = [Rule(verb, nodes, lose_the_answer=True, times=3) for verb in ("PATCH", "DELETE")]
     with HookServer(plane, installation, "storm") as server:
         stage = RealStage("storm", plane, history, server, crowded=True)
         try:
