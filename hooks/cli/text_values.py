@@ -28,7 +28,7 @@ _MAX_LOOSE_JSON_BYTES: Final = 8 * MIB
 """The size up to which invalid JSON is tried as YAML, which also allows comments and trailing commas."""
 _NON_WHITESPACE: Final = re.compile(r"\S")
 _JSON_START: Final = r'(?:\[\s*){0,3}\{\s*"|\[\s*\]'
-_CONTINUES_YAML: Final = re.compile(r"\s*[,:\]}]")
+_CONTINUES_YAML: Final = re.compile(r"(?:\s|#.*)*+(?:[,:\]}]|\.\.\.)")
 _TEMPLATE_MARKER: Final = "{{"
 _CUT_OFF: Final = "The input ends in the middle of a JSON value, so it is probably cut off."
 

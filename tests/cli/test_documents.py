@@ -43,6 +43,8 @@ def written(folder: Path, name: str, text: str) -> Path:
             '{"a": 1}\n{"b": 2}{"c": "{"}\n', [{"a": 1}, {"b": 2}, {"c": "{"}], id="JSONs"
         ),
         pytest.param('{"a": 1}\n---\nb: 2\n', [{"a": 1}, {"b": 2}], id="JSON and YAML"),
+        pytest.param('{"a": 1}\n...\n', [{"a": 1}], id="JSON with YAML's end marker"),
+        pytest.param('a: [\n{"b": 1} # last\n]\n', [{"a": [{"b": 1}]}], id="JSON inside YAML"),
         pytest.param("{a: 1, b: [x]}", [{"a": 1, "b": ["x"]}], id="a flow mapping"),
         pytest.param("\ufeffa: 1\n", [{"a": 1}], id="byte order mark"),
         pytest.param(
