@@ -24,6 +24,8 @@ from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 
 MAX_WORKLOADS: Final = 30
+MAX_MESSAGE: Final = 1024
+"""The longest message that the CRDs allow, in a record and in an inventory."""
 _MODES: Final = {Mode.SURGE: "Surge", Mode.RECREATE: "Recreate", Mode.FALLBACK: "Fallback"}
 _START_DELAY: Final = timedelta(minutes=1)
 """How long after the choice of a node its attempt still counts as started in the same window."""
@@ -162,7 +164,7 @@ def after_decision(attempt: Attempt, decision: Decision, now: datetime) -> Attem
     outcome = Outcome.CANCELLED if decision.step is Step.ROLL_BACK else None
     if event is not None and event.reason == Reason.ROTATION_FAILED:
         outcome = Outcome.FAILED
-    return replace(attempt, ended_at=now, message=message, outcome=outcome)
+    return replace(attempt, ended_at=now, message=message[:MAX_MESSAGE], outcome=outcome)
 
 
 def is_running(attempt: Attempt, claim: Claim, pool: Pool | None, *, is_last: bool) -> bool:

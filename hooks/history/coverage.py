@@ -11,13 +11,20 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.history.model import Interval
+from hooks.history.model import Interval, NodeInventory
 
 SILENCE: Final = timedelta(seconds=150)
 """The longest normal time between two syncs of a NodePool on one replica, if two replicas alternate."""
 LONG_SILENCE: Final = timedelta(minutes=15)
 """The time without a sync that is too long to be explained by other replicas getting the requests."""
 MAX_INTERVALS: Final = 200
+MAX_LAG: Final = timedelta(days=1)
+"""How far the stored periods of an idle NodePool may lag behind those of other NodePools."""
+
+
+def last_written(inventory: NodeInventory) -> datetime:
+    """Return the last time at which a hook server is known to have synced the inventory's NodePool."""
+    return max([inventory.recording_since, *(each.until for each in inventory.observed)])
 
 
 class Coverage:

@@ -10,7 +10,6 @@ from typing import Final
 from hooks.history.endings import NODEPOOL_DELETED, UNUSED_SUCCESSOR
 from hooks.history.model import Attempt, NodeFacts, Outcome, RotationRecord, Times, TrackedNode
 
-_MAX_MESSAGE: Final = 1024
 _MESSAGES: Final[dict[str, str]] = {
     Outcome.ROTATED: "noderotation rotated the node.",
     Outcome.EXPIRED: "Karpenter deleted the node, because its expireAfter had run out.",
@@ -32,7 +31,7 @@ def records_of(pool: str, policy: str, uid: str, node: TrackedNode) -> Iterator[
             running = attempt
             continue
         facts, times = _facts(uid, node, attempt.ended_at), Times(attempt.ended_at)
-        message = attempt.message[:_MAX_MESSAGE]
+        message = attempt.message
         yield _with_attempt(
             RotationRecord(pool, attempt.outcome, facts, times, policy, message=message), attempt
         )

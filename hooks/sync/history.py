@@ -16,11 +16,11 @@ from typing import Final, TypeAlias
 import structlog
 
 from hooks import names
-from hooks.cluster.errors import ClusterError, NotServed, OutOfTime, Refused
+from hooks.cluster.errors import ClusterError, MalformedObject, NotServed, OutOfTime, Refused
 from hooks.cluster.events import event_body
 from hooks.cluster.history import HistoryApi
 from hooks.cluster.verbs import Api
-from hooks.history.coverage import LONG_SILENCE
+from hooks.history.coverage import LONG_SILENCE, MAX_LAG, last_written
 from hooks.history.retention import Retention, StoredRecord
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.objects import Observation, Pool
@@ -95,6 +95,7 @@ class HistoryWriter:
         with self._lock:
             clients = self._clients(TIME_LIMIT)
             self._read_syncs()
+            self._catch_up_idle_pools()
             self._write_pools(clients)
             if self._may_try(_RETENTION):
                 with self._attempt(_RETENTION, clients):
@@ -126,6 +127,22 @@ class HistoryWriter:
                 pool.note_sync(obs)
                 pool.ledger.observe(obs, decisions)
 
+    def _catch_up_idle_pools(self) -> None:
+        """Store the periods of idle NodePools after other NodePools have changed, but never as a heartbeat.
+
+        Otherwise a crash would turn all the months in which a NodePool was empty into a gap.
+        """
+        written = {
+            name: last_written(pool.ledger.stored)
+            for name, pool in self._pools.items()
+            if pool.ledger.stored is not None
+        }
+        now = self._now()
+        oldest_allowed = min(max(written.values(), default=now), now) - MAX_LAG
+        for name in self._changed.keys() & written.keys():
+            if written[name] < oldest_allowed:
+                self._pools[name].ledger.must_store_coverage = True
+
     def _write_pools(self, clients: Clients) -> None:
         for name in [name for name in self._changed if self._may_try(name)]:
             with self._attempt(name, clients):
@@ -144,7 +161,12 @@ class HistoryWriter:
         for name, newest in {record.pool: record.created for record in batch}.items():
             if name in self._pools:
                 self._pools[name].ledger.pruned_before = newest + timedelta(seconds=1)
-                self._pools[name].write(clients, now)
+                try:
+                    self._pools[name].write(clients, now)
+                except (Refused, MalformedObject):
+                    # This NodePool keeps its records until the next list. Its own syncs report the problem.
+                    self._expired = deque(each for each in self._expired if each.pool != name)
+                    batch = [each for each in batch if each.pool != name]
         for record in batch:
             clients.history.delete_record(record)
             self._expired.popleft()

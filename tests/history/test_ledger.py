@@ -113,6 +113,16 @@ def test_a_withdrawn_fallback_is_recorded_only_when_the_response_has_been_applie
     assert "FallbackWithdrawn" in record.message
 
 
+def test_a_long_message_is_cut_to_what_the_inventorys_schema_allows() -> None:
+    pool = replace(POOL, anchor="api-a", anchor_uid="uid-a", mode=Mode.FALLBACK, draining_at=at(0))
+    ends: dict[str, str | None] = {"noderotation.io/active-rotation": None}
+    why = "x" * 2000
+    withdraw = Decision(Step.WITHDRAW_FALLBACK, Reason.FALLBACK_WITHDRAWN, why, "api-a", (), ends)
+    ledger = Ledger("api", at(0))
+    ledger.observe(seen(1, CLAIM, pool=pool), [withdraw])
+    assert len(store(ledger).nodes["uid-a"].attempts[0].message) == 1024
+
+
 def test_a_failure_that_a_killed_process_left_behind_is_recorded_by_the_next() -> None:
     pool = replace(POOL, anchor="api-a", anchor_uid="uid-a")
     killed, ledger = Ledger("api", at(0)), Ledger("api", at(100))
