@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import click
@@ -14,7 +15,7 @@ from forecast.cli.source import Source
 from forecast.history.archive import Archive, parse_archive
 from hooks import names
 from hooks.cli.access import open_cluster
-from hooks.cli.documents import Document, InputError, files_of, read_documents, subfolders
+from hooks.cli.documents import STDIN, Document, InputError, files_of, read_documents, subfolders
 from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused
 from hooks.rotation.model.durations import format_timestamp
@@ -55,6 +56,16 @@ def read_archive(source: Source, notes: list[str]) -> tuple[Archive, datetime]:
         )
         now = newest
     return archive, now
+
+
+def saved_by(source: Source) -> datetime:
+    """Return the latest time at which the files can have been saved. For a pipe, that is now."""
+    now = source.start()
+    times = (
+        Path(path).stat().st_mtime if path != STDIN and Path(path).is_file() else now.timestamp()
+        for path, _ in files_of(source.files, recursive=source.recursive)
+    )
+    return datetime.fromtimestamp(int(min(max(times), now.timestamp())), UTC)
 
 
 def _from_files(source: Source, notes: list[str]) -> Archive:

@@ -13,7 +13,7 @@ import click
 
 from forecast.cli.cluster_reading import OnDemandReader
 from forecast.cli.history_flags import Scope, history_flags
-from forecast.cli.history_source import DUMP_COMMAND, read_archive
+from forecast.cli.history_source import DUMP_COMMAND, read_archive, saved_by
 from forecast.cli.source import Source
 from forecast.history.age_causes import current_blockers
 from forecast.history.age_report import AgeReport, build_age_report
@@ -90,8 +90,16 @@ def command(*, source: Source, scope: Scope, limit: timedelta | None, output: st
         # What blocks a rotation now does not explain a period that has ended earlier.
         return _blockers(source, whole, claims, now, notes) if period.until == now else {}
 
+    # In a quiet cluster, the newest timestamp can be weeks older than the dump.
+    is_guessed = bool(source.files) and source.at is None and period.until == whole.newest
     report = build_age_report(
-        archive, period, limit, pools=scope.pools, notes=notes, find_blockers=find_blockers
+        archive,
+        period,
+        limit,
+        pools=scope.pools,
+        notes=notes,
+        find_blockers=find_blockers,
+        saved_by=saved_by(source) if is_guessed else None,
     )
     _print(report, output, scope)
     if report.verdict in _EXIT_STATUSES:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from forecast.history.age_causes import AgeCause, cause_of
 from forecast.history.archive import Archive
 from forecast.history.node_ages import RUNNING, NodeAge, Verdict, node_ages
 from forecast.history.outcomes import describe_counts
 from forecast.history.period import Period, format_age
-from forecast.history.unknowns import Unknown, unknowns_of
+from forecast.history.unknowns import Unknown, time_after_period, unknowns_of
 from forecast.output.words import counted
 from hooks.history.model import BlockedBy, Outcome
 from hooks.lazy import lazy
@@ -97,7 +97,7 @@ class AgeReport:
         if unsure:
             return f"Cannot tell: {unsure:,} of {total} may have been older than {limit}."
         if self.verdict is Verdict.UNKNOWN:
-            return f"Cannot tell: no known node was older than {limit}, but nodes may be missing."
+            return f"Cannot tell: no known node was older than {limit}, but the history has gaps."
         return f"No node was older than {limit}."
 
     @property
@@ -140,11 +140,13 @@ def build_age_report(
     pools: Sequence[str],
     notes: Sequence[str],
     find_blockers: Callable[[frozenset[str]], Mapping[str, BlockedBy]],
+    saved_by: datetime | None = None,
 ) -> AgeReport:
     """Return the report on the period.
 
     ``find_blockers`` returns what blocks the rotation of some NodeClaims now. It is called only if a
-    running node is over the limit.
+    running node is over the limit. ``saved_by`` is the latest time at which the input can have been saved,
+    if the end of the period is only a guess at that time.
     """
     ages = node_ages(archive, period)
     verdicts = [None if limit is None else age.verdict(limit) for age in ages]
@@ -161,4 +163,8 @@ def build_age_report(
             blocker = blockers.get(age.node.node_claim) if age.state == RUNNING else None
             cause = cause_of(replace(age, blocked_by=blocker or age.blocked_by), limit, archive)
         rows.append(Row(age, verdict, cause))
-    return AgeReport(period, limit, pools, rows, unknowns_of(archive, period, ages), notes)
+    unknowns = unknowns_of(archive, period, ages)
+    if saved_by is not None and saved_by > period.until:
+        later = time_after_period(period, ages, saved_by)
+        unknowns = [later, *unknowns] if later.can_hide(limit) else unknowns
+    return AgeReport(period, limit, pools, rows, unknowns, notes)

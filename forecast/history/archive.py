@@ -12,6 +12,7 @@ from forecast.model.fleet import Fleet
 from forecast.snapshot import SnapshotBuilder
 from hooks import names
 from hooks.cli.documents import Document, Json
+from hooks.history.coverage import last_written
 from hooks.history.manifests import record_name
 from hooks.history.model import NOT_GOVERNED, Interval, NodeInventory, RotationRecord
 from hooks.lazy import lazy
@@ -149,11 +150,6 @@ def parse_archive(documents: Iterable[Document], complete_kinds: Container[str] 
         missing_kinds=frozenset(k for k in wanted if k not in kinds and k not in complete_kinds),
         newest=max(filter(None, times), default=None),
     )
-
-
-def last_written(inventory: NodeInventory) -> datetime:
-    """Return the last time at which a hook server is known to have synced the inventory's NodePool."""
-    return max([inventory.recording_since, *(each.until for each in inventory.observed)])
 
 
 def _parse(

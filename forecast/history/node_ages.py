@@ -8,8 +8,9 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from forecast.history.archive import Archive, is_same_uid, last_written
+from forecast.history.archive import Archive, is_same_uid
 from forecast.history.period import Period, format_age
+from hooks.history.coverage import last_written
 from hooks.history.model import (
     BlockedBy,
     NodeFacts,

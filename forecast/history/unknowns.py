@@ -13,15 +13,17 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
-from forecast.history.archive import Archive, last_written
+from forecast.history.archive import Archive
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
 from forecast.history.period import Period, format_age
 from forecast.model.causes import with_period
 from forecast.output.words import counted
 from hooks import names
 from hooks.history import model
+from hooks.history.coverage import SILENCE, last_written
 from hooks.history.gaps import declared_gaps
 from hooks.history.model import Interval, NodeInventory, Outcome
+from hooks.rotation.model.durations import ZERO
 
 ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"
 MISSING_INPUT: Final = "MissingInput"
@@ -81,6 +83,17 @@ def unknowns_of(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> li
         *_missing_attempts(archive, period),
     ]
     return sorted(found, key=lambda unknown: (unknown.routine, -unknown.hidden_age.total_seconds()))
+
+
+def time_after_period(period: Period, ages: Sequence[NodeAge], saved_by: datetime) -> Unknown:
+    """Return what is not known because a dump may have been taken as late as ``saved_by``."""
+    running = (age.most or ZERO for age in ages if age.state == RUNNING)
+    hidden_age = max(running, default=ZERO) + (saved_by - period.until)
+    message = (
+        f"The files may have been saved as late as {period.moment(saved_by)}, when a node could be"
+        f" {format_age(hidden_age)} old. Give the time of the dump with --at."
+    )
+    return Unknown("DumpTimeUnknown", message, hidden_age)
 
 
 def _missing_kinds(archive: Archive) -> Iterator[Unknown]:
@@ -145,6 +158,8 @@ def _gaps(archive: Archive, period: Period) -> Iterator[Unknown]:
         where = "" if is_everywhere and cause != model.NOT_GOVERNED else _name_pools(gaps)
         routine = cause == model.UNCONFIRMED and not _is_behind(archive, period)
         hidden_age = _longest(gaps) if cause in _HIDING_ONLY_NEW_NODES else timedelta.max
+        if cause == model.NOT_GOVERNED:
+            hidden_age = _longest(_with_earlier_outage(gap, archive) for gap in gaps)
         if routine:
             # The inventory of an empty NodePool is not written for months, while the same hook server
             # writes the others.
@@ -172,6 +187,17 @@ def _gaps_of(
     # The retention can also delete records that are older than an inventory that was created again.
     if pruned is not None and pruned <= inventory.recording_since:
         yield model.PRUNED, PoolGap(pool, _EPOCH, min(pruned, period.until))
+
+
+def _with_earlier_outage(gap: PoolGap, archive: Archive) -> PoolGap:
+    """Extend a gap without a policy by an outage that led into it, whose new nodes were never listed."""
+    earlier = declared_gaps(archive.inventories[gap.pool], _EPOCH, gap.since)
+    outages = (
+        each.since
+        for each in earlier
+        if each.cause == model.NOT_OBSERVED and gap.since - (each.until or gap.since) <= SILENCE
+    )
+    return gap._replace(since=min(outages, default=gap.since))
 
 
 def _longest_unobserved(gap: PoolGap, observed: Iterable[Interval]) -> timedelta:

@@ -5,12 +5,18 @@ from __future__ import annotations
 import csv
 import io
 import json
+import os
+from datetime import timedelta
+from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
+from click.testing import CliRunner
 
+from hooks.cli.main import group
 from hooks.history.model import BlockedBy, Gap, Interval, Successor
-from tests.forecast.dumps import KEPT, Object, at, budget, ours, pod, policy, pool, run
+from tests.forecast.dumps import KEPT, Object, at, budget, dump, ours, pod, policy, pool, run
 from tests.forecast.histories import LIFE, ago, healthy, inventory, record, running
 
 STATUS = {"within": 0, "over": 1, "unknown": 3}
@@ -129,6 +135,25 @@ def test_a_node_that_is_gone_without_a_record_is_judged_by_what_is_known(
         (healthy(gaps=(Gap(ago("3d"), ago("2d"), "NotWritten"),)), {"NotWritten": True}),
         (healthy(gaps=(Gap(ago("3d"), ago("2d"), "NotGoverned"),)), {"NotGoverned": False}),
         (healthy(gaps=(Gap(ago("25d"), None, "NotGoverned"),)), {"NotGoverned": True}),
+        # A node that is created during an outage stays unseen if the NodePool then has no policy.
+        (
+            healthy(
+                observed=outage("32d", "17d1m"), gaps=(Gap(ago("17d"), ago("6d"), "NotGoverned"),)
+            ),
+            {"NotObserved": False, "NotGoverned": True},
+        ),
+        (
+            healthy(
+                observed=outage("50d", "35d"), gaps=(Gap(ago("35d"), ago("20d"), "NotGoverned"),)
+            ),
+            {"NotGoverned": True},
+        ),
+        (
+            healthy(
+                observed=outage("32d", "18d"), gaps=(Gap(ago("17d"), ago("6d"), "NotGoverned"),)
+            ),
+            {"NotObserved": False, "NotGoverned": False},
+        ),
         (healthy(gaps=(Gap(ago("3d"), ago("2d"), "FromTheFuture"),)), {"FromTheFuture": True}),
         ([*healthy(), inventory("deleted", gaps=(Gap(ago("25d"), None, "NotGoverned"),))], {}),
         ([*healthy(), pool("idle"), inventory("idle", observed=())], {}),
@@ -180,6 +205,26 @@ def test_an_inventory_that_lags_behind_the_cluster_shows_that_noderotation_may_b
     stale = healthy(observed=(Interval(ago("100d"), ago("2d")),))
     assert "was down" not in run("report --max-age 21d", *stale).stdout
     assert "was down" in run("report --max-age 21d", *stale, running("api-unseen", "1d")).stdout
+
+
+@pytest.mark.parametrize(
+    ("quiet_days", "flags", "verdict"),
+    [(15, [], "within"), (17, [], "unknown"), (17, ["--until", "1d"], "within")],
+)
+def test_a_node_can_pass_the_limit_between_the_newest_timestamp_and_the_dump(
+    tmp_path: Path, quiet_days: int, flags: list[str], verdict: str
+) -> None:
+    file = tmp_path / "dump.json"
+    file.write_text(dump(*healthy()))
+    saved = ago("0s").timestamp() + quiet_days * 86400
+    os.utime(file, (saved, saved))
+    words = ["report", str(file), "--max-age", "21d", "-o", "json", *flags]
+    with patch("forecast.cli.source.parse_at_flag", return_value=ago("0s") + timedelta(days=90)):
+        found = json.loads(CliRunner().invoke(group, words).stdout)
+        piped = CliRunner().invoke(group, ["report", "-", *words[2:]], input=file.read_text())
+    assert found["verdict"] == verdict
+    assert gaps(found) == ({"DumpTimeUnknown": True} if verdict == "unknown" else {})
+    assert piped.exit_code == STATUS["within" if flags else "unknown"]
 
 
 @pytest.mark.parametrize("spec", [{"since": "10d"}, {"pruned_before": ago("10d")}])
