@@ -97,14 +97,17 @@ def _find_claim(report: Report, name: str) -> Claim:
 
 
 def _find_workload(report: Report, text: str) -> Workload:
-    """Return the workload that NAMESPACE/NAME or NAMESPACE/KIND/NAME means. NAME can also be a Pod's."""
+    """Return the workload that NAMESPACE/NAME or NAMESPACE/KIND/NAME means. NAME can also be a Pod's.
+
+    A workload's name alone is enough if only one namespace has such a workload.
+    """
     pods = [pod for on_node in report.fleet.pods.values() for pod in on_node]
     owners = {pod.key: _owner_of(pod) for pod in pods}
     controllers = (key for key in report.fleet.controllers if key[1] != "ReplicaSet")
     known = sorted({*owners.values(), *controllers})
     namespace, *kind, name = text.split("/") if "/" in text else ("", text)
     of_kind = [
-        k for k in known if k[0] == namespace and "/".join(kind).lower() in {"", k[1].lower()}
+        k for k in known if namespace in {"", k[0]} and "/".join(kind).lower() in {"", k[1].lower()}
     ]
     matching = [key for key in of_kind if key[2] == name] or [
         # Without the label pod-template-hash, only the ReplicaSet's name shows its Deployment.
@@ -115,7 +118,9 @@ def _find_workload(report: Report, text: str) -> Workload:
     ]
     if len(matching) > 1:
         choices = " or ".join(repr("/".join(key)) for key in matching[:_MAX_SUGGESTIONS])
-        raise SelectionError("--workload", f"{text!r} names several workloads. Write {choices}.")
+        example = ", for example," if len(matching) > _MAX_SUGGESTIONS else ""
+        message = f"{text!r} names {len(matching)} workloads. Write{example} {choices}."
+        raise SelectionError("--workload", message)
     if not matching:
         error = _unknown("--workload", "workload", text, {f"{k[0]}/{k[2]}" for k in known})
         raise error if namespace else SelectionError(error.flag, f"{error} Write NAMESPACE/NAME.")

@@ -56,6 +56,11 @@ class Remedy:
     # The names of the NodeClaims that are late for any cause with the change applied.
     still_late: frozenset[str] = frozenset()
 
+    def saves(self, node: SimulatedNode) -> bool:
+        """Return whether the node is late for one of the causes ``codes``, but not with the change."""
+        is_addressed = node.cause is not None and node.cause.code in self.codes
+        return is_addressed and node.claim.name not in self.still_late
+
 
 def find_remedies(
     fleet: Fleet, states: Sequence[InitialPoolState], results: Results, assumed: Assumptions
@@ -166,11 +171,20 @@ def _apply(
     return replace(changed, obs=obs, lives=existing_nodes_of(fleet, obs, assumed.job_time))
 
 
-def _advise(nodes: Iterable[SimulatedNode], policy: Policy, remedies: Sequence[Remedy]) -> None:
-    """Replace the general advice of each late node with the most effective change for its cause."""
+def _advise(nodes: Sequence[SimulatedNode], policy: Policy, remedies: Sequence[Remedy]) -> None:
+    """Replace the general advice of each late node with the most effective change for its cause.
+
+    A change counts for a cause only if the change saves a node that is late for this cause.
+    """
+    best_by_code = {
+        node.cause.code: remedy
+        for remedy in reversed(remedies)
+        for node in nodes
+        if node.cause and remedy.saves(node)
+    }
     for node in nodes:
         cause = node.cause
-        best = next((r for r in remedies if cause and cause.code in r.codes), None)
+        best = None if cause is None else best_by_code.get(cause.code)
         if cause is None or best is None:
             continue
         if best.change == own_recreate_policy(policy).description:

@@ -21,6 +21,8 @@ class Table(NamedTuple):
     rows: Sequence[Sequence[str]]
     # How many rows get their turn in the first round. In each later round, every block gets one more row.
     wanted: int = 1
+    # The headers of the columns that are left out, in this order, if long names make the table too wide.
+    spare: Sequence[str] = ()
 
 
 class Items(NamedTuple):
@@ -88,8 +90,10 @@ def fit_to_screen(blocks: Sequence[Block]) -> list[Block]:
         for n, block in lists.items()
         for row in range(min(len(block.rows), SCREEN_HEIGHT))
     )
-    if len(turns) <= SCREEN_HEIGHT and _height(blocks) <= SCREEN_HEIGHT:
-        return list(blocks)
+    if len(turns) <= SCREEN_HEIGHT:
+        whole = _cut(blocks, {n: len(block.rows) for n, block in lists.items()})
+        if _height(whole) <= SCREEN_HEIGHT:
+            return whole
     for *_, n, row in turns:
         if shown[n] == row and _height(_cut(blocks, shown | {n: row + 1})) <= SCREEN_HEIGHT:
             shown[n] = row + 1
@@ -107,20 +111,32 @@ def _height(blocks: Sequence[Block]) -> int:
     return sum(max(-(-len(line) // SCREEN_WIDTH), 1) for line in screen_lines(blocks))
 
 
-def _first_rows(block: Table | Items, count: int) -> Block:
-    if isinstance(block, Table):
-        return Table(block.noun, block.header, block.rows[:count])
-    return Items(block.noun, block.rows[:count])
+def _without_spare_columns(table: Table) -> Table:
+    """Return the table without as few spare columns as make it fit, or unchanged if it cannot fit."""
+    for count in range(len(table.spare) + 1):
+        kept = [n for n, title in enumerate(table.header) if title not in table.spare[:count]]
+        header, *rows = ([row[n] for n in kept] for row in (table.header, *table.rows))
+        narrower = Table(table.noun, header, rows)
+        if all(len(line) <= SCREEN_WIDTH for line in narrow_table_lines(narrower)):
+            return narrower
+    return table
 
 
 def _cut(blocks: Sequence[Block], shown: dict[int, int]) -> list[Block]:
     kept: list[Block] = []
     omitted: dict[str, int] = {}
+    columns = 0
     for n, block in enumerate(blocks):
         if isinstance(block, str):
             kept.append(block)
             continue
-        kept.append(_first_rows(block, shown[n]))
+        if isinstance(block, Table):
+            table = _without_spare_columns(block._replace(rows=block.rows[: shown[n]]))
+            columns += len(block.header) - len(table.header)
+            kept.append(table)
+        else:
+            kept.append(Items(block.noun, block.rows[: shown[n]]))
         omitted[block.noun] = omitted.get(block.noun, 0) + len(block.rows) - shown[n]
+    omitted["column"] = columns
     counts = [words.counted(count, noun) for noun, count in omitted.items() if count]
     return [*kept, f"Not shown: {', '.join(counts)}. Add --all to see them."] if counts else kept

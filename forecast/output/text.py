@@ -46,6 +46,13 @@ _STATUS_LEGEND: Final = (
 _MAX_SIMILAR_ROWS: Final = 8
 _MAX_LISTED: Final = 10
 _MIN_NAME_WIDTH: Final = 8
+_MAX_SKIPPED_AMONG_POOLS: Final = 2
+"""How many skipped nodes of each NodePool ``status`` lists if it shows several NodePools."""
+_LONG_PLAN: Final = 50
+"""The number of nodes from which the plan points out the flags that give a short answer."""
+_SHORT_ANSWERS: Final = (
+    "For a short answer, add --next-window, --pool NAME, --node NAME or --workload NAMESPACE/NAME."
+)
 
 
 def plan_text(report: Report, *, complete: bool = False) -> str:
@@ -68,6 +75,7 @@ def plan_text(report: Report, *, complete: bool = False) -> str:
     )
     blocks.append(list(filter(None, [words.cost_of_rotating_ahead(plan)])))
     blocks += [comparison_lines(report), list(words.later_expiries(plan))]
+    blocks.append([_SHORT_ANSWERS] if len(plan.lives) >= _LONG_PLAN else [])
     # The summary comes last, because the end of the output is what the user sees first in a terminal.
     blocks.append([f"{words.sums(plan)}.", f"{words.verdict(plan)}."])
     return "\n\n".join("\n".join(map(words.printable, block)) for block in blocks if block)
@@ -215,7 +223,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
     ) or ["There are no NodePools."]
     lines = [*_halt_lines(pools), *lines]
     for status in pools:
-        details = list(_details(status, now, show_policy=len(pools) == 1))
+        details = list(_details(status, now, is_only_pool=len(pools) == 1))
         if details:
             lines += ["", *_wrap_text(f'NodePool "{status.pool}":', "")]
             lines += [line for text in details for line in _wrap_text(text, "  ")]
@@ -240,8 +248,8 @@ _DETAIL_IS_A_NAME: Final = frozenset(
 """The reasons whose detail only names policies or an exclusion, and needs a sentence around it."""
 
 
-def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Iterator[str]:
-    if show_policy and pool.policy is not None:
+def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> Iterator[str]:
+    if is_only_pool and pool.policy is not None:
         state = "A window is open now." if pool.window_open else "No window is open now."
         yield f"{words.schedule_of(pool.policy)} {state}"
     for each in pool.rotations:
@@ -259,7 +267,13 @@ def _details(pool: PoolStatusReport, now: datetime, *, show_policy: bool) -> Ite
         yield f"{cause} {causes.advice(pool.reason)}"
     elif pool.detail and not is_repeated:
         yield with_period(pool.detail)
-    yield from _shortened([words.skipped(node, now, UTC) for node in skipped], "skipped node")
+    skips = [words.skipped(node, now, UTC) for node in skipped]
+    if is_only_pool or len(skips) <= _MAX_SKIPPED_AMONG_POOLS + 1:
+        yield from _shortened(skips, "skipped node")
+    else:
+        yield from skips[:_MAX_SKIPPED_AMONG_POOLS]
+        rest = len(skips) - _MAX_SKIPPED_AMONG_POOLS
+        yield f"{rest} more nodes are skipped. Add the NodePool's name to see them."
     yield from _shortened(closing.status_lines(pool, now), "closed node")
     yield from closing.planned_lines(pool, now)
     yield from _shortened(pool.blockers, "blocker")

@@ -108,23 +108,21 @@ class Trouble:
 def troubles(pool: PoolPlan) -> list[Trouble]:
     """Return the problems in a NodePool's forecast, such as nodes that will expire, most serious first."""
     groups: dict[tuple[str, str], Trouble] = {}
-    tried = {
-        f"If you {remedy.change}, the number of nodes that miss their rotation will be "
-        f"{remedy.after} instead of {remedy.before}.": remedy.codes
-        for remedy in pool.remedies
-    }
     # Nodes that will expire come first, then nodes that will be drained before a new node exists.
     for life in worst_first(pool.lives):
         if life.cause is not None:
             code = life.cause.code
             key = (fate(life), causes.meaning(code))
-            group = Trouble(
-                code,
-                *key,
-                causes.advice_for(life.cause),
-                [text for text in tried if code in tried[text]],
-            )
+            group = Trouble(code, *key, causes.advice_for(life.cause))
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
+    for group in groups.values():
+        group.tried = [
+            f"If you {remedy.change}, the number of nodes that miss their rotation will be"
+            f" {remedy.after} instead of {remedy.before}"
+            f"{'' if remedy.before == len(group.nodes) else ' in the whole NodePool'}."
+            for remedy in pool.remedies
+            if any(remedy.saves(life) for life, _ in group.nodes)
+        ]
     # Other warnings come last.
     for obstacle in pool.obstacles:
         if obstacle.life.cause is None or obstacle.life.cause.code != obstacle.code:
@@ -416,7 +414,9 @@ def _describe_verification(verification: PendingVerification, now: datetime) -> 
 
 def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
     """Describe a skipped node: the reason, the Pods, and the time of the node's last chance."""
-    if node.last_chance is None:
+    if node.last_chance is None and node.cause.code == Reason.JOB_PROTECTED:
+        outlook = "The rotation waits until the Job has finished."
+    elif node.last_chance is None:
         outlook = "The node is not rotated until this problem is resolved."
     elif node.last_chance <= now:
         outlook = "The node will be rotated anyway, so that no node expires while it waits."

@@ -10,7 +10,7 @@ from typing import Final
 
 from forecast.model import causes
 from forecast.model.simulated_node import SimulatedNode
-from forecast.output.words import counted, printable
+from forecast.output.words import counted, local, printable, zone_of
 from forecast.suggest.compact_yaml import WIDTH, yaml_lines
 from forecast.suggest.drafts import Draft
 from forecast.suggest.manifest import manifest_of
@@ -21,6 +21,7 @@ from forecast.suggest.tuning import SLOWDOWN
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_human_duration, format_timestamp
 from hooks.rotation.policy.feasibility import format_name_list
+from hooks.rotation.policy.windows import next_opening, open_occurrence
 
 _HEADINGS: Final = {
     "notRotated": "Not rotated",
@@ -69,7 +70,8 @@ def summary_text(suggestion: Suggestion) -> str:
     alike = defaultdict(list)
     for problem in suggestion.problems:
         alike[problem.outcome, problem.code].append(problem)
-    texts = [*map(_describe_problems, alike.values()), *_describe_findings(suggestion)]
+    texts = [_describe_problems(suggestion, problems) for problems in alike.values()]
+    texts += _describe_findings(suggestion)
     if any(each.advice == MORE_HOURS and each.outcome != "forced" for each in suggestion.problems):
         texts.append(MORE_HOURS)
     return "\n".join(
@@ -120,7 +122,7 @@ def _dependent_pools(suggestion: Suggestion) -> list[str]:
     )
 
 
-def _describe_problems(problems: Sequence[Problem]) -> str:
+def _describe_problems(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
     places = ", ".join(
         f"{counted(len(each.nodes), 'node')} in {each.pool}" if each.nodes else each.pool
         for each in problems
@@ -128,7 +130,26 @@ def _describe_problems(problems: Sequence[Problem]) -> str:
     nodes = [node for each in problems for node in each.nodes]
     if len(nodes) == 1 and not nodes[0].generation:
         places = f"{nodes[0].claim.name} in {problems[0].pool}"
-    return f"{_HEADINGS[problems[0].outcome]}: {places}. {causes.as_sentence(problems[0].meaning)}"
+    cause = _late_start(suggestion, problems) or causes.as_sentence(problems[0].meaning)
+    return f"{_HEADINGS[problems[0].outcome]}: {places}. {cause}"
+
+
+def _late_start(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
+    """Return a sentence if all the nodes expire before their first window, which happens only once."""
+    policies = {each.pool.name: d.policy for d in suggestion.drafts for each in d.members}
+    times = set()
+    for problem in problems:
+        if problem.code != causes.NO_WINDOW:
+            return ""
+        policy = policies[problem.pool]
+        first = next_opening(policy.windows, suggestion.now)
+        if first is None or open_occurrence(policy.windows, suggestion.now):
+            return ""
+        if any(node.deadline is None or node.deadline > first for node in problem.nodes):
+            return ""
+        times.add(local(first, zone_of(policy), "%a %d %b %H:%M %Z"))
+    opening = f" ({times.pop()})" if len(times) == 1 else ""
+    return f"The first window{opening} opens too late. This happens only once."
 
 
 def _describe_findings(suggestion: Suggestion) -> Iterator[str]:

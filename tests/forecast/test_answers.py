@@ -105,6 +105,7 @@ def test_a_late_node_comes_with_the_change_that_saves_it() -> None:
     code, text = ask("--node d", policy(), pool(), *(node(name, "20h") for name in "abcd"))
     assert code == 1
     assert "Why: More nodes are due for rotation than fit" in text
+    assert "each of these RotationPolicy changes saves the node" in text
     assert "Set surge.parallelism to 2 (late nodes in the NodePool: 0 instead of 1)." in text
 
 
@@ -113,6 +114,42 @@ def test_a_change_that_saves_only_other_nodes_is_not_offered_for_a_node() -> Non
     first, last = (ask(f"--node {name}", *objects)[1] for name in ("n03", "n29"))
     assert ("saves the node" in first, "saves the node" in last) == (True, False)
     assert "save other nodes, but not this one" in last
+
+
+def test_the_namespace_is_needed_only_if_a_name_is_ambiguous() -> None:
+    assert ask("--workload till") == ask("--workload shop/till")
+    other = pod("till", "api-3")
+    other["metadata"]["namespace"] = "bar"
+    code, text = ask("--workload till", *WORLD, other)
+    assert code == 2
+    assert (
+        "names 2 workloads. Write 'bar/ReplicaSet/till-5d8' or 'shop/ReplicaSet/till-5d8'" in text
+    )
+
+
+def test_long_names_cost_a_column_instead_of_the_workloads_that_go_down() -> None:
+    names = [f"general-purpose-on-demand-{n}" for n in range(6)]
+    objects = [
+        each
+        for n, name in enumerate(names)
+        for each in (pool(name), node(f"n{n}", "30h", of=name), pod(f"app{n}", f"n{n}"))
+    ]
+    short, full = (run(f"plan {flag}", *objects).output for flag in ("", "--all"))
+    assert max(map(len, short.splitlines())) <= 100
+    assert ("ReplicaSet shop/app" in short, "1 column. Add --all" in short) == (True, True)
+    assert ("FIRST EXPIRY" in short, "FIRST EXPIRY" in full) == (False, True)
+
+
+def test_the_cause_with_the_most_nodes_comes_first() -> None:
+    kept = (node(f"{of}{n}", "20h", of=of, marks=KEPT) for n, of in enumerate("abbb"))
+    text = ask("-o markdown", policy(), pool("a"), pool("b"), *kept)[1]
+    assert re.findall(r"In NodePool (\w), (\d)", text) == [("b", "3"), ("a", "1")]
+
+
+def test_only_a_long_plan_points_out_the_short_answers() -> None:
+    many = (node(f"n{n}", "200h") for n in range(50))
+    texts = ask("")[1], ask("", policy(), pool(), *many)[1]
+    assert ["For a short answer, add --next-window" in text for text in texts] == [False, True]
 
 
 def test_a_workload_is_compared_with_karpenter_alone() -> None:
@@ -156,7 +193,7 @@ def test_a_fatal_finding_counts_only_for_its_own_pool() -> None:
         ("--pool apj", "no NodePool named 'apj'. The closest names are 'api'"),
         ("--node ip-1.exampel.internal", "The closest names are 'ip-1.example.internal'"),
         ("--workload shop/tll", "The closest names are 'shop/till-5d8'"),
-        ("--workload till", "The closest names are 'shop/till-5d8'"),
+        ("--workload tll", "The closest names are 'shop/till-5d8'"),
         ("--node db-1 --pool api", "'db-1' belongs to NodePool 'db', not to 'api'"),
         ("--pool api --pool db", "The flag takes one name"),
         ("--pool api -o html", "--output html always shows the whole cluster"),

@@ -38,6 +38,16 @@ def test_without_a_change_that_helps_the_advice_refers_to_suggest() -> None:
     assert (plan["remedies"], text.startswith("Run `noderotation suggest`")) == ([], True)
 
 
+def test_a_change_is_advised_only_for_a_cause_of_which_it_saves_a_node() -> None:
+    world = policy(), *crowded("api"), node("before-the-window", "1h")
+    advised = {each["reason"]: each["advice"] for each in planned(*world)["missed"]}
+    assert advised["NoWindow"].startswith("Run `noderotation suggest`")
+    assert "set surge.parallelism to 2" in advised["WindowsFull"]
+    text = run("plan --for 3d", *world).stdout
+    assert text.count("If you set surge.parallelism to 2") == 1
+    assert "will be 1 instead of 2 in the whole NodePool." in text
+
+
 def test_a_change_that_harms_another_pool_of_the_policy_is_not_advised() -> None:
     burst, more_chances = crowded("api", 8, "140h"), ("api", "set minRotationChances to 3")
     assert more_chances in remedies(planned(policy(), *burst, flags="--for 7d"))

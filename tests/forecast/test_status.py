@@ -12,12 +12,23 @@ from click.testing import CliRunner
 
 from hooks.cli.main import group
 from tests.forecast.dumps import KEPT, Object, at, budget, dump, node, ours, pod, policy, pool, run
+from tests.forecast.test_safety import job_pod
 from tests.scenarios.driver import begin
 from tests.scenarios.embedded_stage import EmbeddedStage
 
 
 def status(*objects: Object) -> Any:
     return json.loads(run("status api --output json", *objects).stdout)["pools"][0]
+
+
+def test_many_skipped_nodes_are_listed_only_for_a_single_pool() -> None:
+    busy = [each for name in "abcde" for each in (node(name, "40h"), job_pod(name))]
+    both, one = (
+        " ".join(run(command, policy(), pool(), pool("db"), *busy).stdout.split())
+        for command in ("status", "status api")
+    )
+    assert [text.count("waits until the Job has finished") for text in (both, one)] == [2, 5]
+    assert "3 more nodes are skipped. Add the NodePool's name to see them." in both
 
 
 def test_a_pool_that_waits_for_its_window() -> None:

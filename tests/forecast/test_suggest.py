@@ -203,6 +203,12 @@ def test_what_no_policy_can_solve_is_named_and_safety_stays_on() -> None:
     assert "nodes in api. A PodDisruptionBudget allows no disruption" in done.stderr
 
 
+def test_an_expiry_before_the_first_window_is_told_from_a_lasting_problem() -> None:
+    text = " ".join(run("suggest", pool(), node("a", "1h")).stderr.replace("#", "").split())
+    assert "a in api. The first window (Mon 02 Nov 02:00 UTC) opens too late. This happens" in text
+    assert "only once" not in run("suggest", pool(), node("a", "1h", marks=KEPT)).stderr
+
+
 def test_protected_jobs_are_awaited() -> None:
     assert settings(suggested(pool(), node("a", "90h"), job_pod("a", "true"))) == [{"jobs": {}}]
     old = job_pod("a", "true")

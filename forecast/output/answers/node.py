@@ -89,9 +89,10 @@ def _explanation(report: Report, life: SimulatedNode, cause: Cause) -> Iterator[
         for remedy in pool.remedies
         if life.cause is not None and cause.code in remedy.codes
     ]
-    saving = [remedy for remedy in tested if life.claim.name not in remedy.still_late]
+    saving = [remedy for remedy in tested if remedy.saves(life)]
     if saving:
-        yield "What to do: In the forecast, each of these RotationPolicy changes saves the node."
+        subject = "each of these RotationPolicy changes" if saving[1:] else "this change"
+        yield f"What to do: In the forecast, {subject} saves the node."
         changes = [
             f"{remedy.change[0].upper()}{remedy.change[1:]}"
             f" (late nodes in the NodePool: {remedy.after} instead of {remedy.before})."

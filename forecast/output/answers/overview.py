@@ -55,7 +55,7 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
         for own in parts.by_workload(side.outages)
     ]
     header = ("LOSES ALL REPLICAS", "REPLICAS", "FIRST TIME", "TIMES", "DOWNTIME")
-    yield Table("workload", header, outages, wanted=2)
+    yield Table("workload", header, outages, wanted=2, spare=("TIMES", "REPLICAS", "DOWNTIME"))
     expiries = [
         (
             drain.life.claim.name,
@@ -65,7 +65,7 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
         )
         for drain in side.drains
     ]
-    yield Table("node", ("NODECLAIM", "NODE", "EXPIRES", ""), expiries, wanted=3)
+    yield Table("node", ("NODECLAIM", "NODE", "EXPIRES", ""), expiries, wanted=2)
     yield from parts.remarks(report, complete=complete, settings=True)
     if side.drains:
         yield hours_sentence(report.comparison)
@@ -94,7 +94,7 @@ def _pool_table(report: Report) -> Table:
         "WORKLOADS DOWN",
         "FIRST EXPIRY",
     )
-    return Table("NodePool", header, rows, wanted=6)
+    return Table("NodePool", header, rows, wanted=6, spare=("FIRST EXPIRY", "AT ONCE"))
 
 
 def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Block]:

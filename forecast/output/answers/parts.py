@@ -88,13 +88,20 @@ def _findings(report: Report, severity: str) -> Iterator[str]:
 
 
 def late_nodes(report: Report) -> Items:
-    """Return why nodes are not rotated in time, each cause with the best change that was tested."""
-    rows = [
-        f"In NodePool {pool.pool.name}, {trouble.title}, because {trouble.meaning}."
-        f" {trouble.tried[0] if trouble.tried else trouble.advice}"
+    """Return why nodes are not rotated in time, each cause with the best change that was tested.
+
+    The causes with the most nodes come first, because the list may be cut.
+    """
+    late = [
+        (pool.pool.name, trouble)
         for pool in report.plan.pools
         for trouble in words.troubles(pool)
         if trouble.fate
+    ]
+    rows = [
+        f"In NodePool {name}, {trouble.title}, because {trouble.meaning}."
+        f" {trouble.tried[0] if trouble.tried else trouble.advice}"
+        for name, trouble in sorted(late, key=lambda each: -len(each[1].nodes))
     ]
     return Items("cause", rows, wanted=3)
 

@@ -164,7 +164,8 @@ def _move_table(report: Report, selection: Selection, workload: Workload) -> Tab
         rows += [(pod.name, pod.node_name or "-", "-", "stays", "-") for pod in resting]
     header = ("POD", "NODE", "MOVES", "HOW", "KARPENTER ALONE")
     columns = len(header) - (not report.has_policy)
-    return Table("Pod move", header[:columns], [row[:columns] for row in rows], wanted=8)
+    cells = [row[:columns] for row in rows]
+    return Table("Pod move", header[:columns], cells, wanted=8, spare=("NODE", "KARPENTER ALONE"))
 
 
 def _how(report: Report, move: PodMove) -> str:
