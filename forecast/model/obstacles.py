@@ -108,12 +108,14 @@ def find_obstacles(
             if p.key in single_replica_pods
         ]
         if single_replicas_on_node:
+            listed = join_first(single_replicas_on_node)
             yield Obstacle(
                 node,
                 SINGLE_REPLICA,
                 SINGLE_REPLICA_MEANING,
-                f"Evicting {join_first(single_replicas_on_node)} leaves its Deployment "
-                "with no running Pod.",
+                f"Evicting {listed} leaves its Deployment with no running Pod."
+                if len(single_replicas_on_node) == 1
+                else f"Evicting these Pods leaves their Deployments with no running Pod: {listed}.",
                 SINGLE_REPLICA_ADVICE,
             )
 

@@ -10,7 +10,7 @@ from typing import Final
 
 from hooks.cli.check_report import PoolSchedule, Report, Row
 from hooks.cli.consolidation_advice import Advice
-from hooks.rotation.model.codes import Code
+from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.windows import HORIZON, occurrences
@@ -31,6 +31,15 @@ _NODES_AT_RISK: Final = frozenset(
     }
 )
 """The warnings that mean that some nodes may not be rotated in time."""
+_NO_ROTATION: Final = frozenset(
+    {
+        ObjectCode.STATIC_NODEPOOL,
+        ObjectCode.BUILT_IN_NODEPOOL,
+        ObjectCode.NODES_OPT_OUT,
+        ObjectCode.MIN_VALUES_CONFLICT,
+    }
+)
+"""The warnings that mean that the NodePool's nodes are not rotated in any window."""
 
 
 def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
@@ -105,6 +114,13 @@ def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
         return "The maintenance windows cannot be checked, because the NodePool's expireAfter is invalid."
     if codes & _TOO_FEW_WINDOWS:
         return "The maintenance windows are not sufficient. See the fatal finding below."
+    if codes & _NO_ROTATION:
+        return "The nodes will not be rotated, whatever the windows are. See the warnings below."
+    if entry.lacks_room:
+        return (
+            "The NodePool's spec.limits leave no room for one more node of its average size, so "
+            "rotations may not start in any window. Raise the limits, or run `noderotation suggest`."
+        )
     if codes & _NODES_AT_RISK:
         return (
             "The maintenance windows may not leave enough time to rotate every node before it "

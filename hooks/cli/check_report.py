@@ -20,7 +20,7 @@ from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.findings import findings, policy_findings, short_lead
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
 from hooks.rotation.policy.schedule import Schedule, compute_schedule
-from hooks.rotation.policy.unrotatable import unrotatable_findings
+from hooks.rotation.policy.unrotatable import is_at_limit, unrotatable_findings
 from hooks.rotation.policy.zones import fixed_offset_hint
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 
@@ -48,6 +48,8 @@ class PoolSchedule:
     """Whether the NodePool's ``expireAfter`` could be parsed."""
     windows: tuple[Window, ...]
     computed_at: datetime
+    lacks_room: bool
+    """Whether a rotation needs a new node first, and the NodePool's ``spec.limits`` do not allow one."""
 
 
 @dataclass(slots=True)
@@ -148,8 +150,9 @@ def _report_governed_pool(
     """Add a NodePool's rotation schedule under ``policy``, and any configuration problems, to the report."""
     schedule = compute_schedule(policy, pool, now)
     readable = not isinstance(pool.expire_after, Malformed)
+    lacks_room = is_at_limit(pool) and not policy.may_forgo_successor
     result.figures.append(
-        PoolSchedule(pool.name, policy.name, schedule, readable, policy.windows, now)
+        PoolSchedule(pool.name, policy.name, schedule, readable, policy.windows, now, lacks_room)
     )
     pool_findings = [
         *findings(policy, pool, claims, schedule, now),

@@ -50,3 +50,21 @@ def test_a_manifest_replaces_the_stored_policy_of_the_same_name(tmp_path: Path) 
     (tmp_path / "dump.json").write_text(dump(stored, pool()))
     flags = ["check", str(tmp_path / "dump.json"), "-"]
     assert CliRunner().invoke(group, flags, input=dump(policy())).exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("spec", "said"),
+    [
+        ({"replicas": 2}, "The nodes will not be rotated, whatever the windows are."),
+        ({"limits": {"cpu": "8"}}, "leave no room for one more node of its average size"),
+    ],
+)
+def test_the_windows_are_not_called_sufficient_if_no_rotation_can_start(
+    spec: Any, said: str
+) -> None:
+    full = pool(**spec) | {"status": {"resources": {"cpu": "8", "nodes": "2"}}}
+    sufficient = "The maintenance windows leave enough time"
+    output = run("check", policy(), full).output
+    assert said in output
+    assert sufficient not in output
+    assert sufficient in run("check", policy(strategy="Recreate"), full).output

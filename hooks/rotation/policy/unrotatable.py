@@ -21,11 +21,13 @@ def could_surge(pool: Pool) -> bool:
 
     A NodePool that allows only reserved capacity may have used up its reservation, so it does not count.
     """
+    return not (pool.static or allows_only_reserved_capacity(pool) or is_at_limit(pool))
+
+
+def is_at_limit(pool: Pool) -> bool:
+    """Return whether one more node of the NodePool's average size would exceed its ``spec.limits``."""
     count = max(pool.used.get("nodes", 0), 1)
-    average = {name: amount / count for name, amount in pool.used.items()}
-    return not (
-        pool.static or allows_only_reserved_capacity(pool) or exceeded_limits(pool, average)
-    )
+    return bool(exceeded_limits(pool, {name: used / count for name, used in pool.used.items()}))
 
 
 def allows_only_reserved_capacity(pool: Pool) -> bool:
