@@ -96,8 +96,9 @@ def as_text(report: Report, advice: Sequence[Advice]) -> str:
 
 def _nodepool_lines(entry: PoolSchedule, rows: list[Row]) -> list[str]:
     own_rows = [row for row in rows if row.pool == entry.pool]
+    codes = {row.finding.code for row in own_rows}
     sentences = (
-        _describe_sufficiency(entry, {row.finding.code for row in own_rows}),
+        _describe_obstacle(entry, codes) or _describe_sufficiency(entry, codes),
         *_describe_age(entry),
         _describe_capacity(entry),
     )
@@ -108,8 +109,8 @@ def _nodepool_lines(entry: PoolSchedule, rows: list[Row]) -> list[str]:
     ]
 
 
-def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
-    """Return a sentence that says whether the windows are sufficient, given the NodePool's finding codes."""
+def _describe_obstacle(entry: PoolSchedule, codes: set[str]) -> str | None:
+    """Return a sentence about what keeps rotations from starting at all, or None if nothing does."""
     if not entry.expire_after_valid:
         return "The maintenance windows cannot be checked, because the NodePool's expireAfter is invalid."
     if codes & _TOO_FEW_WINDOWS:
@@ -121,6 +122,11 @@ def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
             "The NodePool's spec.limits leave no room for one more node of its average size, so "
             "rotations may not start in any window. Raise the limits, or run `noderotation suggest`."
         )
+    return None
+
+
+def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
+    """Return a sentence that says whether the windows are sufficient, given the NodePool's finding codes."""
     if codes & _NODES_AT_RISK:
         return (
             "The maintenance windows may not leave enough time to rotate every node before it "

@@ -242,9 +242,12 @@ def _add(by_name: dict[str, Document], document: Document, kind: str) -> bool:
     existing, by_name[name] = by_name.get(name), document
     if existing is None:
         return False
-    dumped = all(each.value["metadata"].get("uid") for each in (existing, document))
+    stored, also_stored = (bool(each.value["metadata"].get("uid")) for each in (existing, document))
+    if stored and not also_stored and kind == names.POLICY_KIND:
+        # The manifest is an edit of the stored policy, so it replaces that policy without a note.
+        return False
     # A handwritten RotationPolicy that appears twice is probably a copy that was meant to be edited.
-    if dumped or (kind != names.POLICY_KIND and existing.value == document.value):
+    if (stored and also_stored) or (kind != names.POLICY_KIND and existing.value == document.value):
         return True
     raise InputError(f"{document.source}: {kind} {name} is already defined in {existing.source}.")
 
