@@ -47,6 +47,8 @@ def exclusion_findings(
     Each existing or future node should get ``minRotationChances`` maintenance windows before it expires.
     """
     upcoming = tuple(span for span in merge_exclusions(policy.exclusions) if span.end > now)
+    if not upcoming:
+        return
     # Check the existing NodeClaims, and hypothetical nodes that are created now or later.
     lifespans = [
         lifespan
