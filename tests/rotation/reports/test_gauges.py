@@ -40,8 +40,9 @@ IDLE = PoolGauges(
     period=timedelta(days=1),
     next_window=NOW + timedelta(hours=22),
     slack=timedelta(hours=24),
+    oldest_age=timedelta(days=13),
 )
-UNGOVERNED = PoolGauges(slack=timedelta(hours=24))
+UNGOVERNED = PoolGauges(slack=timedelta(hours=24), oldest_age=timedelta(days=13))
 
 OPTED_OUT = StartBlocker(Reason.NO_CANDIDATE, skip=SkipReason.OPTED_OUT)
 
@@ -92,7 +93,7 @@ def _retried(*counts: str) -> Any:
         (where(idle(), pool(freeze="?")), replace(IDLE, freeze_until=Malformed("?"))),
         (where(idle(), lambda w: w.claims.clear(), lambda w: w.nodes.clear(),
                lambda w: w.pods.clear()),
-         replace(IDLE, candidates=0, slack=timedelta(0))),
+         replace(IDLE, candidates=0, slack=timedelta(0), oldest_age=timedelta(0))),
         (where(idle(), _endless),
          replace(IDLE, candidates=0, age_threshold=timedelta(0), chances=0, slack=timedelta(0))),
         (where(idle(), lambda w: w.claims.append(nodeclaim("brief", expireAfter="40h"))),
@@ -117,7 +118,7 @@ def test_a_node_known_to_be_opted_out_is_no_candidate() -> None:
 def test_outside_the_window_candidates_are_counted_all_the_same() -> None:
     shown = decided(idle(), NOW + timedelta(hours=3)).figures
     later = replace(IDLE, window_active=False, next_window=NOW + timedelta(hours=22))
-    assert shown == replace(later, slack=timedelta(hours=21))
+    assert shown == replace(later, slack=timedelta(hours=21), oldest_age=timedelta(hours=315))
 
 
 def test_a_drain_is_stuck_when_the_pass_says_so() -> None:
