@@ -83,6 +83,7 @@ class LargeStage(EmbeddedStage):
         crowd.fill(size, {plural: self.api.find(kind) for plural, kind in _KINDS.items()})
         claims = {name_of(claim): claim for claim in crowd.objects["nodeclaims"].values()}
         self.more_claims = json.dumps(claims, separators=(",", ":")).encode()[1:-1] + b","
+        self.write_clock()
         (folder / "token").write_text(TOKEN)
         (folder / "kubeconfig").write_text(_kubeconfig(self.api_server.url))
         environment = {
@@ -111,6 +112,12 @@ class LargeStage(EmbeddedStage):
         super().__exit__()
         self._folder.cleanup()
 
+    def write_clock(self) -> None:
+        """Replace the clock's file in one step, because the server's background thread may be reading it."""
+        draft = self.clock_file.with_suffix(".new")
+        draft.write_text(self.now().isoformat())
+        draft.replace(self.clock_file)
+
     def cpu_seconds(self) -> float:
         """Return the CPU time that gunicorn's processes have used so far."""
         stats = ((each / "stat").read_text().rpartition(")")[2].split() for each in self._processes)
@@ -130,7 +137,7 @@ class _Timed(HttpTransport):
     @override
     def post(self, body: bytes) -> Reply:
         stage = self._stage
-        stage.clock_file.write_text(stage.now().isoformat())
+        stage.write_clock()
         if not self._is_sync:
             return super().post(body)
         assert body.count(_CLAIMS) == 1
