@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
+from typing import Final
 
 from hooks.history import model
 from hooks.history.model import Gap, NodeInventory
+
+MAX_GAPS: Final = 100
 
 
 def declared_gaps(inventory: NodeInventory, since: datetime, now: datetime) -> list[Gap]:
@@ -29,12 +32,14 @@ def _all_gaps(inventory: NodeInventory, since: datetime) -> Iterator[Gap]:
     yield Gap(since, inventory.recording_since, model.NOT_RECORDING)
     if inventory.pruned_before is not None and inventory.pruned_before > inventory.recording_since:
         yield Gap(inventory.recording_since, inventory.pruned_before, model.PRUNED)
-    yield from inventory.gaps
+    yield from (gap for gap in inventory.gaps if gap.cause != model.NOT_OBSERVED)
+    unobserved = [gap for gap in inventory.gaps if gap.cause == model.NOT_OBSERVED]
     covered = inventory.recording_since
     for interval in sorted(inventory.observed):
         if interval.since > covered:
-            yield Gap(covered, interval.since, model.NOT_OBSERVED)
+            unobserved.append(Gap(covered, interval.since, model.NOT_OBSERVED))
         covered = max(covered, interval.until)
+    yield from joined_gaps(unobserved)
     still_open = min((gap.since for gap in inventory.gaps if gap.until is None), default=None)
     if still_open is None or still_open > covered:
         yield Gap(covered, still_open, model.UNCONFIRMED)
@@ -46,3 +51,18 @@ def _all_gaps(inventory: NodeInventory, since: datetime) -> Iterator[Gap]:
     # These ends are known, but their records have not been written yet.
     if (first := min(filter(None, ends), default=None)) is not None:
         yield Gap(first, None, model.NOT_WRITTEN)
+
+
+def joined_gaps(gaps: Sequence[Gap]) -> list[Gap]:
+    """Return the gaps in order, with overlapping gaps of one cause as one, and at most ``MAX_GAPS``."""
+    joined: list[Gap] = []
+    ordered = sorted(gaps, key=lambda gap: (gap.cause, gap.since))
+    excess = len(ordered) - MAX_GAPS
+    for gap in ordered:
+        last = joined[-1] if joined and joined[-1].cause == gap.cause else None
+        if last is not None and (last.until is None or gap.since <= last.until or excess > 0):
+            until = last.until and gap.until and max(last.until, gap.until)
+            joined[-1], excess = replace(last, until=until), excess - 1
+        else:
+            joined.append(gap)
+    return sorted(joined, key=lambda gap: (gap.since, gap.cause))

@@ -16,6 +16,7 @@ from typing import Final
 from hooks.history import attempts, endings, model, nodes
 from hooks.history.blockers import Blockers
 from hooks.history.coverage import SILENCE, Coverage
+from hooks.history.gaps import joined_gaps
 from hooks.history.model import Attempt, Gap, NodeInventory, Outcome, RotationRecord, TrackedNode
 from hooks.history.records import records_of
 from hooks.lru import LRUCache
@@ -28,7 +29,6 @@ from hooks.rotation.state.lanes import active_lanes_of, in_lane, lanes_of
 MAX_NODES: Final = 3000
 """The most entries in an inventory, which must stay below etcd's limit of 1.5 MiB for one object."""
 MAX_ATTEMPTS: Final = 20
-MAX_GAPS: Final = 100
 OTHER_REPLICA_DELAY: Final = timedelta(seconds=15)
 """How long a node that vanished during an attempt waits for another replica to store the cause."""
 
@@ -106,7 +106,9 @@ class Ledger:
         lost = node.attempts[:-MAX_ATTEMPTS]
         if lost:
             until = node.attempts[-MAX_ATTEMPTS].started_at
-            self._gaps = _joined([*self._gaps, Gap(lost[0].started_at, until, model.NOT_WRITTEN)])
+            self._gaps = joined_gaps(
+                [*self._gaps, Gap(lost[0].started_at, until, model.NOT_WRITTEN)]
+            )
         self._nodes[uid] = replace(node, attempts=node.attempts[-MAX_ATTEMPTS:])
 
     def _follow(self, decision: Decision, obs: Observation, policy: Policy | None) -> None:
@@ -160,7 +162,7 @@ class Ledger:
         if was_open is not is_open:
             self._open_gaps[cause] = (is_open, now)
             if was_open and self._recording_since is not None and self._recording_since < now:
-                self._gaps = _joined([*self._gaps, Gap(since, now, cause)])
+                self._gaps = joined_gaps([*self._gaps, Gap(since, now, cause)])
 
     # --- What the API server must confirm. ---
 
@@ -234,7 +236,11 @@ class Ledger:
             other = (Outcome.DELETED, endings.UNUSED_SUCCESSOR)
         elif other[0] is None and pool is not None and pool.deleting:
             other = (Outcome.DELETED, endings.NODEPOOL_DELETED)
-        self._nodes[uid] = nodes.conclude_node(node, completed, other)
+        ended = self._nodes[uid] = nodes.conclude_node(node, completed, other)
+        # An unseen end shows that syncs were missed, even if the observed periods have no hole.
+        if ended.cause is Outcome.UNKNOWN and ended.last_seen_at and ended.gone_at:
+            unseen = Gap(ended.last_seen_at, ended.gone_at, model.NOT_OBSERVED)
+            self._gaps = joined_gaps([*self._gaps, unseen])
 
     # --- What must be written. ---
 
@@ -337,23 +343,8 @@ class Ledger:
             # A replica that no longer gets requests must not open a gap that another has closed.
             if is_open and self._last is not None and self._last.now >= latest
         ]
-        return tuple(_joined(gaps))
+        return tuple(joined_gaps(gaps))
 
     def mark_stored(self, inventory: NodeInventory) -> None:
         """Remember that the inventory has been written."""
         self.stored, self.must_store_coverage, self._gaps = inventory, False, []
-
-
-def _joined(gaps: Sequence[Gap]) -> list[Gap]:
-    """Return the gaps in order, with overlapping gaps of one cause as one, and at most ``MAX_GAPS``."""
-    joined: list[Gap] = []
-    ordered = sorted(gaps, key=lambda gap: (gap.cause, gap.since))
-    excess = len(ordered) - MAX_GAPS
-    for gap in ordered:
-        last = joined[-1] if joined and joined[-1].cause == gap.cause else None
-        if last is not None and (last.until is None or gap.since <= last.until or excess > 0):
-            until = last.until and gap.until and max(last.until, gap.until)
-            joined[-1], excess = replace(last, until=until), excess - 1
-        else:
-            joined.append(gap)
-    return sorted(joined, key=lambda gap: (gap.since, gap.cause))

@@ -16,6 +16,7 @@ from hooks.history import model
 from hooks.history.blockers import Blockers
 from hooks.history.coverage import MAX_INTERVALS, Coverage
 from hooks.history.endings import cause_in_events, cause_of
+from hooks.history.gaps import MAX_GAPS
 from hooks.history.ledger import Ledger
 from hooks.history.model import Gap, Interval, NodeInventory, Outcome
 from hooks.history.retention import Retention, StoredRecord
@@ -164,7 +165,7 @@ def test_the_gaps_and_attempts_are_bounded_and_still_cover_every_loss() -> None:
         ledger.observe(replace(seen(second + 1, CLAIM), policies=()), ())
     inventory = store(ledger)
     kept = inventory.nodes["uid-a"].attempts
-    assert (len(kept), len(inventory.gaps)) == (ledger_module.MAX_ATTEMPTS, ledger_module.MAX_GAPS)
+    assert (len(kept), len(inventory.gaps)) == (ledger_module.MAX_ATTEMPTS, MAX_GAPS)
     assert Gap(at(0), kept[0].started_at, model.NOT_WRITTEN) in inventory.gaps
     ungoverned = [gap for gap in inventory.gaps if gap.cause == model.NOT_GOVERNED]
     for second in range(5, 1200, 10):

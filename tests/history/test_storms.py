@@ -1,6 +1,6 @@
 """After a storm of faults, the records must match an independent observer, apart from declared gaps.
 
-CI runs one seed. ``NODEROTATION_HISTORY_SEEDS=1-100`` runs others.
+CI runs two seeds. ``NODEROTATION_HISTORY_SEEDS=1-100`` runs others.
 """
 
 from __future__ import annotations
@@ -23,7 +23,9 @@ from tests.soak.lanes import operators
 from tests.soak.lanes.operators import Operators
 from tests.soak.lanes.storm import Storm
 
-FIRST, _, LAST = os.environ.get("NODEROTATION_HISTORY_SEEDS", "1").partition("-")
+FIRST, _, LAST = os.environ.get("NODEROTATION_HISTORY_SEEDS", "").partition("-")
+SEEDS = range(int(FIRST), int(LAST or FIRST) + 1) if FIRST else (1, 102)
+"""In the second of the usual seeds, a node ends unseen while the observed periods have no hole."""
 BRIEF = "brief"
 """A NodePool whose nodes expire after a few minutes, and which Karpenter consolidates."""
 
@@ -84,7 +86,7 @@ def add_brief_pool(stage: HistoryStage) -> None:
     stage.api.apply_objects(node_class(BRIEF), pool, lodgers(BRIEF, "0", "2500m", 1), policy(BRIEF))
 
 
-@pytest.mark.parametrize("seed", range(int(FIRST), int(LAST or FIRST) + 1))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_the_records_match_the_observer(
     seed: int, record_property: Callable[[str, object], None]
 ) -> None:
