@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from forecast.cli.cluster_reading import gc_disabled
-from forecast.cli.source import Source
+from forecast.cli.source import Source, replaces_clock
 from forecast.history.archive import Archive, parse_archive
 from hooks import names
 from hooks.cli.access import open_cluster
@@ -35,8 +35,6 @@ _KINDS: Final = {
     names.RECORD_KIND: resources.ROTATIONRECORDS,
 }
 _HISTORY_KINDS: Final = frozenset({names.INVENTORY_KIND, names.RECORD_KIND})
-_STALE_AFTER: Final = timedelta(hours=1)
-_VALID_YEARS: Final = range(1970, 3000)
 
 
 def read_archive(source: Source, notes: list[str]) -> tuple[Archive, datetime]:
@@ -49,7 +47,7 @@ def read_archive(source: Source, notes: list[str]) -> tuple[Archive, datetime]:
         archive = _from_files(source, notes) if source.files else _from_cluster(source, notes)
     now, newest = source.start(), archive.newest if source.files and source.at is None else None
     # A dump shows nothing about the time after it was taken.
-    if newest is not None and abs(now - newest) > _STALE_AFTER and newest.year in _VALID_YEARS:
+    if newest is not None and replaces_clock(newest, now):
         notes.append(
             f"The newest timestamp in the files, {format_timestamp(newest)}, counts as now. If the"
             " files were saved later, give that time with --at."

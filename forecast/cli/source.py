@@ -35,6 +35,11 @@ A large cluster is therefore read less often.
 """
 
 
+def replaces_clock(newest: datetime, now: datetime) -> bool:
+    """Return whether the newest timestamp in the input files counts as the present, instead of ``now``."""
+    return abs(now - newest) > _STALE_AFTER and newest.year in _VALID_YEARS
+
+
 @dataclass(frozen=True, slots=True)
 class Source:
     """The command-line flags that select the input of a forecast: files or a cluster, and the start time."""
@@ -61,7 +66,7 @@ class Source:
         # Without --at, the newest timestamp in the files is the start time if that timestamp is more than
         # an hour from the current time.
         newest = loaded.newest if self.files and self.at is None else None
-        if newest is not None and abs(now - newest) > _STALE_AFTER and newest.year in _VALID_YEARS:
+        if newest is not None and replaces_clock(newest, now):
             age = "in the past" if newest < now else "in the future"
             notes.append(
                 f"The forecast starts at {format_timestamp(newest)}, the newest timestamp in the "

@@ -11,9 +11,9 @@ from typing import Final
 from forecast.history.age_causes import cause_in, describe_blocker
 from forecast.history.outcomes import describe_counts
 from forecast.history.period import format_age
-from forecast.history.screen import Entry, Screen, short_node_name
+from forecast.history.screen import Entry, Screen
 from forecast.history.selection import History
-from forecast.output.words import counted
+from forecast.output.words import counted, short_node_name
 from hooks.history.model import Outcome, RotationRecord
 
 _PROBLEMS: Final = {

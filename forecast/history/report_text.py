@@ -7,9 +7,9 @@ from typing import Final
 
 from forecast.history.age_report import AgeReport, Row
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
-from forecast.history.screen import Entry, Screen, short_node_name
+from forecast.history.screen import Entry, Screen
 from forecast.history.unknowns import Unknown
-from forecast.output.words import counted
+from forecast.output.words import counted, short_node_name
 
 _HEADER: Final = ("NODECLAIM", "NODE", "NODEPOOL", "AGE", "STATE", "ENDED")
 _OPTIONAL: Final = ("NODEPOOL", "ENDED", "NODE")

@@ -150,9 +150,3 @@ class Screen:
         detail = first.detail if is_shared or not first.detail else f"For example: {first.detail}"
         text = " ".join(filter(None, (first.summary, detail)))
         return self.wrap(f"{counted(len(group), first.noun)}. {text}", most=most)
-
-
-def short_node_name(name: str) -> str:
-    """Return a Node's name without its DNS domain, such as ``ip-10-0-1-2``. ``--node`` accepts this form."""
-    host = name.partition(".")[0]
-    return name if host.isdigit() else host

@@ -8,9 +8,8 @@ from dataclasses import dataclass
 from forecast.history.archive import Archive
 from forecast.history.node_ages import NodeAge, known_nodes, node_ages
 from forecast.history.period import Period
-from forecast.history.screen import short_node_name
 from forecast.history.unknowns import MISSING_INPUT, NO_POLICY, Unknown, unknowns_of
-from forecast.output.words import counted
+from forecast.output.words import counted, short_node_name
 from hooks.history.model import NodeFacts, RotationRecord
 
 

@@ -53,8 +53,7 @@ def narrow_table_lines(table: Table) -> list[str]:
         return lines
     column = table.header.index("NODE")
     for row in rows:
-        host = row[column].partition(".")[0]
-        row[column] = row[column] if host.isdigit() else host
+        row[column] = words.short_node_name(row[column])
     return table_lines(table.header, rows)
 
 

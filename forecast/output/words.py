@@ -461,3 +461,9 @@ def printable(text: str) -> str:
     if text.isprintable():
         return text
     return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)
+
+
+def short_node_name(name: str) -> str:
+    """Return a Node's name without its DNS domain, such as ``ip-10-0-1-2``. ``--node`` accepts this form."""
+    host = name.partition(".")[0]
+    return name if host.isdigit() else host
