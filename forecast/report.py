@@ -21,7 +21,7 @@ from forecast.snapshot import Snapshot
 from hooks.cli import check_report
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.durations import format_human_duration
-from hooks.rotation.model.objects import Policy
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import describe_halt

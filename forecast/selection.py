@@ -17,7 +17,8 @@ from forecast.model.simulated_node import SimulatedNode
 from forecast.report import JOB_NOTE, Report
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.health.controllers import workload_of
-from hooks.rotation.model.objects import Claim, Pod
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.governance import resolve_governance
 

@@ -21,16 +21,10 @@ from hooks.protocol.controllers import parse_controller
 from hooks.protocol.core import parse_daemon_set, parse_node, parse_pdb, parse_pod_leniently
 from hooks.protocol.storage import parse_volume, parse_volume_name
 from hooks.rotation.model.durations import add_clamped, parse_timestamp
-from hooks.rotation.model.objects import (
-    Budget,
-    Claim,
-    Controller,
-    Node,
-    Observation,
-    Pod,
-    Pool,
-    Volume,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
 from hooks.rotation.steps.registration import registers_again_since
 
 

@@ -70,7 +70,7 @@ def copy_of_the_package(folder: Path) -> Path:
         ),
         ("hooks/rotation/model/durations.py", "import hooks.settings", [LAYERS]),
         ("hooks/drain/verdict.py", "import structlog", ["The rotation and the drain decide"]),
-        ("hooks/drain/verdict.py", "import hooks.rotation.model.objects", [LAYERS]),
+        ("hooks/drain/verdict.py", "import hooks.rotation.model.nodes", [LAYERS]),
         ("hooks/rotation/reconcile.py", "import hooks.drain.model", [LAYERS]),
         ("hooks/rotation/checks/start.py", "import hooks.rotation.steps.wait", [CORE_LAYERS]),
         ("hooks/sync/nodepool.py", "import flask", ["Only hooks.app uses Flask"]),
@@ -79,7 +79,7 @@ def copy_of_the_package(folder: Path) -> Path:
         ("hooks/customize/nodepool.py", "import hooks.sync.nodepool", [LAYERS]),
         (
             "simulator/cluster/metacontroller/webhook.py",
-            "import hooks.rotation.model.objects",
+            "import hooks.rotation.model.nodes",
             ["The embedded cluster knows"],
         ),
         ("simulator/verdict/checks.py", "import hooks.names", ["The verdict knows"]),

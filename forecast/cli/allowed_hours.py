@@ -10,7 +10,7 @@ import click
 from forecast.cli.flags import Callback
 from forecast.suggest.needs import DEFAULT_WINDOW
 from hooks.protocol.suggestions import as_sentence, time_of_day_hint, time_zone_hint
-from hooks.rotation.model.objects import Window
+from hooks.rotation.model.policy import Window
 from hooks.rotation.policy.zones import is_known_zone
 
 _DAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")

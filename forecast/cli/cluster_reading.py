@@ -20,19 +20,12 @@ from forecast.cli.listing import KINDS, UNFINISHED, Listing, Query, pods_on_quer
 from forecast.model.fleet import Fleet
 from forecast.snapshot import Snapshot
 from hooks import names
-from hooks.rotation.model.objects import (
-    Budget,
-    Claim,
-    Controller,
-    Node,
-    Observation,
-    Pod,
-    Pool,
-    Selector,
-    Volume,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
-from hooks.rotation.model.selectors import format_selector
+from hooks.rotation.model.selectors import Selector, format_selector
 from hooks.rotation.state.lanes import lanes_of
 
 Answer = TypeVar("Answer")

@@ -25,7 +25,7 @@ from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
-from hooks.rotation.model.objects import Claim
+from hooks.rotation.model.nodes import Claim
 
 
 @click.command(name="rotate")

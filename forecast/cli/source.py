@@ -20,7 +20,7 @@ from hooks.cli.access import open_cluster
 from hooks.cli.documents import STDIN, InputError, files_of, read_documents, subfolders
 from hooks.cli.inputs import parse_at_flag
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Policy
+from hooks.rotation.model.policy import Policy
 
 DUMP_COMMAND: Final = (
     "kubectl get nodepools,nodeclaims,nodes,pods,pdb,deploy,sts,jobs,rotationpolicies -A -o json"

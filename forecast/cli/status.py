@@ -31,7 +31,7 @@ from forecast.output.words import printable
 from hooks.cli.shared_flags import output_flag
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Pool
+from hooks.rotation.model.nodepool import Pool
 
 
 @click.command(name="status")

@@ -17,7 +17,7 @@ from forecast.model.nodes import existing_nodes_of
 from hooks.history.gaps import declared_gaps
 from hooks.history.model import NOT_OBSERVED, BlockedBy, Outcome
 from hooks.rotation.context import View
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import GovernanceKind
 

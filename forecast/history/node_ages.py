@@ -20,7 +20,7 @@ from hooks.history.model import (
     TrackedNode,
 )
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.objects import Claim
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.schedule import deadline
 
 RUNNING: Final = "Running"

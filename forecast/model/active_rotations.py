@@ -6,7 +6,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from hooks.rotation.model.objects import Claim, ClaimState, Observation, ParsedTime, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.state.lanes import active_lanes_of, is_rotating_claim
 
 

@@ -11,7 +11,9 @@ from forecast.model import causes
 from forecast.model.lanes import SimulatedLanes
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.hazards import blocking_hazard
-from hooks.rotation.model.objects import Claim, Exclusion, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Exclusion, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, plan_ahead, turns_with
 from hooks.rotation.policy.backlog import Backlog, DemandBuilder, paced_by_jobs

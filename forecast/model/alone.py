@@ -19,7 +19,8 @@ from forecast.model.fleet import Fleet
 from forecast.model.nodes import successor_of
 from forecast.model.plan import Plan, PoolPlan, sort_by_rotation_time
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
-from hooks.rotation.model.objects import Claim, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.schedule import deadline, duration_or_none
 
 _PODS_PER_NODE: Final = 4

@@ -17,7 +17,9 @@ from hooks.rotation.checks.guards import cancellation
 from hooks.rotation.checks.hazards import blocking_hazard, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Mode, Observation, Policy
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import (
     duration_or_none,

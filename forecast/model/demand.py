@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from forecast.model.simulated_node import Assumptions, SimulatedNode
-from hooks.rotation.model.objects import Observation, Policy
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.chances import time_outside_exclusions
 from hooks.rotation.policy.schedule import expected_pre_pull_time
 from hooks.rotation.policy.windows import occurrences, split_long_occurrences

@@ -11,7 +11,8 @@ from forecast.model.attempts import TICK
 from forecast.model.nodes import DEFAULT_POLICY
 from forecast.model.plan import Plan
 from forecast.model.simulated_node import SimulatedNode
-from hooks.rotation.model.objects import Mode, Policy
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import duration_or_none
 
 

@@ -9,21 +9,13 @@ from itertools import islice
 
 from forecast.model.fleet_index import BudgetIndex, ControllerKey, PodIndex
 from hooks.lazy import lazy
-from hooks.rotation.model.objects import (
-    Budget,
-    Claim,
-    Controller,
-    InvalidPolicy,
-    Node,
-    Observation,
-    Pod,
-    Policy,
-    Pool,
-    Selector,
-    Volume,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.selectors import Selector, matches
 
 
 @dataclass(frozen=True)

@@ -8,8 +8,8 @@ from typing import TypeAlias
 
 from hooks.lazy import lazy
 from hooks.rotation.health.controllers import workload_of
-from hooks.rotation.model.objects import Budget, Controller, Pod, Selector
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.pods import Budget, Controller, Pod
+from hooks.rotation.model.selectors import Selector, matches
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 _Label: TypeAlias = tuple[str, str]

@@ -17,7 +17,8 @@ from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import ExpectedHazard, SimulatedNode
 from hooks.rotation.checks.hazards import EVICTABLE_REASONS, Hazard, find_hazards
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Claim, Policy, Safety
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.last_chance import Queued, last_chances
 

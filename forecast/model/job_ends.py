@@ -8,7 +8,9 @@ from typing import Final
 from forecast.model.fleet import Fleet
 from hooks.rotation.checks.jobs import awaited_pods
 from hooks.rotation.model.durations import ZERO, add_clamped, parse_duration
-from hooks.rotation.model.objects import Jobs, Observation, Pod
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Jobs
 from hooks.rotation.policy.windows import HORIZON
 
 _HOUR: Final = timedelta(hours=1)

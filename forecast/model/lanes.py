@@ -13,7 +13,8 @@ from typing import TypeAlias
 from forecast.model.simulated_node import SimulatedNode
 from forecast.model.verification import PendingVerification
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import expected_rotation_time
 from hooks.rotation.state.lanes import idle_lane_sort_key, in_lane, lanes_of
 from hooks.rotation.state.workloads import reserved_until

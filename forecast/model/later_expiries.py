@@ -12,7 +12,7 @@ from forecast.model.attempts import TICK
 from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import InitialPoolState, simulate
-from hooks.rotation.model.objects import Policy
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.windows import next_opening
 
 _LONGEST_EXTENSION: Final = timedelta(days=31)

@@ -9,8 +9,10 @@ from datetime import datetime
 from forecast.model.fleet import Fleet
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.health.groups import group_labels, repelled_pods
-from hooks.rotation.model.objects import Pod, Pool, Selector
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import budgets_of
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.workloads import is_disrupted, workloads_of, workloads_on

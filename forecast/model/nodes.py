@@ -26,20 +26,15 @@ from hooks.rotation.checks.drain_blockers import (
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.checks.start import candidate_blocker
 from hooks.rotation.health.controllers import ready_pods_to_move
-from hooks.rotation.model.objects import (
-    Budget,
-    Claim,
-    ClaimState,
-    Malformed,
-    Mode,
-    Observation,
-    Pod,
-    Policy,
-    Pool,
-    Selector,
-    StartBlocker,
-)
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.pods import Budget, Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.lanes import lanes_of

@@ -14,7 +14,7 @@ from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.checks.hazards import Hazard, blocking_hazard
 from hooks.rotation.model.durations import format_human_duration
-from hooks.rotation.model.objects import Policy, Safety
+from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods

@@ -16,7 +16,7 @@ from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.context import Governed
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.state.lanes import active_lanes_of

@@ -16,7 +16,8 @@ from forecast.model.remedies import Remedy, find_remedies
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import InitialPoolState, simulate
 from forecast.model.verification import Evidence, read_evidence
-from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import Failures
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance

@@ -17,7 +17,9 @@ from forecast.model.replicas import Replica
 from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.checks.jobs import is_awaited
 from hooks.rotation.model.durations import format_human_duration
-from hooks.rotation.model.objects import Claim, Pod, Policy
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.schedule import deadline, duration_or_none

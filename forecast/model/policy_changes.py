@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from forecast.model import causes
 from forecast.model.simulated_node import Assumptions
 from hooks.rotation.model.durations import format_manifest_duration
-from hooks.rotation.model.objects import Jobs, Policy, Window
+from hooks.rotation.model.policy import Jobs, Policy, Window
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.schedule import failure_pause

@@ -43,7 +43,11 @@ from forecast.model.verification import CanaryPredictor, Evidence
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.hazards import FORCIBLE_REASONS, HAZARD_REASONS, blocking_hazard
 from hooks.rotation.checks.start import claim_blocker, pool_blocker
-from hooks.rotation.model.objects import ClaimState, Mode, Observation, Policy, Pool, StartBlocker
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.ahead import is_ahead, is_too_late
 from hooks.rotation.policy.due import (

@@ -21,7 +21,9 @@ from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed
-from hooks.rotation.model.objects import ClaimState, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD
 from hooks.rotation.policy.schedule import duration_or_none, max_pre_pull_time

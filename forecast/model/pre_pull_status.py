@@ -8,7 +8,8 @@ from datetime import datetime
 from forecast.model.fleet import Fleet
 from hooks.rotation.checks.pre_pull import current_pull, missing_images
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Claim, Policy
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.successor.images import images_to_pull
 
 

@@ -24,7 +24,8 @@ from forecast.model.policy_changes import (
 )
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import InitialPoolState, simulate
-from hooks.rotation.model.objects import Policy, Selector
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.schedule import compute_schedule
 

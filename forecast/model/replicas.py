@@ -10,9 +10,10 @@ from forecast.model.fleet import Fleet
 from hooks import names
 from hooks.rotation.checks.budgets import is_operator_managed, is_role_pdb
 from hooks.rotation.health.controllers import workload_of
-from hooks.rotation.model.objects import Budget, Claim, Pod, Safety
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Workload
-from hooks.rotation.model.selectors import pdb_selects_pod
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 

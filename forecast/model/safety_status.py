@@ -12,7 +12,9 @@ from forecast.model.hazards import LastChances
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.model.verification import PendingVerification, pending_verifications
 from hooks.rotation.checks.hazards import blocking_hazard
-from hooks.rotation.model.objects import Observation, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import DriftProbe, Failures
 from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.reports.safety_events import drift_loop_event

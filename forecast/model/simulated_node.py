@@ -9,7 +9,11 @@ from typing import Literal
 from forecast.model.working_hours import WorkingHours
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.objects import Claim, Mode, ParsedDuration, Policy, Resources
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import ParsedDuration
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import (
     duration_or_none,

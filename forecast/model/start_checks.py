@@ -20,8 +20,10 @@ from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks import start
 from hooks.rotation.checks.hazards import blocking_hazard
 from hooks.rotation.checks.long_queue import no_unscheduled_pods_in_long_queue
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Mode, Policy, Pool, StartBlocker
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.chances import chances_between
 from hooks.rotation.policy.due import mode_for

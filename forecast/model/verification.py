@@ -16,7 +16,8 @@ from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Observation, Policy
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ListTooLongError
 from hooks.rotation.model.records import Move, Revision, Workload
 from hooks.rotation.policy.last_chance import Queued, last_chances

@@ -12,7 +12,8 @@ from forecast.model import causes
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
 from hooks.rotation.model.durations import format_human_duration
-from hooks.rotation.model.objects import Mode, Policy
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import AHEAD_EXPLANATION
 from hooks.rotation.policy.schedule import expected_pre_pull_time, max_pre_pull_time

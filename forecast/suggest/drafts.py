@@ -10,8 +10,9 @@ from itertools import count
 
 from forecast.suggest.needs import NAME, Needs, is_suggested, suits
 from forecast.suggest.selectors import POLICY_LABEL, selector_for, winning
-from hooks.rotation.model.objects import InvalidPolicy, Jobs, Policy, Pool, Selector
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import InvalidPolicy, Jobs, Policy
+from hooks.rotation.model.selectors import Selector, matches
 
 
 @dataclass(frozen=True, slots=True)

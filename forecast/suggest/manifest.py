@@ -10,7 +10,8 @@ from forecast.suggest.needs import DEFAULTS
 from hooks import names
 from hooks.rotation.model.durations import format_manifest_duration, format_timestamp
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.objects import Jobs, Policy, Selector
+from hooks.rotation.model.policy import Jobs, Policy
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
 
 Fields: TypeAlias = dict[str, Any]

@@ -14,7 +14,10 @@ from forecast.model.fleet import Fleet
 from forecast.model.job_ends import longest_protected_job
 from forecast.model.nodes import without_surge_usage
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.objects import Observation, Policy, Pool, Selector, Window
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.feasibility import AUTO_MODE_MAX_LIFETIME
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import resolve_governance

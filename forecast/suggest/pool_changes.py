@@ -12,7 +12,7 @@ from typing import Final
 from forecast.suggest.needs import GIB, Needs
 from forecast.suggest.selectors import POLICY_LABEL
 from hooks.rotation.model.durations import ZERO, format_manifest_duration
-from hooks.rotation.model.objects import Pool
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, duration_or_none
 

@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import Pool, Requirement, Selector
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.selectors import Requirement, Selector, matches
 from hooks.rotation.policy.governance import specificity
 
 POLICY_LABEL: Final = names.PREFIX + "policy"

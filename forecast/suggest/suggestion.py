@@ -17,7 +17,8 @@ from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import plan_runs
 from forecast.suggest.tuning import Tuner, pessimistic
 from hooks.cli.check_report import Row, build_check_report
-from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity

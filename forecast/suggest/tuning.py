@@ -20,7 +20,8 @@ from forecast.model.simulation import InitialPoolState, simulate
 from forecast.suggest.needs import rotates_too_often, suits
 from forecast.suggest.runs import Run
 from hooks.rotation.checks.hazards import HAZARD_REASONS
-from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import next_opening, open_occurrence

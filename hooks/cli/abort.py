@@ -16,7 +16,8 @@ from hooks.cluster.admin import AdminClient
 from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.model.objects import Claim, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 
 _FAILURE_PAUSE_NOTE: Final = (

@@ -14,7 +14,10 @@ from datetime import datetime
 
 from hooks.cli.inputs import Inputs
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
-from hooks.rotation.model.objects import Claim, InvalidPolicy, Malformed, Policy, Pool, Window
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
 from hooks.rotation.model.selectors import matches
 from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.findings import findings, policy_findings, short_lead

@@ -21,7 +21,8 @@ from hooks.cli.nodepool_budgets import (
     pauses_of,
 )
 from hooks.rotation.model.durations import format_human_duration
-from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.consolidation import (
     ALWAYS,
     missing_pauses,

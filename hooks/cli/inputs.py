@@ -36,7 +36,9 @@ from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.codes import Finding
-from hooks.rotation.model.objects import Claim, InvalidPolicy, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.reports.held_by import SUSPEND_SETTING
 
 Value = TypeVar("Value")

@@ -17,7 +17,7 @@ from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.objects import Pool
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.records import Failures
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.halt import describe_failure, halt_of

@@ -22,7 +22,7 @@ from hooks.rotation.model.durations import (
     format_timestamp,
     parse_flag_duration,
 )
-from hooks.rotation.model.objects import InvalidPolicy, Policy
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.chances import merge_exclusions
 from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.policy.windows import (

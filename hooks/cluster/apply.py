@@ -24,7 +24,7 @@ from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.rotation.checks.guards import claim_guard, delete_guard
 from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
-from hooks.rotation.model.objects import Node
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
     CloseNode,

@@ -37,18 +37,11 @@ from hooks.protocol.core import (
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volume_name
 from hooks.protocol.sync_errors import parse_rejection
-from hooks.rotation.model.objects import (
-    Budget,
-    Claim,
-    Controller,
-    Node,
-    Pod,
-    Pool,
-    Selector,
-    Volume,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
-from hooks.rotation.model.selectors import format_selector, matches
+from hooks.rotation.model.selectors import Selector, format_selector, matches
 
 Value = TypeVar("Value")
 VolumeCache: TypeAlias = LRUCache[tuple[str, str, str], Volume]

@@ -47,7 +47,8 @@ from hooks.rotation.cleanup.sweep import (
     is_stale,
     marker_of,
 )
-from hooks.rotation.model.objects import ClaimState, Node, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import ClaimState, Node
 from hooks.rotation.state.annotations import record_attempt_end
 from hooks.rotation.state.closed_nodes import reopen_change
 from hooks.rotation.state.lanes import lanes_of

@@ -17,7 +17,7 @@ from typing import Final
 
 from hooks import names
 from hooks.protocol.policy_request import parse_policy_customize
-from hooks.rotation.model.objects import Selector
+from hooks.rotation.model.selectors import Selector
 
 _SUBDOMAIN: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
 _MAX_SUBDOMAIN_LENGTH: Final = 253

@@ -28,18 +28,13 @@ from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    Mode,
-    Node,
-    Observation,
-    Pod,
-    Policy,
-    Pool,
-    Selector,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import pods_with_volumes
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.state.annotations import record_rotation_start
 from hooks.rotation.state.closed_nodes import close_change

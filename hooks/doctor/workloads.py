@@ -12,8 +12,7 @@ from hooks.cluster.resources import PODS, Resource
 from hooks.cluster.responses import Json
 from hooks.doctor.results import CannotCheck
 from hooks.lazy import lazy
-from hooks.rotation.model.objects import Requirement, Selector
-from hooks.rotation.model.selectors import format_selector
+from hooks.rotation.model.selectors import Requirement, Selector, format_selector
 
 CONFIGMAPS: Final = Resource("/api/v1", "configmaps")
 MAX_PODS: Final = 20

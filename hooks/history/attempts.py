@@ -14,7 +14,9 @@ from typing import Final
 from hooks import names
 from hooks.history.model import Attempt, Outcome, Successor
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.objects import Claim, ClaimState, Mode, Policy, Pool
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Move
 from hooks.rotation.model.writes import EmitEvent

@@ -13,7 +13,9 @@ from typing import Final
 from hooks.history.coverage import SILENCE
 from hooks.history.model import BlockedBy
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.objects import Claim, Observation, Policy
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import is_due
 from hooks.rotation.policy.schedule import compute_schedule

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final, TypeAlias
 
 from hooks.history.model import Outcome
-from hooks.rotation.model.objects import Claim, ClaimState
+from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.policy.schedule import deadline
 
 Cause: TypeAlias = tuple[Outcome | None, str]

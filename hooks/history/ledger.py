@@ -21,7 +21,10 @@ from hooks.history.model import Attempt, Gap, NodeInventory, Outcome, RotationRe
 from hooks.history.records import records_of
 from hooks.lru import LRUCache
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.objects import Claim, Observation, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.lanes import active_lanes_of, in_lane, lanes_of

@@ -13,7 +13,8 @@ from itertools import zip_longest
 from hooks.history import attempts
 from hooks.history.endings import Cause, cause_of
 from hooks.history.model import Attempt, Outcome, TrackedNode
-from hooks.rotation.model.objects import Claim, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.schedule import deadline
 
 

@@ -15,8 +15,10 @@ from typing_extensions import TypedDict
 
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.durations import parse_timestamp
-from hooks.rotation.model.objects import ParsedTime, Requirement, Resources, Taint
-from hooks.rotation.model.quantity import parse_quantity
+from hooks.rotation.model.nodes import Taint
+from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.quantity import Resources, parse_quantity
+from hooks.rotation.model.selectors import Requirement
 
 Name = Annotated[str, Field(min_length=1)]
 """The name or UID of a Kubernetes object, or another string that must not be empty."""

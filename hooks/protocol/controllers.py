@@ -11,7 +11,7 @@ from hooks.protocol import placement
 from hooks.protocol.common_fields import ConditionShape, is_condition_true
 from hooks.protocol.core_shapes import SelectorShape
 from hooks.protocol.validation import from_object
-from hooks.rotation.model.objects import Controller
+from hooks.rotation.model.pods import Controller
 
 _JOB_ENDINGS: Final = ("Complete", "Failed", "FailureTarget", "SuccessCriteriaMet")
 

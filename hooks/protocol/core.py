@@ -35,7 +35,9 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.images import images_of, pull_status_of
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_timestamp
-from hooks.rotation.model.objects import Budget, Container, Node, Pod, Resources
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import Budget, Container, Pod
+from hooks.rotation.model.quantity import Resources
 from hooks.rotation.successor.pod_requests import max_resources
 
 _ALWAYS: Final = "Always"

@@ -44,18 +44,12 @@ from hooks.protocol.records import Record, parse_record
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_karpenter_duration, parse_timestamp
 from hooks.rotation.model.images import PullRecord
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    Malformed,
-    Mode,
-    ParsedDuration,
-    ParsedTime,
-    Pool,
-    Requirement,
-    Resources,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
+from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision
+from hooks.rotation.model.selectors import Requirement
 
 _REGISTERED: Final = "Registered"
 _DRIFTED: Final = "Drifted"

@@ -30,7 +30,7 @@ from hooks.protocol.policy_formats import LABEL_VALUE_MESSAGE
 from hooks.protocol.unknown_fields import Fields, misplaced_field_advice
 from hooks.protocol.validation import adapter_for, format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
-from hooks.rotation.model.objects import Pool
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.quantity import parse_quantity
 
 Json = dict[str, Any]

@@ -25,7 +25,10 @@ from hooks.protocol.karpenter import claim_from, pool_from
 from hooks.protocol.karpenter_shapes import ClaimShape, PoolShape
 from hooks.protocol.policy import PolicyShape, policy_from
 from hooks.protocol.validation import from_bytes
-from hooks.rotation.model.objects import Claim, InvalidPolicy, Node, Pod, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 
 S = TypeVar("S")
 V = TypeVar("V")

@@ -16,14 +16,8 @@ from hooks.protocol.core_shapes import (
     SelectorShape,
 )
 from hooks.protocol.errors import ShapeError
-from hooks.rotation.model.objects import (
-    HostPort,
-    PodTerm,
-    Requirement,
-    Selector,
-    Toleration,
-    Volume,
-)
+from hooks.rotation.model.pods import HostPort, PodTerm, Toleration, Volume
+from hooks.rotation.model.selectors import Requirement, Selector
 
 REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist")

@@ -43,16 +43,8 @@ from hooks.protocol.unknown_fields import fields_of, unknown_field_message
 from hooks.rotation.model.codes import Finding, ObjectCode
 from hooks.rotation.model.durations import parse_duration
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.objects import (
-    Exclusion,
-    InvalidPolicy,
-    Jobs,
-    Policy,
-    Requirement,
-    Safety,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Jobs, Policy, Safety, Window
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.policy.feasibility import fatal_findings_of_policy
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
 

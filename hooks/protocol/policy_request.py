@@ -27,7 +27,9 @@ from hooks.protocol.nodepool_request import parse_object_map
 from hooks.protocol.policy import PolicyShape, parse_policy, policy_from
 from hooks.protocol.validation import from_bytes
 from hooks.rotation.model.durations import parse_timestamp
-from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool, Selector
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.halted_condition import HALTED
 from hooks.rotation.reports.ready_condition import PreviousCondition
 

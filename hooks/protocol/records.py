@@ -15,7 +15,7 @@ from pydantic import ValidationError
 
 from hooks.protocol.validation import adapter_for
 from hooks.rotation.model.images import PullRecord
-from hooks.rotation.model.objects import Malformed
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.records import DriftProbe, Failures, Move
 
 Record = TypeVar("Record", Move, Failures, DriftProbe, PullRecord)

@@ -16,7 +16,8 @@ from hooks import names
 from hooks.protocol.core_shapes import NodeTerms
 from hooks.protocol.placement import node_terms
 from hooks.protocol.validation import from_object
-from hooks.rotation.model.objects import Requirement, Volume
+from hooks.rotation.model.pods import Volume
+from hooks.rotation.model.selectors import Requirement
 
 
 class _PersistentVolumeClaim(TypedDict, total=False):

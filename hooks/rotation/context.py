@@ -22,26 +22,18 @@ from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.guards import cancellation, delete_guard, is_frozen, surge_ready
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
-from hooks.rotation.checks.start import (
-    pool_blocker,
-    start_blocker,
-    still_draining,
-)
+from hooks.rotation.checks.start import pool_blocker, start_blocker, still_draining
 from hooks.rotation.cleanup.orphans import OrphanCleanup, plan_orphan_cleanup
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.images import PullRecord
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    Malformed,
-    Mode,
-    Node,
-    Observation,
-    Pod,
-    Policy,
-    StartBlocker,
-)
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim

@@ -19,7 +19,9 @@ from hooks.rotation.checks.guards import STEP_BACK_REASONS, may_delete_without_s
 from hooks.rotation.checks.start import backoff_is_over
 from hooks.rotation.context import GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import Decision, Step, Upkeep
-from hooks.rotation.model.objects import ClaimState, Malformed, Observation
+from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.gauges import claims_with_short_lead, compute_gauges

@@ -23,7 +23,8 @@ from hooks.cluster.verbs import Api
 from hooks.history.coverage import LONG_SILENCE, MAX_LAG, last_written
 from hooks.history.retention import Retention, StoredRecord
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import Observation, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.reports.events import event_name, pool_event
 from hooks.sync.pool_history import Clients, PoolHistory

@@ -27,8 +27,10 @@ from hooks.cluster.verbs import Api
 from hooks.lru import LRUCache
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.context import placeholder_of, stop
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.objects import ClaimState, NodeCheckResult, Observation
+from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import RefusedWrite
 from hooks.rotation.reconcile import decide

@@ -12,7 +12,8 @@ from operator import attrgetter
 from types import MappingProxyType
 
 from hooks.protocol.nodepool_request import SyncRequest
-from hooks.rotation.model.objects import NodeCheckResult, Observation
+from hooks.rotation.model.blockers import NodeCheckResult
+from hooks.rotation.model.observation import Observation
 
 
 def observe(

@@ -18,7 +18,9 @@ from hooks.cluster.verbs import Api
 from hooks.history.coverage import LONG_SILENCE
 from hooks.history.ledger import Ledger
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.model.objects import Claim, Observation, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
 
 _MAX_WRITE_ATTEMPTS: Final = 3
 _MAX_REFUSALS: Final = 5

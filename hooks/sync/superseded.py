@@ -13,7 +13,7 @@ from typing import Final
 from hooks.cluster.verbs import Api
 from hooks.lru import LRUCache
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import Pool
+from hooks.rotation.model.nodepool import Pool
 
 _MAX_POOLS: Final = 10_000
 

@@ -12,7 +12,7 @@ from typing import Final
 
 from hooks.rotation.model.decision import PoolGauges
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Malformed, ParsedTime
+from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.records import Failures
 from hooks.rotation.state.halt import name_image, name_workloads
 from hooks.telemetry import definitions

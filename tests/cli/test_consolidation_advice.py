@@ -19,7 +19,7 @@ from hooks.cli.check import command
 from hooks.cli.nodepool_budgets import pauses_of
 from hooks.cluster.responses import Json
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.objects import Policy
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.consolidation import paused_time
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, occurrences
 from simulator.cluster.karpenter.disruption.budgets import allowed, next_change

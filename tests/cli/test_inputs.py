@@ -16,7 +16,7 @@ from hooks.cli import inputs
 from hooks.cli.documents import InputError
 from hooks.cli.inputs import parse_at_flag, read_inputs
 from hooks.cluster.errors import MalformedObject
-from hooks.rotation.model.objects import InvalidPolicy
+from hooks.rotation.model.policy import InvalidPolicy
 
 POLICY = """
 apiVersion: noderotation.io/v1alpha1

@@ -11,18 +11,14 @@ from typing_extensions import override
 
 from hooks import names
 from hooks.cluster.apply import Applier
-from hooks.cluster.errors import (
-    ClusterError,
-    Conflict,
-    NotFound,
-    OutOfTime,
-    Refused,
-    Unavailable,
-)
+from hooks.cluster.errors import ClusterError, Conflict, NotFound, OutOfTime, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder, event_body
 from hooks.cluster.reader import ApiReader
-from hooks.rotation.model.objects import ClaimState, Mode, Policy, Selector
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import (
     ClaimGuard,
     DeleteRotatedClaim,

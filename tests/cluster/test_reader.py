@@ -11,13 +11,10 @@ from hooks.cluster.connection import Connection
 from hooks.cluster.errors import MalformedObject, Unavailable
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import ApiClient
-from hooks.rotation.model.objects import Budget, ClaimState, Controller, Requirement, Selector
-from hooks.rotation.model.reader import (
-    ListTooLongError,
-    Reader,
-    ReadError,
-    ReadTimeoutError,
-)
+from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.pods import Budget, Controller
+from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.selectors import Requirement, Selector
 from tests.cluster.standin import LONG, Reply, StandIn, status_of
 
 POOLS = "/apis/karpenter.sh/v1/nodepools"

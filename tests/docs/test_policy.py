@@ -10,7 +10,7 @@ from typing import Any
 import yaml
 
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.objects import Policy
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.reports.ready_condition import ReadyReason
 from hooks.rotation.reports.status import Phase
 from tests.docs.pages import ROOT, section

@@ -13,8 +13,8 @@ from hooks.drain.reasons import Outcome
 from hooks.drain.verdict import TABLE as EVICTIONS
 from hooks.drain.writes import Code as AnnotationCode
 from hooks.rotation.checks.hazards import HAZARD_REASONS
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.codes import Code, ObjectCode
-from hooks.rotation.model.objects import StartBlocker
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.reports.ready_condition import ReadyReason
 from hooks.telemetry import drainlog

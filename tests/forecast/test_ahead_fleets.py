@@ -15,15 +15,11 @@ import pytest
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import InitialPoolState, simulate
 from forecast.model.verification import Evidence
-from hooks.rotation.model.objects import (
-    Claim,
-    Exclusion,
-    Observation,
-    Policy,
-    Pool,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Exclusion, Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.ahead import count_rescued
 from hooks.rotation.policy.backlog import backlog_of
 from hooks.rotation.policy.governance import resolve_governance

@@ -19,7 +19,7 @@ from forecast.cli import cluster_reading, listing
 from forecast.model.fleet import Fleet
 from forecast.model.request_estimate import RequestEstimate, estimate_request
 from hooks.cluster.admin import AdminClient
-from hooks.rotation.model.objects import Pod
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Move, Workload
 from hooks.rotation.state.records import to_annotation

@@ -11,20 +11,14 @@ import pytest
 
 from forecast.model.fleet import Fleet
 from forecast.model.request_estimate import RequestEstimate, estimate_request
-from hooks.rotation.model.objects import (
-    Claim,
-    Exclusion,
-    InvalidPolicy,
-    Malformed,
-    Node,
-    Observation,
-    Pod,
-    Policy,
-    Pool,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
 from hooks.rotation.model.records import Failures, Move, Revision
+from hooks.rotation.model.selectors import Selector
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)

@@ -15,7 +15,7 @@ from click.testing import Result
 from forecast.suggest.compact_yaml import yaml_lines
 from forecast.suggest.manifest import manifest_of
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.objects import Policy
+from hooks.rotation.model.policy import Policy
 from tests.forecast.dumps import (
     EXAMPLE,
     KEPT,

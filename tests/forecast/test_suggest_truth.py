@@ -16,7 +16,7 @@ import pytest
 
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.durations import parse_duration
-from hooks.rotation.model.objects import Policy
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.windows import occurrences
 from simulator.verdict.queries import POOL_LABEL, is_leaving
 from tests.forecast.test_truth import share_a_budget

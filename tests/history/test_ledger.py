@@ -20,20 +20,14 @@ from hooks.history.gaps import MAX_GAPS
 from hooks.history.ledger import Ledger
 from hooks.history.model import Gap, Interval, NodeInventory, Outcome
 from hooks.history.retention import Retention, StoredRecord
+from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    Mode,
-    NodeCheckResult,
-    Observation,
-    Policy,
-    Pool,
-    Selector,
-    StartBlocker,
-    Window,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy, Window
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.selectors import Selector
 from hooks.sync.history import HistoryWriter
 
 POLICY = Policy("all", Selector(), (Window("UTC", frozenset(range(7)), 0, 1440),))

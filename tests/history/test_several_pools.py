@@ -15,7 +15,8 @@ from hooks.history.gaps import declared_gaps
 from hooks.history.manifests import record_manifest
 from hooks.history.retention import Retention
 from hooks.protocol.history import parse_node_inventory
-from hooks.rotation.model.objects import Claim, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.sync.history import HistoryWriter
 from tests.history.stage import FORBIDDEN, HistoryStage
 from tests.history.test_ledger import CLAIM, at, seen

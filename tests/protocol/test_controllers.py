@@ -8,7 +8,8 @@ import pytest
 
 from hooks.protocol.controllers import parse_controller
 from hooks.protocol.errors import ShapeError
-from hooks.rotation.model.objects import Controller, Requirement, Selector
+from hooks.rotation.model.pods import Controller
+from hooks.rotation.model.selectors import Requirement, Selector
 
 Json = dict[str, Any]
 

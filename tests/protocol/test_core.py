@@ -9,16 +9,10 @@ import pytest
 from hooks import names
 from hooks.protocol.core import parse_node, parse_pdb, parse_pod
 from hooks.protocol.errors import ShapeError
-from hooks.rotation.model.objects import (
-    Budget,
-    Container,
-    Malformed,
-    Node,
-    Pod,
-    Requirement,
-    Selector,
-    Taint,
-)
+from hooks.rotation.model.nodes import Node, Taint
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.pods import Budget, Container, Pod
+from hooks.rotation.model.selectors import Requirement, Selector
 
 Json = dict[str, Any]
 

@@ -16,7 +16,10 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_request import SyncRequest, parse_customize, parse_sync
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.objects import Budget, Claim, InvalidPolicy, Node, Pod, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Budget, Pod
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from tests.protocol.recorded import Json, body, syncs
 
 REQUESTS = [syncs()[at]["request"] for at in (0, 5, 12, -10, -1)]

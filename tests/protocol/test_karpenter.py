@@ -10,16 +10,11 @@ import pytest
 from hooks import names
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    Malformed,
-    Mode,
-    Pool,
-    Requirement,
-    Taint,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Taint
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.records import Move
+from hooks.rotation.model.selectors import Requirement
 
 Json = dict[str, Any]
 AT = datetime(2026, 11, 29, 20, tzinfo=UTC)

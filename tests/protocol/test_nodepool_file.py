@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from hooks import names
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
-from hooks.rotation.model.objects import Malformed
+from hooks.rotation.model.parsed import Malformed
 
 Json = dict[str, Any]
 SPEC = "spec.template.spec"

@@ -13,20 +13,13 @@ from hooks import names
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.nodepool_request import parse_customize, parse_sync
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    Container,
-    InvalidPolicy,
-    Malformed,
-    Mode,
-    Policy,
-    Pool,
-    Requirement,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.pods import Container
+from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
 from hooks.rotation.model.records import Revision
+from hooks.rotation.model.selectors import Requirement, Selector
 from tests.protocol.recorded import Json, body, exchanges, syncs
 
 CLAIMS = f"related.{names.NODECLAIM_GROUP}"

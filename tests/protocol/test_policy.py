@@ -8,16 +8,8 @@ import pytest
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.codes import ObjectCode, fatal
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.objects import (
-    Exclusion,
-    InvalidPolicy,
-    Jobs,
-    Policy,
-    Requirement,
-    Safety,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Jobs, Policy, Safety, Window
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.policy.findings import policy_findings
 from tests.protocol.policies import NOW, Case, good, refused, wrong
 

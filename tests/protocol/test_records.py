@@ -12,7 +12,8 @@ import pytest
 from hooks import names
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.records import parse_record
-from hooks.rotation.model.objects import Malformed, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
 from hooks.rotation.state.records import to_annotation
 

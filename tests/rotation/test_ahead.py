@@ -18,7 +18,7 @@ from hooks.rotation.checks.pre_delete import is_successor_due
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import parse_duration
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.events import started_event
 from hooks.rotation.selection.candidates import near_deadline_hosts

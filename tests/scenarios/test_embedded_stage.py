@@ -10,7 +10,7 @@ from typing_extensions import override
 from hooks.cluster.lists import SharedLists
 from hooks.cluster.verbs import Api
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 from hooks.sync.nodepool import NodePoolSync
 from simulator.cluster.objects import Obj
 from tests.scenarios.catalogue.pools import idles

@@ -26,7 +26,9 @@ from hooks.cluster.resources import (
     REPLICASETS,
     Resource,
 )
-from hooks.rotation.model.objects import Claim, Node, Pod, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Pod
 from tests.search.state import State, find
 from tests.search.things import Thing, going, thing
 from tests.support.live import POD, Json

@@ -19,7 +19,7 @@ from hooks.cluster.apply import Applier
 from hooks.cluster.events import EventCache, EventRecorder
 from hooks.rotation.context import stop
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write
 from hooks.rotation.reconcile import decide

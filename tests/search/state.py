@@ -10,7 +10,7 @@ from functools import cache
 from typing import Any, NamedTuple
 
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.writes import Write
 from tests.search.things import Interned, Thing
 

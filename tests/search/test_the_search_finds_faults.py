@@ -18,7 +18,8 @@ from hooks.cluster import apply
 from hooks.rotation import context, reconcile
 from hooks.rotation.checks import guards, pre_delete, start
 from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.model.objects import Node, StartBlocker
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state.node_marks import NodeChange
 from hooks.rotation.steps import finish, placeholder, verify

@@ -18,7 +18,7 @@ from hooks.cluster.lists import SharedLists
 from hooks.cluster.verbs import Api
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 from hooks.settings import Settings, read_settings
 from hooks.sync.deployment import DeploymentSync
 from hooks.sync.nodepool import NodePoolSync

@@ -155,7 +155,7 @@ MORE_MUTANTS = (
         "forbidden_stay",
         (
             Substitution(
-                "hooks/rotation/model/objects.py",
+                "hooks/rotation/model/nodes.py",
                 "def opted_out(self) -> bool:\n",
                 "def opted_out(self) -> bool:\n        return False\n",
             ),

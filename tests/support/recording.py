@@ -16,7 +16,7 @@ from hooks.cluster.lists import SharedLists
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import Api
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
     CloseNode,

@@ -22,8 +22,9 @@ from hooks.cluster.verbs import Api
 from hooks.protocol.core import parse_pod_leniently
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.objects import Observation, Selector
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.workloads import workloads_of
 from hooks.sync import nodepool
 from simulator.cluster.controller import Pace

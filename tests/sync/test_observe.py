@@ -5,7 +5,9 @@ from datetime import UTC, datetime
 from typing import TypeVar
 
 from hooks.protocol.nodepool_request import SyncRequest, parse_sync
-from hooks.rotation.model.objects import NodeCheckResult, Observation, Pod
+from hooks.rotation.model.blockers import NodeCheckResult
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
 from hooks.sync.observe import observe
 from tests.protocol.recorded import body, syncs
 

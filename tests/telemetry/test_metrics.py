@@ -12,7 +12,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from hooks import names
 from hooks.drain.reasons import Outcome
 from hooks.rotation.model.decision import Decision, PoolGauges, Step
-from hooks.rotation.model.objects import Malformed
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Move, Revision, Workload
 from hooks.rotation.model.writes import EmitEvent

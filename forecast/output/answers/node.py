@@ -12,7 +12,7 @@ from forecast.output.answers import parts
 from forecast.output.layout import Block, Items
 from forecast.report import Report
 from forecast.selection import Selection
-from hooks.rotation.model.objects import Claim
+from hooks.rotation.model.nodes import Claim
 
 
 def one_node(

@@ -12,9 +12,10 @@ from contextlib import suppress
 from dataclasses import replace
 
 from hooks.rotation.health.controllers import identifying_labels
-from hooks.rotation.model.objects import Budget, Pod, Safety, Selector
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, budgets_of
-from hooks.rotation.model.selectors import matches, pdb_selects_pod
+from hooks.rotation.model.selectors import Selector, matches
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 

@@ -11,7 +11,10 @@ from datetime import datetime
 
 from hooks.rotation.health.recovery import count_before_drain
 from hooks.rotation.health.revisions import expected_revision, proven_at
-from hooks.rotation.model.objects import Claim, ClaimState, Mode, Observation, Policy, Pool
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Move
 

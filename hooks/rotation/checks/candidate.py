@@ -8,29 +8,20 @@ from datetime import datetime
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_move
 from hooks.rotation.checks.hazards import is_last_chance
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import (
-    Claim,
-    Mode,
-    Node,
-    NodeCheckResult,
-    Observation,
-    Pod,
-    Policy,
-    Pool,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.records import Move
 from hooks.rotation.policy.ahead import Ahead, ahead_of
 from hooks.rotation.policy.due import is_due_only_to_drift
-from hooks.rotation.policy.schedule import (
-    Schedule,
-    compute_schedule,
-)
+from hooks.rotation.policy.schedule import Schedule, compute_schedule
 from hooks.rotation.policy.windows import DAY
-from hooks.rotation.state.lanes import (
-    other_rotating_claims,
-)
+from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.workloads import (
     WorkloadReservation,
     reservations_of,

@@ -18,7 +18,10 @@ from hooks.rotation.checks.hazards import blocking_hazard, find_hazards
 from hooks.rotation.checks.jobs import awaited_pods, is_awaited
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Jobs, Node, Pod, Pool, Taint
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Node, Taint
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.policy.last_chance import Queued, last_chances
 from hooks.rotation.state.closed_nodes import closed_since

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from hooks.rotation.checks.drain_blockers import join_for_event
 from hooks.rotation.checks.hazards import ADVICE, Hazard, health_unknown
-from hooks.rotation.model.objects import Node, Pod
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.successor.pod_constraints import node_constraints_of

@@ -17,9 +17,10 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.budgets import is_replaced_by_rollout, is_role_pdb, read_budgets
 from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, parse_duration
-from hooks.rotation.model.objects import Budget, Claim, Pod, Safety
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.selectors import pdb_selects_pod
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.policy.schedule import deadline
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.model.objects import Claim
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import Reader
 
 EARLY_DRIFT: Final = timedelta(minutes=10)

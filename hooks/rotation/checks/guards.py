@@ -21,7 +21,9 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.checks.pre_delete import find_delete_objection, read_claim_of_node
 from hooks.rotation.checks.start import not_halted, pool_blocker, records_are_valid
-from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Mode, Node, Pool
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim

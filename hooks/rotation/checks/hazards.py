@@ -28,10 +28,12 @@ from hooks.rotation.health.controllers import (
 )
 from hooks.rotation.health.groups import peers_of
 from hooks.rotation.model.durations import ZERO, add_clamped
-from hooks.rotation.model.objects import Budget, Claim, Pod, Policy, Pool, Safety
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.selectors import pdb_selects_pod
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
 
 HAZARD_REASONS: Final = (

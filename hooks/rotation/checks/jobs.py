@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from hooks.rotation.model.objects import Jobs, Pod
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.selectors import matches
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 

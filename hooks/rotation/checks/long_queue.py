@@ -20,10 +20,11 @@ from hooks.rotation.checks.replacements import (
 )
 from hooks.rotation.health.controllers import identifying_labels, selector_of, workload_of
 from hooks.rotation.health.groups import group_labels, repelled_pods
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import POLL_DELAY
-from hooks.rotation.model.objects import Selector, StartBlocker
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import SkipReason
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 _ARGO_REVISION_LABEL: Final = "rollouts-pod-template-hash"

@@ -23,7 +23,9 @@ from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
 from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance, job_hazards
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
-from hooks.rotation.model.objects import Claim, InvalidPolicy, Mode, Node, Policy, Pool
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim

@@ -6,7 +6,8 @@
 from __future__ import annotations
 
 from hooks.rotation.model.images import PullProblem, PullRecord
-from hooks.rotation.model.objects import Claim, Policy
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.successor.images import ImageList, WantedImage
 
 

@@ -11,19 +11,16 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import (
-    Mode,
-    Observation,
-    Pod,
-    Policy,
-    Pool,
-    Selector,
-    StartBlocker,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.schedule import is_overdue, max_rotation_time
 from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.workloads import workloads_of

@@ -14,7 +14,10 @@ from typing import Final
 
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.start import not_excluded, not_frozen, window_is_open
-from hooks.rotation.model.objects import Observation, Policy, Pool, StartBlocker
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import resolve_governance

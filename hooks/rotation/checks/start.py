@@ -24,18 +24,13 @@ from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, job_hazards
 from hooks.rotation.checks.long_queue import no_unscheduled_pods_in_long_queue
 from hooks.rotation.checks.replacements import replacement_blocker, unscheduled_pod_blocker
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    Malformed,
-    Mode,
-    Observation,
-    ParsedTime,
-    Pool,
-    StartBlocker,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.chances import chances_between

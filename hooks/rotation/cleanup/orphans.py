@@ -10,7 +10,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from hooks.rotation.model.decision import LogLine
-from hooks.rotation.model.objects import Claim, ClaimState, Node, Observation, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import PatchClaim, UnprotectNode, Write

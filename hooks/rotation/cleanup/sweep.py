@@ -11,7 +11,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import InvalidPolicy, Node, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.state.records import protecting_claims

@@ -11,7 +11,11 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.pre_delete import created_during_attempt
 from hooks.rotation.checks.pre_pull import fatal_pull
-from hooks.rotation.model.objects import Claim, ClaimState, Observation, Pod, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.writes import DeleteUnusedClaim
 from hooks.rotation.policy.schedule import is_overdue

@@ -8,9 +8,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import Pod, Selector
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader
 from hooks.rotation.model.records import Workload
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 MAX_COUNTED_PODS: Final = 50

@@ -16,8 +16,9 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.health.controllers import APP_LABELS
-from hooks.rotation.model.objects import Pod, Selector
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.node_fit import term_matches_pod
 
 MAX_GROUP_SIZE: Final = 100

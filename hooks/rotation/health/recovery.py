@@ -17,7 +17,8 @@ from hooks.rotation.health.controllers import (
 )
 from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.objects import Claim, Pod
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import Move, Revision, Workload
 

@@ -13,7 +13,9 @@ from typing import Final
 
 from hooks.rotation.health.controllers import ready_pods_to_move
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Claim, Observation, Pod
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Move, Revision
 

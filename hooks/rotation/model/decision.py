@@ -12,9 +12,10 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any, Final, TypeAlias
 
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.objects import NodeCheckResult, ParsedTime
+from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Failures
 from hooks.rotation.model.writes import EmitEvent, Write

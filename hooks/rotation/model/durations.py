@@ -8,17 +8,13 @@ means.
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from hooks.rotation.model.objects import Malformed
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from hooks.rotation.model.objects import ParsedDuration, ParsedTime
+from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 
 ZERO: Final = timedelta(0)
 _MAX_TEXT_LENGTH: Final = 64

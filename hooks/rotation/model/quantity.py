@@ -7,12 +7,17 @@ caller decides what a quantity measures.
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from fractions import Fraction
 from functools import lru_cache
 from math import ceil
-from typing import Final
+from typing import Final, TypeAlias
 
-from hooks.rotation.model.objects import Quantity
+Quantity: TypeAlias = Fraction
+"""An exact amount of a resource in its base unit, such as cores, bytes or a number of devices."""
+Resources: TypeAlias = Mapping[str, Quantity]
+"""A mapping from a resource name, such as ``cpu``, to a quantity."""
+
 
 _MAX_TEXT_LENGTH: Final = 256
 _MAX_EXPONENT: Final = 300

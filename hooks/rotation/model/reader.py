@@ -10,17 +10,10 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final, ParamSpec, Protocol, TypeVar
 
-from hooks.rotation.model.objects import (
-    Budget,
-    Claim,
-    Controller,
-    Node,
-    Pod,
-    Pool,
-    Selector,
-    Volume,
-)
-from hooks.rotation.model.selectors import pdb_selects_pod
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Budget, Controller, Pod, Volume, pdb_selects_pod
+from hooks.rotation.model.selectors import Selector
 
 Asked = ParamSpec("Asked")
 Answer = TypeVar("Answer")

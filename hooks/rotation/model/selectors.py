@@ -1,10 +1,31 @@
-"""Matches label selectors against labels, following the rules of Kubernetes."""
+"""Defines label selectors, and matches them against labels by the rules of Kubernetes."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 
-from hooks.rotation.model.objects import Budget, Pod, Requirement, Selector
+
+@dataclass(frozen=True, slots=True)
+class Requirement:
+    """A requirement on a label, as used in node affinity, label selectors and Karpenter's requirements.
+
+    ``operator`` is In, NotIn, Exists, DoesNotExist, Gt, Lt, Gte or Lte.
+    """
+
+    key: str
+    operator: str
+    values: tuple[str, ...] = ()
+    min_values: int = 1
+    """Karpenter's ``minValues``: the number of values that a new NodeClaim must be able to choose from."""
+
+
+@dataclass(frozen=True, slots=True)
+class Selector:
+    """A Kubernetes label selector, with its ``matchLabels`` and ``matchExpressions``."""
+
+    match_labels: tuple[tuple[str, str], ...] = ()
+    match_expressions: tuple[Requirement, ...] = ()
 
 
 def _expression_matches(expression: Requirement, labels: Mapping[str, str]) -> bool:
@@ -28,13 +49,6 @@ def matches(selector: Selector, labels: Mapping[str, str]) -> bool:
     return all(labels.get(key) == value for key, value in selector.match_labels) and all(
         _expression_matches(expression, labels) for expression in selector.match_expressions
     )
-
-
-def pdb_selects_pod(budget: Budget, pod: Pod) -> bool:
-    """Return whether the PodDisruptionBudget is in the Pod's namespace and selects the Pod."""
-    if budget.selector is None or budget.namespace != pod.namespace:
-        return False
-    return matches(budget.selector, pod.labels)
 
 
 def format_selector(selector: Selector) -> str:

@@ -12,16 +12,10 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, TypeAlias
 
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    InvalidPolicy,
-    Malformed,
-    Mode,
-    ParsedTime,
-    Policy,
-    Pool,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.parsed import Malformed, ParsedTime
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 
 MAX_NOTE_BYTES: Final = 1000
 """The maximum length of an Event's message in bytes. The API server rejects more than 1,024."""

@@ -19,7 +19,10 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Claim, Malformed, Mode, Policy, Pool
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.backlog import Backlog, backlog_of, latest_start
 from hooks.rotation.policy.capacity import (
     NEVER,

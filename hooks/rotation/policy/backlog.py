@@ -9,7 +9,10 @@ from functools import cache, partial
 
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ZERO, add_clamped
-from hooks.rotation.model.objects import Claim, ClaimState, Jobs, ParsedDuration, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.parsed import ParsedDuration
+from hooks.rotation.model.policy import Jobs, Policy
 from hooks.rotation.policy.capacity import NEVER, SECOND, Capacity, Demand, earliest_starts
 from hooks.rotation.policy.chances import open_periods
 from hooks.rotation.policy.due import due_at, order_key, rotates_for_drift

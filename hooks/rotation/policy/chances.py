@@ -16,7 +16,7 @@ from functools import lru_cache
 from typing import Final, TypeAlias
 
 from hooks.rotation.model.durations import ZERO, add_clamped
-from hooks.rotation.model.objects import Exclusion, Policy
+from hooks.rotation.model.policy import Exclusion, Policy
 from hooks.rotation.policy.schedule import multiply_duration
 from hooks.rotation.policy.windows import (
     HORIZON,

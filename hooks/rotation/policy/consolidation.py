@@ -13,7 +13,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
-from hooks.rotation.model.objects import ParsedDuration, Policy
+from hooks.rotation.model.parsed import ParsedDuration
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import max_rotation_time
 from hooks.rotation.policy.windows import HORIZON, Windows, occurrences
 

@@ -16,13 +16,9 @@ from datetime import datetime
 from typing import TypeAlias
 
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import (
-    Claim,
-    Exclusion,
-    Mode,
-    Policy,
-    Pool,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Exclusion, Policy
 from hooks.rotation.policy.chances import (
     EXCLUSION_LOOKAHEAD,
     last_chances_begin_at,

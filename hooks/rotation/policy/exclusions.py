@@ -12,7 +12,9 @@ from datetime import datetime, timedelta
 
 from hooks.rotation.model.codes import Code, Finding, warning
 from hooks.rotation.model.durations import add_clamped, format_human_duration, format_timestamp
-from hooks.rotation.model.objects import Claim, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.chances import (
     Chances,
     merge_exclusions,

@@ -15,7 +15,10 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.codes import Code, Finding, fatal, warning
 from hooks.rotation.model.durations import ZERO, format_human_duration, format_manifest_duration
-from hooks.rotation.model.objects import Claim, ParsedDuration, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import ParsedDuration
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import Schedule, duration_or_none, max_rotation_time
 
 AUTO_MODE_MAX_LIFETIME: Final = timedelta(days=21)

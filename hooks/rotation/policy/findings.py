@@ -9,7 +9,9 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks.rotation.model.codes import Finding, finding_sort_key
-from hooks.rotation.model.objects import Claim, InvalidPolicy, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.exclusions import exclusion_findings
 from hooks.rotation.policy.feasibility import (
     fatal_findings_of_policy,

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from hooks.rotation.model.codes import Finding
-from hooks.rotation.model.objects import InvalidPolicy, Policy, Selector
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.model.selectors import Selector, matches
 
 
 class GovernanceKind(StrEnum):

@@ -12,7 +12,8 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Claim, Policy
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.capacity import Capacity, Demand, latest_starts
 from hooks.rotation.policy.chances import MIN_OPEN_TIME, open_periods
 from hooks.rotation.policy.due import order_key

@@ -12,13 +12,10 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import ZERO, add_clamped
-from hooks.rotation.model.objects import (
-    Claim,
-    Malformed,
-    ParsedDuration,
-    Policy,
-    Pool,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import Malformed, ParsedDuration
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.windows import window_figures
 
 SYNC_MARGIN: Final = timedelta(minutes=2)

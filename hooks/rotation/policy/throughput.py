@@ -14,19 +14,14 @@ from datetime import datetime
 from typing import Final
 
 from hooks.rotation.model.codes import Code, Finding, warning
-from hooks.rotation.model.durations import (
-    ZERO,
-    format_human_duration,
-    format_timestamp,
-)
-from hooks.rotation.model.objects import Claim, Policy, Pool
+from hooks.rotation.model.durations import ZERO, format_human_duration, format_timestamp
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.ahead import count_rescued
 from hooks.rotation.policy.backlog import Backlog, backlog_of
 from hooks.rotation.policy.capacity import NEVER, Demand
-from hooks.rotation.policy.schedule import (
-    Schedule,
-    multiply_duration,
-)
+from hooks.rotation.policy.schedule import Schedule, multiply_duration
 from hooks.rotation.policy.windows import DAY
 
 _MAX_NODES: Final = 10**6

@@ -11,7 +11,8 @@ from collections.abc import Iterator
 
 from hooks import names
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
-from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.successor.nodepool_limits import exceeded_limits
 from hooks.rotation.successor.requirements import is_determined_by
 

@@ -16,7 +16,7 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final, TypeAlias
 
-from hooks.rotation.model.objects import Window
+from hooks.rotation.model.policy import Window
 from hooks.rotation.policy.zones import is_known_zone, load_zone, to_utc_earliest, to_utc_latest
 
 __all__ = [

@@ -7,7 +7,7 @@ from datetime import datetime
 
 from hooks import names
 from hooks.rotation.context import View
-from hooks.rotation.model.objects import Claim, Node
+from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, claim_event, event_name
 from hooks.rotation.state.closed_nodes import closed_since

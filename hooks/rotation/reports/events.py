@@ -27,7 +27,10 @@ from typing import Final
 from hooks import names
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.durations import elapsed, format_timestamp, parse_duration
-from hooks.rotation.model.objects import Claim, Mode, ParsedTime, Pod, Pool
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent

@@ -12,7 +12,7 @@ from dataclasses import replace
 from hooks.rotation.context import Governed, View
 from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.durations import ZERO, elapsed
-from hooks.rotation.model.objects import Claim
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import has_drift_loop
 from hooks.rotation.policy.feasibility import fatal_findings_of_policy, has_short_lead

@@ -15,7 +15,9 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.start import provisioning_problem
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import InvalidPolicy, Malformed, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.state.halt import halt_of
 

@@ -11,7 +11,10 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.model.decision import LogLine, LogValue
-from hooks.rotation.model.objects import Claim, Malformed, Observation, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import claim_event, event_name, pool_event

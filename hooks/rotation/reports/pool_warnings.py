@@ -12,7 +12,8 @@ from hooks.rotation.checks.start import STATIC_POOL_MESSAGE
 from hooks.rotation.context import Governed, View
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import Claim, Policy
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import order_key

@@ -14,7 +14,8 @@ from enum import StrEnum
 from typing import Final
 
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import matches
 from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.policy.feasibility import format_name_list

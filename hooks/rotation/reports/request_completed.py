@@ -12,7 +12,7 @@ from datetime import datetime
 from hooks import names
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.reports.events import event_name, pool_event
 from hooks.rotation.state.lanes import lanes_of
 

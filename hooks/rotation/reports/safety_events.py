@@ -8,7 +8,8 @@ from datetime import datetime
 from hooks import names
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Claim, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Workload
 from hooks.rotation.model.writes import EmitEvent

@@ -16,7 +16,7 @@ from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
-from hooks.rotation.model.objects import Pod
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent

@@ -11,7 +11,8 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from hooks.rotation.model.objects import InvalidPolicy, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.due import has_drift_loop, next_schedule_boundary
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.schedule import compute_schedule

@@ -22,7 +22,7 @@ from hooks.rotation.checks.drain_blockers import termination_progress as progres
 from hooks.rotation.context import Rotation
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Safety
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, ReadError, budgets_of
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent

@@ -8,7 +8,8 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Pool, Safety
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Move
 from hooks.rotation.state.lanes import lanes_of
 

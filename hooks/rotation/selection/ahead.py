@@ -9,8 +9,10 @@ from datetime import datetime
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.hazards import HAZARD_REASONS
-from hooks.rotation.model.objects import Claim, Selector, StartBlocker
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import LIST_LIMIT, Reader
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.ahead import is_too_late
 from hooks.rotation.policy.capacity import Priority
 from hooks.rotation.policy.due import is_due, is_due_only_to_drift

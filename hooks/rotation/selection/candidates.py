@@ -7,7 +7,9 @@ from datetime import datetime
 
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.start import claim_blocker
-from hooks.rotation.model.objects import Claim, Observation, StartBlocker
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import SkipReason
 from hooks.rotation.policy.due import due_at, is_due, order_key
 from hooks.rotation.selection.ahead import priority_of

@@ -9,9 +9,12 @@ from typing import Final
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.closing import check_node
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
-from hooks.rotation.model.objects import Claim, Jobs, NodeCheckResult, Observation
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.policy.due import mode_for
 

@@ -21,8 +21,10 @@ from hooks.rotation.checks.start import (
     WORKLOAD_CHECKS,
     candidate_blocker,
 )
+from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, SkipCounts
-from hooks.rotation.model.objects import Claim, NodeCheckResult, Observation, StartBlocker
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead

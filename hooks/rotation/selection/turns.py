@@ -9,8 +9,11 @@ from datetime import datetime
 from hooks.lazy import lazy
 from hooks.rotation.checks import start
 from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Claim, Observation, Pool, StartBlocker
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.capacity import NEVER, Capacity, Demand, earliest_starts
 from hooks.rotation.policy.chances import open_periods
 from hooks.rotation.policy.due import due_at, order_key

@@ -13,7 +13,9 @@ from typing import Final, TypeAlias
 
 from hooks import names
 from hooks.rotation.model.durations import elapsed, format_go_duration, format_timestamp
-from hooks.rotation.model.objects import Claim, ClaimState, Mode, Policy, Pool
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import reserved_until

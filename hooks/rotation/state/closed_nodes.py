@@ -10,7 +10,7 @@ from datetime import datetime
 
 from hooks import names
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Node
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.state.node_marks import NodeChange
 
 

@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import Failures, Revision, Workload
 
 _MAX_NAMES_LENGTH: Final = 300

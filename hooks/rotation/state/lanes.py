@@ -12,12 +12,9 @@ from datetime import datetime
 from typing import Final
 
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.objects import (
-    Claim,
-    Node,
-    Observation,
-    Pool,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.successor.placeholder import placeholder_name_for

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import Node
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.successor.placeholder import label_value
 
 PROTECTIONS: Final = ((names.CORDONED,), (names.DO_NOT_DISRUPT, names.DO_NOT_DISRUPT_OWNED))

@@ -9,7 +9,8 @@ from datetime import datetime
 
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.images import PullRecord
-from hooks.rotation.model.objects import Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
 from hooks.rotation.state.lanes import lanes_of
 

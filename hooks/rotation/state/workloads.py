@@ -19,9 +19,11 @@ from typing import Final
 from hooks.rotation.health.groups import group_labels, repelled_pods
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
-from hooks.rotation.model.objects import Budget, Claim, InvalidPolicy, Pod, Policy, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import Reader, budgets_of
-from hooks.rotation.model.selectors import pdb_selects_pod
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.lanes import lanes_of

@@ -26,8 +26,10 @@ from hooks.rotation.model.decision import (
     delay_until_next_sync,
 )
 from hooks.rotation.model.durations import ZERO, add_clamped
-from hooks.rotation.model.objects import Claim, Jobs, Node, Requirement, Selector
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.model.writes import CloseNode, DeleteRotatedClaim, ReopenNode, Write
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.due import order_key

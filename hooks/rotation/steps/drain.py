@@ -23,7 +23,8 @@ from hooks.rotation.model.decision import (
     delay_until_next_sync,
 )
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import ClaimState, Mode
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, SYNC_MARGIN

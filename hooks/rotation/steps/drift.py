@@ -14,7 +14,7 @@ from hooks import names
 from hooks.rotation.checks.drift import EARLY_DRIFT, drifted_early
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import LogLine, Upkeep
-from hooks.rotation.model.objects import Claim
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.records import DriftProbe
 from hooks.rotation.policy.schedule import SYNC_MARGIN
 from hooks.rotation.reports.safety_events import drift_loop_event

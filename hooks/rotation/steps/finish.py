@@ -13,7 +13,8 @@ from hooks.rotation.cleanup.unused_nodes import unused_node_deletions
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import ZERO, format_go_duration
-from hooks.rotation.model.objects import ClaimState, Mode, Pool
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports import events

@@ -13,7 +13,8 @@ from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.recovery import may_be_crash_looping, missing_pods
 from hooks.rotation.model.decision import LogLine, Upkeep
-from hooks.rotation.model.objects import Claim, Policy
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Failures, Move
 from hooks.rotation.policy.schedule import deadline

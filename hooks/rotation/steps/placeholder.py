@@ -18,7 +18,9 @@ from hooks.rotation.checks.guards import create_guard
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine, LogValue, Manifest
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.objects import Claim, ClaimState, Node, Pod, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reader import ReadError, pods_with_volumes
 from hooks.rotation.model.reasons import Reason

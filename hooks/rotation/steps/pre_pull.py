@@ -19,7 +19,8 @@ from hooks.rotation.context import GovernedRotation, kept_pre_pull_pod
 from hooks.rotation.model.decision import Manifest
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.images import PrePull, PullProblem, PullRecord, PullStatus
-from hooks.rotation.model.objects import Node, Pod
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write

@@ -14,7 +14,7 @@ from hooks.rotation.checks.pre_delete import created_during_attempt, is_successo
 from hooks.rotation.context import GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Node
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.writes import ProtectNode, UnprotectNode, Write
 from hooks.rotation.state.annotations import Changes
 from hooks.rotation.state.lanes import belongs_to_other_lane

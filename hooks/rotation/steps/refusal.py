@@ -16,10 +16,11 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.context import Rotation, View
+from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.decision import Decision, LogLine, Step
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import NodeCheckResult, Observation, StartBlocker
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (

@@ -11,7 +11,7 @@ from datetime import datetime
 from hooks import names
 from hooks.rotation.model.decision import Upkeep
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Observation
+from hooks.rotation.model.observation import Observation
 
 
 def registers_again_since(obs: Observation) -> datetime | None:

@@ -12,10 +12,13 @@ from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.pre_delete import Objection, find_reason_to_wait
 from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_node_deletions
 from hooks.rotation.context import GovernedRotation
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
 from hooks.rotation.model.images import PullProblem
-from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Mode, StartBlocker
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write

@@ -13,17 +13,15 @@ from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.checks.simultaneous_starts import turn_blocker
 from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
 from hooks.rotation.context import Governed, GovernedRotation, View
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.decision import Decision, LogLine, LogValue, Step, delay_until_next_sync
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.objects import Claim, ClaimState, Mode, StartBlocker
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.policy.due import (
-    has_drift_loop,
-    mode_for,
-    next_schedule_boundary,
-)
+from hooks.rotation.policy.due import has_drift_loop, mode_for, next_schedule_boundary
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind
 from hooks.rotation.policy.schedule import deadline

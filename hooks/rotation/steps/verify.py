@@ -33,10 +33,12 @@ from hooks.rotation.model.decision import (
     delay_until_next_sync,
 )
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed, format_go_duration
-from hooks.rotation.model.objects import Policy, Pool, Selector
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ListTooLongError, ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.reports.events import with_period

@@ -26,7 +26,8 @@ from hooks.rotation.model.durations import (
     format_go_duration,
     format_timestamp,
 )
-from hooks.rotation.model.objects import Claim, ClaimState, Mode
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import deadline

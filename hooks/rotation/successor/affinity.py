@@ -14,7 +14,11 @@ from itertools import islice
 from typing import Any, Final, TypeAlias
 
 from hooks import names
-from hooks.rotation.model.objects import Claim, Node, PodTerm, Policy, Pool, Requirement, Selector
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import PodTerm
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.successor.pod_constraints import LabelRequirements
 from hooks.rotation.successor.requirements import (
     intersect_requirements,

@@ -9,7 +9,7 @@ from hashlib import sha256
 from typing import Final
 
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.objects import Pod
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 MAX_IMAGES: Final = 1024

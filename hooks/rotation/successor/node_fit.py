@@ -17,8 +17,9 @@ from fractions import Fraction
 from itertools import product
 
 from hooks import names
-from hooks.rotation.model.objects import HostPort, Node, Pod, PodTerm, Resources
-from hooks.rotation.model.quantity import format_quantity
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import HostPort, Pod, PodTerm
+from hooks.rotation.model.quantity import Resources, format_quantity
 from hooks.rotation.model.selectors import matches
 from hooks.rotation.successor.pod_constraints import node_constraints_of
 from hooks.rotation.successor.pod_requests import (

@@ -10,7 +10,10 @@ from itertools import islice
 from math import ceil
 from typing import Final
 
-from hooks.rotation.model.objects import Claim, Observation, Pool, Resources
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.successor.placeholder_size import compute_placeholder_size
 from hooks.rotation.successor.pod_constraints import combine_pod_constraints

@@ -17,19 +17,12 @@ from types import MappingProxyType
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import (
-    Claim,
-    Node,
-    Pod,
-    PodTerm,
-    Policy,
-    Pool,
-    Requirement,
-    Resources,
-    Selector,
-    Toleration,
-)
-from hooks.rotation.model.quantity import format_quantity
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Pod, PodTerm, Toleration
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.quantity import Resources, format_quantity
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.successor.affinity import (
     Manifest,
     anti_affinity,
@@ -47,11 +40,7 @@ from hooks.rotation.successor.placeholder_size import (
     unlisted_extended_resources,
 )
 from hooks.rotation.successor.pod_constraints import combine_pod_constraints
-from hooks.rotation.successor.pod_requests import (
-    PodCounts,
-    max_resources,
-    reschedulable_pods,
-)
+from hooks.rotation.successor.pod_requests import PodCounts, max_resources, reschedulable_pods
 from hooks.rotation.successor.requirements import labels_satisfy, require_same_instance_type
 from hooks.rotation.successor.taints import placeholder_tolerations
 

@@ -14,7 +14,10 @@ from enum import StrEnum
 from fractions import Fraction
 from functools import reduce
 
-from hooks.rotation.model.objects import Claim, Node, Pod, Pool, Quantity, Resources
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.quantity import Quantity, Resources
 from hooks.rotation.successor.pod_constraints import node_constraints_of
 from hooks.rotation.successor.pod_requests import (
     PODS_RESOURCE,

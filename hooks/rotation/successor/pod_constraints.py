@@ -7,7 +7,10 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from hooks import names
-from hooks.rotation.model.objects import Node, Pod, Pool, Requirement
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.selectors import Requirement
 from hooks.rotation.successor.requirements import (
     can_pod_require,
     intersect_requirements,

@@ -14,7 +14,9 @@ from fractions import Fraction
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import Container, Pod, Quantity, Requirement, Resources
+from hooks.rotation.model.pods import Container, Pod
+from hooks.rotation.model.quantity import Quantity, Resources
+from hooks.rotation.model.selectors import Requirement
 
 FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
 PODS_RESOURCE: Final = "pods"

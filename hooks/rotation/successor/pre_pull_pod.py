@@ -12,7 +12,8 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.decision import Manifest
 from hooks.rotation.model.images import PullStatus
-from hooks.rotation.model.objects import Observation, Toleration
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Toleration
 from hooks.rotation.successor.images import WantedImage
 from hooks.rotation.successor.placeholder import pause_container, pod_name_for, pod_spec
 

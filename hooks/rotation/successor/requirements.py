@@ -14,7 +14,8 @@ from functools import reduce
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import Claim, Requirement
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.selectors import Requirement
 
 _MAX_INT64: Final = 2**63 - 1
 _INTEGER: Final = re.compile(r"[+-]?[0-9]{1,63}")

@@ -14,15 +14,13 @@ from dataclasses import replace
 from typing import Final, Protocol, TypeAlias
 
 from hooks import names
-from hooks.rotation.model.objects import Node, Pod, PodTerm, Requirement, Selector
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import Pod, PodTerm
 from hooks.rotation.model.reader import ListTooLongError, ReadError
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.successor.node_fit import hostname_terms, term_matches_pod
 from hooks.rotation.successor.pod_constraints import node_constraints_of
-from hooks.rotation.successor.pod_requests import (
-    PodSkipReason,
-    pod_skip_reason,
-    reschedulable_pods,
-)
+from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason, reschedulable_pods
 from hooks.rotation.successor.taints import first_untolerated_taint
 
 MAX_MATCHING_PODS: Final = 100

@@ -14,7 +14,9 @@ from math import ceil
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import Claim, Node, Pod, Policy
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.successor.affinity import count_capacity_failures
 from hooks.rotation.successor.pod_requests import (
     daemon_overhead,

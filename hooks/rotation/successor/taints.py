@@ -6,7 +6,9 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import Node, Pod, Pool, Taint, Toleration
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Node, Taint
+from hooks.rotation.model.pods import Pod, Toleration
 
 _NODE_STATE_TAINT_PREFIXES: Final = (
     "node.kubernetes.io/",

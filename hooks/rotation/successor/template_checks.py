@@ -13,8 +13,11 @@ from math import ceil
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.objects import Claim, Mode, Node, Pod, Pool, Requirement, Toleration
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Pod, Toleration
 from hooks.rotation.model.quantity import format_quantity
+from hooks.rotation.model.selectors import Requirement
 from hooks.rotation.successor.node_fit import hostname_terms, term_matches_pod
 from hooks.rotation.successor.placeholder_size import (
     expected_daemon_pods,

@@ -6,8 +6,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from hooks import names
-from hooks.rotation.model.objects import Node, Pod, Selector
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.node_fit import AvoidReason, FitFailure, term_matches_pod
 
 

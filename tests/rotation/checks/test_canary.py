@@ -7,7 +7,8 @@ from dataclasses import replace
 import pytest
 
 from hooks.rotation.checks.canary import canary_ahead
-from hooks.rotation.model.objects import ClaimState, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.records import Move, Workload
 from tests.rotation.health.objects import NOW, claim, reader_of
 

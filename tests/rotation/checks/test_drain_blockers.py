@@ -18,15 +18,11 @@ from hooks.rotation.checks.drain_blockers import (
     termination_progress,
     why_drain_cannot_finish,
 )
-from hooks.rotation.model.objects import (
-    Budget,
-    Claim,
-    Malformed,
-    Pod,
-    Requirement,
-    Safety,
-    Selector,
-)
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.pods import Budget, Pod
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.selectors import Requirement, Selector
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 MINUTE = timedelta(minutes=1)

@@ -21,24 +21,13 @@ from hooks.rotation.checks.guards import (
     may_delete_without_successor,
     surge_ready,
 )
-from hooks.rotation.model.objects import (
-    Budget,
-    Claim,
-    ClaimState,
-    Exclusion,
-    Malformed,
-    Mode,
-    Node,
-    ParsedTime,
-    Pod,
-    Policy,
-    Pool,
-    Selector,
-    Taint,
-    Volume,
-    Window,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
+from hooks.rotation.model.parsed import Malformed, ParsedTime
+from hooks.rotation.model.pods import Budget, Pod, Volume
+from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.lanes import is_rotating_claim

@@ -8,9 +8,11 @@ import pytest
 
 from hooks.cluster.errors import Refused
 from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, blocking_hazard, find_hazards
-from hooks.rotation.model.objects import Budget, Safety, Selector
+from hooks.rotation.model.pods import Budget
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.selectors import Selector
 from tests.rotation.health.objects import MINUTE, NOW, app, claim, pod, reader_of
 
 OLD = claim("old", termination_grace_period=60 * MINUTE)

@@ -24,21 +24,14 @@ from hooks.rotation.checks.start import (
     pool_blocker,
 )
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    Exclusion,
-    Mode,
-    Node,
-    Observation,
-    Pod,
-    Policy,
-    Pool,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Failures, Move, Workload
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.reconcile import decide
 from tests.rotation.checks.test_guards import Live

@@ -18,18 +18,12 @@ from hooks.rotation.cleanup.sweep import (
     is_stale,
     marker_of,
 )
-from hooks.rotation.model.objects import (
-    Claim,
-    ClaimState,
-    Jobs,
-    Malformed,
-    Node,
-    Policy,
-    Pool,
-    Selector,
-    Taint,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.policy import Jobs, Policy
 from hooks.rotation.model.records import Move
+from hooks.rotation.model.selectors import Selector
 
 LONG = "api-" + "x" * 80
 

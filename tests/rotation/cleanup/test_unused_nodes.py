@@ -8,7 +8,9 @@ from datetime import timedelta
 import pytest
 
 from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
-from hooks.rotation.model.objects import Claim, ClaimState, Malformed, Pod
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.writes import DeleteUnusedClaim
 from tests.rotation.checks.test_guards import NEW, NOW, OLD, POD, POLICY, POOL, READY, STARTED, Live
 

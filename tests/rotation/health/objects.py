@@ -7,9 +7,10 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, cast
 
-from hooks.rotation.model.objects import Budget, Claim, Controller, Node, Pod, Selector
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Budget, Controller, Pod
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, Reader, ReadError
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.selectors import Selector, matches
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 MINUTE = timedelta(minutes=1)

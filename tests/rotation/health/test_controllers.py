@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hooks.rotation.health.controllers import Health, read_health, read_pods, workload_of
-from hooks.rotation.model.objects import Controller, Pod
+from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.records import Workload
 from tests.rotation.health.objects import app, pod, reader_of
 

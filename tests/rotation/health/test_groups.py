@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 
 from hooks.rotation.health.groups import peers_of
-from hooks.rotation.model.objects import PodTerm, Selector
+from hooks.rotation.model.pods import PodTerm
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.workloads import workloads_on
 from tests.rotation.health.objects import pod, reader_of
 

@@ -16,7 +16,8 @@ from hooks.rotation.health.recovery import (
     may_be_crash_looping,
     missing_pods,
 )
-from hooks.rotation.model.objects import Node, Pod
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.records import Move, Revision, Workload
 from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, claim, pod, reader_of
 

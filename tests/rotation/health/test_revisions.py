@@ -8,7 +8,10 @@ from datetime import datetime
 import pytest
 
 from hooks.rotation.health.revisions import proven_at, suspect_revisions
-from hooks.rotation.model.objects import Claim, Node, Observation, Pod, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.records import Failures, Move, Revision
 from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
 

@@ -19,7 +19,7 @@ from hooks.rotation.model.durations import (
     parse_karpenter_duration,
     parse_timestamp,
 )
-from hooks.rotation.model.objects import Malformed
+from hooks.rotation.model.parsed import Malformed
 
 
 def span(days: float = 0, **parts: float) -> timedelta:

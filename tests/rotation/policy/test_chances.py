@@ -7,7 +7,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from hooks.rotation.model.objects import Exclusion, Policy, Selector, Window
+from hooks.rotation.model.policy import Exclusion, Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.chances import (
     chances_between,
     last_chances_begin_at,

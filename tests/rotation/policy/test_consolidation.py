@@ -6,7 +6,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from hooks.rotation.model.objects import Policy, Selector, Window
+from hooks.rotation.model.policy import Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.consolidation import (
     ALWAYS,
     Pause,

@@ -10,16 +10,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from hooks.rotation.model.objects import (
-    Claim,
-    Exclusion,
-    Malformed,
-    ParsedDuration,
-    Policy,
-    Pool,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import Malformed, ParsedDuration
+from hooks.rotation.model.policy import Exclusion, Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.chances import chances_between
 from hooks.rotation.policy.due import (
     active_exclusion,

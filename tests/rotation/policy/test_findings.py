@@ -10,16 +10,11 @@ import pytest
 
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.objects import (
-    Claim,
-    Exclusion,
-    InvalidPolicy,
-    Malformed,
-    Policy,
-    Pool,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.findings import fatal_findings, findings, policy_findings, short_lead
 from hooks.rotation.policy.schedule import compute_schedule
 

@@ -7,8 +7,8 @@ from itertools import permutations
 import pytest
 
 from hooks.rotation.model.codes import ObjectCode, fatal
-from hooks.rotation.model.objects import InvalidPolicy, Policy, Requirement, Selector
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.model.selectors import Requirement, Selector, matches
 from hooks.rotation.policy.governance import (
     Governance,
     GovernanceKind,

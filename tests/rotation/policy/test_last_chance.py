@@ -12,7 +12,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from hooks.rotation.model.objects import Exclusion, Policy, Selector, Window
+from hooks.rotation.model.policy import Exclusion, Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.last_chance import Queued, last_chances, on_last_chance
 from tests.rotation.health.objects import MINUTE, claim
 

@@ -8,15 +8,11 @@ from typing import Any
 
 import pytest
 
-from hooks.rotation.model.objects import (
-    Claim,
-    Malformed,
-    ParsedDuration,
-    Policy,
-    Pool,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import Malformed, ParsedDuration
+from hooks.rotation.model.policy import Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.schedule import (
     Schedule,
     backoff,

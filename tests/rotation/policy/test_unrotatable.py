@@ -8,7 +8,9 @@ from fractions import Fraction
 import pytest
 
 from hooks.protocol.karpenter import parse_nodepool
-from hooks.rotation.model.objects import Policy, Pool, Requirement, Selector
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.policy.unrotatable import unrotatable_findings
 
 POLICY = Policy("api", Selector(), ())

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from hooks.rotation.model.objects import Window
+from hooks.rotation.model.policy import Window
 from hooks.rotation.policy.windows import (
     HORIZON,
     Occurrence,

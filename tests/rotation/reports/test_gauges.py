@@ -13,8 +13,9 @@ from hooks import names
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.reader import ApiReader
 from hooks.protocol.nodepool_request import parse_sync
+from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import Decision, PoolGauges
-from hooks.rotation.model.objects import Malformed, NodeCheckResult, StartBlocker
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.model.records import DriftProbe, Move, Workload
 from hooks.rotation.reconcile import decide

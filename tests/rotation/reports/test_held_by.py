@@ -8,14 +8,11 @@ from typing import Any
 
 import pytest
 
-from hooks.rotation.model.objects import (
-    Malformed,
-    Observation,
-    Policy,
-    Pool,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.policy import Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.status import status_of
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)

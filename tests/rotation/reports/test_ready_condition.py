@@ -8,7 +8,9 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from hooks.rotation.model.codes import ObjectCode, fatal
-from hooks.rotation.model.objects import Exclusion, InvalidPolicy, Policy, Pool, Selector, Window
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.ready_condition import (
     MAX_MESSAGE_LENGTH,
     PreviousCondition,

@@ -9,7 +9,9 @@ import pytest
 
 from hooks import names
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.objects import Claim, Observation, Pool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.request_completed import with_request_completed_event

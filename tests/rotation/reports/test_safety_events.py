@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hooks.rotation.checks.hazards import ADVICE, HAZARD_REASONS, Hazard, blocking_hazard
-from hooks.rotation.model.objects import Pool, Safety
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Failures, Move, Revision, Workload
 from hooks.rotation.model.writes import MAX_NOTE_BYTES

@@ -8,8 +8,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from hooks.rotation.model.objects import Policy, Pool, Safety, Selector, Window
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy, Safety, Window
 from hooks.rotation.model.records import DriftProbe, Move
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.ready_condition import MAX_MESSAGE_LENGTH, PreviousCondition
 from hooks.rotation.reports.status import Phase, PolicyStatus, status_of
 from hooks.rotation.state.halt import describe_halt

@@ -9,17 +9,10 @@ from itertools import permutations
 import pytest
 
 from hooks.rotation.model.codes import ObjectCode, fatal
-from hooks.rotation.model.objects import (
-    Exclusion,
-    InvalidPolicy,
-    Malformed,
-    Mode,
-    Policy,
-    Pool,
-    Requirement,
-    Selector,
-    Window,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.reports.ready_condition import ReadyCondition, ReadyReason
 from hooks.rotation.reports.status import Phase, PolicyStatus, PoolStatus, phase_of, status_of
 

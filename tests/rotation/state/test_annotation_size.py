@@ -10,8 +10,12 @@ from hooks import names
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.start import annotations_have_room
-from hooks.rotation.model.objects import Controller, Mode, Observation, Policy, Selector
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Controller
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import Failures, Revision
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.annotations import record_rotation_start, reserve_workloads
 from hooks.rotation.state.lanes import in_lane
 from hooks.rotation.state.records import to_annotation

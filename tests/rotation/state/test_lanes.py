@@ -10,7 +10,7 @@ import pytest
 
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.model.objects import InvalidPolicy
+from hooks.rotation.model.policy import InvalidPolicy
 from hooks.rotation.reports.status import status_of
 from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import in_lane, lanes_of

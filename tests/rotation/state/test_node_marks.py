@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from hooks import names
-from hooks.rotation.model.objects import Node
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.state.node_marks import NodeChange, marked_for, protect_change, unprotect_change
 
 BARE = Node(name="n")

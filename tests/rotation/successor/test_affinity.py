@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hooks.rotation.model.objects import Requirement
+from hooks.rotation.model.selectors import Requirement
 from hooks.rotation.successor.affinity import Manifest, node_affinity
 
 ZONE_A = Requirement("topology.kubernetes.io/zone", "In", ("a",))

@@ -8,8 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hooks.rotation.model.objects import Resources
-from hooks.rotation.model.quantity import parse_quantity
+from hooks.rotation.model.quantity import Resources, parse_quantity
 from hooks.rotation.successor.placeholder_size import (
     ClampedResource,
     ClampOutcome,

@@ -9,8 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hooks.rotation.model.objects import Container, Pod, Requirement, Resources
-from hooks.rotation.model.quantity import parse_quantity
+from hooks.rotation.model.pods import Container, Pod
+from hooks.rotation.model.quantity import Resources, parse_quantity
+from hooks.rotation.model.selectors import Requirement
 from hooks.rotation.successor.pod_requests import (
     PodCounts,
     PodSkipReason,

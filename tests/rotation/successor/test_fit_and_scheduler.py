@@ -11,8 +11,9 @@ from random import Random
 
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.storage import parse_volume, parse_volume_limits
-from hooks.rotation.model.objects import Node, Pod, Selector
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.selectors import Selector, matches
 from hooks.rotation.successor.node_fit import Host, first_fit_failure
 from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
 from simulator.cluster.scheduling.podaffinity import affinity_terms

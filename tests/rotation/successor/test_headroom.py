@@ -6,8 +6,8 @@ from collections.abc import Mapping
 
 import pytest
 
-from hooks.rotation.model.objects import Pool, Resources
-from hooks.rotation.model.quantity import parse_quantity
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.quantity import Resources, parse_quantity
 from hooks.rotation.successor.nodepool_limits import exceeded_limits
 
 

@@ -13,20 +13,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks import names
-from hooks.rotation.model.objects import (
-    Claim,
-    Container,
-    Node,
-    Pod,
-    Policy,
-    Pool,
-    Requirement,
-    Resources,
-    Selector,
-    Taint,
-    Toleration,
-)
-from hooks.rotation.model.quantity import parse_quantity
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node, Taint
+from hooks.rotation.model.pods import Container, Pod, Toleration
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.quantity import Resources, parse_quantity
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.successor.placeholder import (
     Placeholder,
     PlaceholderContext,

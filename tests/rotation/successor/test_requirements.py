@@ -8,7 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hooks.rotation.model.objects import Claim, Requirement
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.selectors import Requirement
 from hooks.rotation.successor.requirements import requirements_matching_node, unmatchable_keys
 
 ZONE = "topology.kubernetes.io/zone"

@@ -7,7 +7,10 @@ from fractions import Fraction
 import pytest
 
 from hooks import names
-from hooks.rotation.model.objects import Container, Node, Pod, Policy, Selector
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import Container, Pod
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.size_class import may_take_each_others_node, size_class
 from tests.rotation.health.objects import claim, pod
 

@@ -9,18 +9,10 @@ from fractions import Fraction
 import pytest
 
 from hooks import names
-from hooks.rotation.model.objects import (
-    Claim,
-    Container,
-    Mode,
-    Node,
-    Pod,
-    PodTerm,
-    Pool,
-    Requirement,
-    Selector,
-    Volume,
-)
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.pods import Container, Pod, PodTerm, Volume
+from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.successor.pod_constraints import combine_pod_constraints
 from hooks.rotation.successor.requirements import unmatchable_keys
 from hooks.rotation.successor.template_checks import cpu_count_range, find_template_problem

@@ -12,9 +12,11 @@ import pytest
 from hooks import names
 from hooks.protocol.core import parse_pod_leniently
 from hooks.protocol.storage import parse_volume
-from hooks.rotation.model.objects import Node, Pod, Pool, Requirement, Selector, Taint, Volume
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Node, Taint
+from hooks.rotation.model.pods import Pod, Volume
 from hooks.rotation.model.reader import ListTooLongError, ReadError
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.selectors import Requirement, Selector, matches
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.reports.events import pods_may_wait_events
 from hooks.rotation.successor.node_fit import AvoidReason, Host, first_fit_failure

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hooks import names
-from hooks.rotation.model.objects import Node, PodTerm
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.pods import PodTerm
 from hooks.rotation.successor.zone_conflicts import zone_conflict
 from tests.rotation.health.objects import app, pod, reader_of
 

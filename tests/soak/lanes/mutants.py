@@ -72,7 +72,7 @@ BROKEN_PROMISES = (
     _without(
         "do-not-disrupt keeps a node out",
         "forbidden_stay",
-        "rotation/model/objects",
+        "rotation/model/nodes",
         "def opted_out(self) -> bool:\n",
         "def opted_out(self) -> bool:\n        return False\n",
     ),

@@ -1,0 +1,65 @@
+"""Defines the results of the start checks."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from hooks.rotation.model.closing import ClosingCheck
+from hooks.rotation.model.reasons import Reason, SkipReason
+
+
+@dataclass(frozen=True, slots=True)
+class StartBlocker:
+    """A reason why noderotation cannot start a rotation now, such as a closed maintenance window."""
+
+    reason: Reason
+    until: datetime | None = None
+    """When to check again. None means that the blocker does not end with time alone."""
+    detail: str = ""
+    """A sentence for the log and for Events."""
+    overdue: bool = False
+    """Whether waiting is normal for this reason, but has lasted unusually long."""
+    skip: SkipReason | None = None
+    """The key under which the log counts the skipped NodeClaim, if that key differs from the reason."""
+
+    @property
+    def counted_as(self) -> str:
+        """The log field, such as ``optedOut``, that counts the NodeClaims skipped for this reason."""
+        return self.reason[0].lower() + self.reason[1:] if self.skip is None else self.skip.value
+
+
+@dataclass(frozen=True, slots=True)
+class NodeCheckResult:
+    """The result of checking whether a NodeClaim's Node can be rotated now.
+
+    ``blocker`` is the reason why the Node cannot be rotated, or None if the Node can be.
+    """
+
+    blocker: StartBlocker | None = None
+    # If the Node can be rotated, this identifies the controllers and PodDisruptionBudgets of its Pods.
+    workloads: frozenset[str] = frozenset()
+    size: str = ""
+    """The size class of the successor. See :mod:`hooks.rotation.successor.size_class`."""
+    hazard: StartBlocker | None = None
+    """The reason why draining the Node would harm a workload, or None if none is known."""
+    closing: ClosingCheck | None = None
+    """Whether the Node may be closed. Such a result has its own key in the cache, and no other field."""
+
+    @property
+    def recheck_at(self) -> datetime | None:
+        """The time at which the result should be read again, or None if the blocker names no time."""
+        blocker = self.blocker or self.hazard or self.closing
+        return None if blocker is None else blocker.until
+
+    def without_recheck(self) -> NodeCheckResult:
+        """Return a copy of the result whose blockers name no time at which to read the Node again."""
+        blocker, hazard = (
+            each and replace(each, until=None) for each in (self.blocker, self.hazard)
+        )
+        return replace(self, blocker=blocker, hazard=hazard)
+
+    @property
+    def is_opted_out(self) -> bool:
+        """Whether the Node cannot be rotated because a user set ``karpenter.sh/do-not-disrupt``."""
+        return self.blocker is not None and self.blocker.skip is SkipReason.OPTED_OUT

@@ -1,0 +1,161 @@
+"""Defines the parts of a Node and of its NodeClaim that the rotation logic reads."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from enum import StrEnum
+
+from hooks import names
+from hooks.rotation.model.images import PullRecord
+from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
+from hooks.rotation.model.quantity import Resources
+from hooks.rotation.model.records import UNKNOWN_REVISION, Revision
+from hooks.rotation.model.selectors import Requirement
+
+
+class ClaimState(StrEnum):
+    """The progress of a NodeClaim's rotation, as stored in the NodeClaim's ``state`` annotation."""
+
+    PENDING = "pending"
+    DRAINING = "draining"
+    FAILED = "failed"
+    EXPIRED = "expired"
+
+
+@dataclass(frozen=True, slots=True)
+class Taint:
+    """A taint on a Node or in a NodePool's template. ``value`` may be empty."""
+
+    key: str
+    effect: str
+    value: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Claim:
+    """A Karpenter NodeClaim, including the annotations that record the progress of its rotation."""
+
+    name: str
+    uid: str
+    created: datetime
+    resource_version: str = ""
+    deleting_since: datetime | None = None
+    ready: bool = False
+    registered: bool = False
+    drifted: bool = False
+    node_name: str = ""
+    hostname: str = ""
+    """The NodeClaim's ``kubernetes.io/hostname`` label, or the name of its Node if the label is missing."""
+    pool: str = ""
+    """The name of the NodePool, from the ``karpenter.sh/nodepool`` label."""
+    instance_type: str = ""
+    expire_after: ParsedDuration = None
+    termination_grace_period: ParsedDuration = None
+    revision: Revision = UNKNOWN_REVISION
+    # None if the NodeClaim has no `state` annotation.
+    state: ClaimState | Malformed | None = None
+    started_at: ParsedTime = None
+    failed_at: ParsedTime = None
+    retry_count: int | Malformed = 0
+    other_failures: int = 0
+    frozen_attempt: ParsedTime = None
+    waited_attempt: ParsedTime = None
+    surge_claim: str | None = None
+    pre_pull: PullRecord | None = None
+    due_requested: bool = False
+    # The next five fields are set only if the NodeClaim was read from the API server. They are empty if the
+    # NodeClaim came from Metacontroller's request.
+    requirements: tuple[Requirement, ...] = ()
+    allocatable: Resources | None = None
+    conditions: tuple[tuple[str, str, str], ...] = ()
+    capacity: Resources | None = None
+    drifted_at: ParsedTime = None
+    """When the ``Drifted`` condition last changed."""
+    # Only the history reads the last four fields. They are set whatever the source of the NodeClaim is.
+    zone: str = field(default="", compare=False)
+    capacity_type: str = field(default="", compare=False)
+    disruption: str = ""
+    """The reason in Karpenter's ``DisruptionReason`` condition, such as ``Underutilized``."""
+    terminates_at: ParsedTime = field(default=None, compare=False)
+
+    @property
+    def initialized(self) -> bool:
+        """Whether Karpenter has seen the node's startup taints removed and its devices registered."""
+        statuses = (
+            status == "True" for kind, status, _ in self.conditions if kind == "Initialized"
+        )
+        # Without the Initialized condition, use `ready`, because Ready implies Initialized.
+        return next(statuses, self.ready)
+
+    @property
+    def was_frozen(self) -> bool:
+        """Whether the NodePool's ``freeze`` annotation has paused the current attempt to replace the node."""
+        # This stays true for the rest of the attempt, even after the pause has ended.
+        return self.frozen_attempt is not None and self.frozen_attempt == self.started_at
+
+    @property
+    def deleting(self) -> bool:
+        """Whether the NodeClaim has a ``deletionTimestamp``."""
+        return self.deleting_since is not None
+
+
+@dataclass(frozen=True, slots=True)
+class Node:
+    """A Kubernetes Node, reduced to the fields that rotation needs."""
+
+    name: str
+    uid: str = ""
+    resource_version: str = ""
+    owner_claim: str | None = None
+    """The name of the NodeClaim in the Node's ownerReferences, which Karpenter sets at registration."""
+    labels: Mapping[str, str] = field(default_factory=dict)
+    surge_for: str | None = None
+    surge_for_label: str | None = None
+    do_not_disrupt: str | None = None
+    # These two fields show whether noderotation, rather than an administrator, set
+    # `karpenter.sh/do-not-disrupt` and cordoned the Node.
+    do_not_disrupt_owned: bool = False
+    cordoned_by_us: bool = False
+    unschedulable: bool = False
+    ready: bool = False
+    deleting: bool = False
+    taints: tuple[Taint, ...] = ()
+    allocatable: Resources | None = None
+    created: ParsedTime = None
+    ready_since: ParsedTime = None
+    """When the ``Ready`` condition last changed."""
+    closed_at: ParsedTime = None
+
+    @property
+    def closed(self) -> bool:
+        """Whether the Node has the taint, the label or the annotation with which noderotation closes it."""
+        tainted = any(taint.key == names.CLOSED for taint in self.taints)
+        return tainted or names.CLOSED in self.labels or self.closed_at is not None
+
+    @property
+    def opted_out(self) -> bool:
+        """Whether a user has excluded the Node from rotation with ``karpenter.sh/do-not-disrupt``."""
+        return self.do_not_disrupt == "true" and not self.do_not_disrupt_owned
+
+    @property
+    def avoided(self) -> str | None:
+        """Why this Node must not receive the Pods of a node being replaced, or None if nothing is recorded.
+
+        The value comes from the ``noderotation.io/avoid`` label. For example, ``due`` means that this Node
+        is itself due for rotation.
+        """
+        # The label keeps placeholder Pods off the Node.
+        return self.labels.get(names.AVOID)
+
+    @property
+    def marked(self) -> bool:
+        """Whether the Node has any of the annotations or labels that noderotation sets during a rotation."""
+        return (
+            self.surge_for is not None
+            or self.surge_for_label is not None
+            or self.do_not_disrupt_owned
+            or self.cordoned_by_us
+            or self.avoided is not None
+        )

@@ -1,0 +1,221 @@
+"""Defines the parts of a Pod, its controller and its PodDisruptionBudget that the rotation logic reads."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import timedelta
+from typing import Final
+
+from hooks.rotation.model.images import Image, PullStatus
+from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.quantity import Resources
+from hooks.rotation.model.selectors import Requirement, Selector, matches
+
+_BUILTIN_CONTROLLERS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job", "DaemonSet"})
+
+
+@dataclass(frozen=True, slots=True)
+class Container:
+    """A container's resource requests and limits. ``restartable`` is true for a sidecar init container."""
+
+    requests: Resources = field(default_factory=dict)
+    limits: Resources = field(default_factory=dict)
+    restartable: bool = False
+    # The larger of the resources that the kubelet has allocated and those that the container runs with.
+    granted: Resources | None = None
+    """The resources that the container really has, which differ from the spec during an in-place resize."""
+
+
+@dataclass(frozen=True, slots=True)
+class Toleration:
+    """A toleration from a Pod's spec."""
+
+    # An empty `key`, an empty `effect` and a `value` of None each match anything.
+    key: str = ""
+    effect: str = ""
+    value: str | None = None
+    # Whether the toleration sets `tolerationSeconds`.
+    timed: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class PodTerm:
+    """A Pod affinity term, a Pod anti-affinity term or a topology spread constraint."""
+
+    topology_key: str
+    selector: Selector
+    namespaces: tuple[str, ...] = ()
+    namespace_selector: Selector | None = None
+    max_skew: int = 1
+    min_domains: int = 1
+    honors_node_affinity: bool = True
+    honors_taints: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class HostPort:
+    """A host port that a Pod uses on its node. An empty ``address`` means all addresses of the node."""
+
+    port: int
+    protocol: str = "TCP"
+    address: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Volume:
+    """A Pod's volume that is backed by the PersistentVolumeClaim named ``claim``.
+
+    An ``ephemeral`` volume is created again for each new Pod.
+    """
+
+    claim: str
+    ephemeral: bool = False
+    driver: str = ""
+    node_terms: tuple[tuple[Requirement, ...], ...] | None = None
+    """The node selector terms of the PersistentVolume, of which a node must match at least one.
+
+    An empty tuple means that any node can use the volume. None means that the terms are unknown.
+    """
+
+
+@dataclass(frozen=True, slots=True)
+class Pod:
+    """A Kubernetes Pod, reduced to the fields that rotation needs."""
+
+    # The fields are used to work out how much capacity to reserve on the new node, to check readiness, and
+    # to check that an unused node is safe to delete.
+    name: str
+    namespace: str = ""
+    uid: str = ""
+    labels: Mapping[str, str] = field(default_factory=dict)
+    phase: str = ""
+    started: ParsedTime = None
+    """The time at which the kubelet accepted the Pod (``status.startTime``)."""
+    deleting: bool = False
+    ends_by: ParsedTime = None
+    """The end of the grace period of a terminating Pod, which is the Pod's ``deletionTimestamp``."""
+    node_name: str = ""
+    controller_kind: str = ""
+    mirror: bool = False
+    surge_for: str | None = None
+    containers: tuple[Container, ...] = ()
+    init_containers: tuple[Container, ...] = ()
+    overhead: Resources = field(default_factory=dict)
+    pod_requests: Resources = field(default_factory=dict)
+    pod_limits: Resources = field(default_factory=dict)
+    node_selector: Mapping[str, str] = field(default_factory=dict)
+    required_node_terms: tuple[tuple[Requirement, ...], ...] = ()
+    do_not_disrupt: str | None = None
+    outlives_drain: bool = False
+    """Whether the Pod tolerates the ``karpenter.sh/disrupted`` taint, so a drain does not wait for it."""
+    conditions: tuple[tuple[str, str, str], ...] = ()
+    """The type, status and message of each of the Pod's conditions."""
+    created: ParsedTime = None
+    controller_name: str = ""
+    resize_infeasible: bool = False
+    pod_granted: Resources | None = None
+    """The Pod-level resources that the kubelet has allocated or applied. See :attr:`Container.granted`."""
+    tolerations: tuple[Toleration, ...] = ()
+    affinity: tuple[PodTerm, ...] = ()
+    anti_affinity: tuple[PodTerm, ...] = ()
+    spread: tuple[PodTerm, ...] = ()
+    """The topology spread constraints. Like ``affinity`` and ``anti_affinity``, this omits preferences."""
+    host_ports: tuple[HostPort, ...] = ()
+    volumes: tuple[Volume, ...] = ()
+    claims_devices: bool = False
+    """Whether the Pod uses ResourceClaims, whose devices do not appear in its resource requests."""
+    foreign_controller: bool = False
+    """Whether the controller's API group is not Kubernetes' own, even if its kind has a familiar name."""
+    assigned_at_creation: bool = False
+    """Whether the Pod was created with ``spec.nodeName``, so that the scheduler never placed it."""
+    restarts_always: bool = True
+    restarted: bool = False
+    """Whether any container of the Pod has been restarted."""
+    grace: timedelta = timedelta(0)
+    """The Pod's ``terminationGracePeriodSeconds``."""
+    ready_since: ParsedTime = None
+    """When the ``Ready`` condition last changed."""
+    images: tuple[Image, ...] = ()
+    has_pull_secrets: bool = False
+    pull_status: PullStatus | None = None
+    """The progress of a pre-pull Pod, and None for any other Pod."""
+    unreadable: str = ""
+    """A description of what could not be parsed, or empty. If this is set, only the Pod's name is known."""
+
+    @property
+    def key(self) -> str:
+        """The Pod's namespace and name, as ``namespace/name``."""
+        return f"{self.namespace}/{self.name}"
+
+    @property
+    def unready(self) -> bool:
+        """Whether the Pod has a ``Ready`` condition whose status is not ``True``."""
+        return any(kind == "Ready" and status != "True" for kind, status, _ in self.conditions)
+
+    @property
+    def ready(self) -> bool:
+        """Whether the Pod is running, is Ready, and is not terminating."""
+        return self.phase == "Running" and not self.deleting and not self.unready
+
+    @property
+    def runs_to_completion(self) -> bool:
+        """Whether the Pod is meant to finish, as the Pod of a Job or a CI runner is."""
+        return self.controller_kind == "Job" or not self.restarts_always
+
+    @property
+    def has_builtin_controller(self) -> bool:
+        """Whether the Pod belongs to one of Kubernetes' ReplicaSets, StatefulSets, Jobs or DaemonSets."""
+        return self.controller_kind in _BUILTIN_CONTROLLERS and not self.foreign_controller
+
+    @property
+    def is_daemon(self) -> bool:
+        """Whether every node gets a Pod like this one, from a DaemonSet or from an operator."""
+        custom = self.controller_kind not in {"", "Node"} and not self.has_builtin_controller
+        per_node = custom and self.assigned_at_creation and not self.runs_to_completion
+        return self.controller_kind == "DaemonSet" or per_node
+
+
+@dataclass(frozen=True, slots=True)
+class Controller:
+    """A Deployment, ReplicaSet, StatefulSet or Job, reduced to its selector and its numbers of Pods."""
+
+    selector: Selector | None
+    wanted: int
+    # The following two numbers come from the controller's status.
+    ready: int = 0
+    unready: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Budget:
+    """A PodDisruptionBudget (PDB), reduced to the fields that decide whether a Pod can be evicted.
+
+    A PDB whose ``selector`` is None matches no Pod.
+    """
+
+    name: str
+    namespace: str = ""
+    selector: Selector | None = None
+    allowed: int = 0
+    """The number of evictions that the PDB currently allows (``status.disruptionsAllowed``)."""
+    enough_healthy: bool = False
+    """Whether ``status.currentHealthy`` is at least ``status.desiredHealthy``, and the latter is not 0."""
+    always_evicts_unhealthy: bool = False
+    """Whether ``spec.unhealthyPodEvictionPolicy`` is ``AlwaysAllow``."""
+    never_allows: bool = False
+    """Whether the PDB would allow no eviction even if all of its Pods were healthy."""
+    expected: int = 0
+    """The total number of Pods that the PDB counts (``status.expectedPods``)."""
+    min_pods: int = 0
+    """The value of ``spec.minAvailable`` if that is a number, and otherwise 0."""
+    stale: bool = False
+    """Whether the status was computed for an earlier version of the PDB's spec."""
+    labels: Mapping[str, str] = field(default_factory=dict)
+
+
+def pdb_selects_pod(budget: Budget, pod: Pod) -> bool:
+    """Return whether the PodDisruptionBudget is in the Pod's namespace and selects the Pod."""
+    if budget.selector is None or budget.namespace != pod.namespace:
+        return False
+    return matches(budget.selector, pod.labels)

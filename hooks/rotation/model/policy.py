@@ -1,0 +1,115 @@
+"""Defines a RotationPolicy as the rotation logic reads it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from hooks.rotation.model.codes import Finding
+from hooks.rotation.model.images import PrePull
+from hooks.rotation.model.selectors import Selector
+
+
+@dataclass(frozen=True, slots=True)
+class Window:
+    """One weekly maintenance window, from a RotationPolicy's ``maintenanceWindows``."""
+
+    timezone: str
+    # From 0 (Monday) to 6 (Sunday).
+    days: frozenset[int]
+    # Minutes since local midnight. `end` can be up to 1440. If `end <= start`, the window closes on the
+    # next day.
+    start: int
+    end: int
+
+
+@dataclass(frozen=True, slots=True)
+class Exclusion:
+    """A period in which no rotation is allowed to start. It includes ``start`` and excludes ``end``."""
+
+    start: datetime
+    end: datetime
+    reason: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Safety:
+    """A RotationPolicy's ``spec.safety``, with defaults applied."""
+
+    enforce: bool = True
+    """False for ``workloadChecks: Warn``, which reports problems but neither waits nor halts."""
+    rotate_on_last_chance: bool = True
+    recovery_timeout: timedelta = timedelta(minutes=15)
+    canary_soak: timedelta = timedelta(minutes=5)
+    failure_threshold: int = 1
+    managed_budgets: Selector | None = None
+    """The selector of the PDBs that an operator opens during a drain, or None if there are none."""
+
+
+@dataclass(frozen=True, slots=True)
+class Jobs:
+    """A RotationPolicy's ``spec.jobs``, with defaults applied."""
+
+    close_before: timedelta = timedelta(hours=1)
+    selector: Selector | None = None
+    """The selector of the Pods that are awaited in addition to the Pods of Jobs, or None."""
+    max_closed: int = 10
+    is_percentage: bool = True
+    """Whether ``max_closed`` is a percentage of the NodePool's nodes, and not a number of nodes."""
+
+
+@dataclass(frozen=True, slots=True)
+class Policy:
+    """A valid RotationPolicy, with defaults applied."""
+
+    name: str
+    selector: Selector
+    windows: tuple[Window, ...]
+    uid: str = ""
+    generation: int = 0
+    # None stands for `ageThreshold: auto`.
+    age_threshold: timedelta | None = None
+    chances: int = 2
+    exclusions: tuple[Exclusion, ...] = ()
+    suspend: bool = False
+    dry_run: bool = False
+    ready_timeout: timedelta = timedelta(minutes=15)
+    cooldown_after: timedelta = timedelta(minutes=10)
+    failure_pause: timedelta | None = None
+    drain_estimate: timedelta | None = None
+    provisioning_estimate: timedelta | None = None
+    retry_backoff: timedelta = timedelta(minutes=30)
+    required: tuple[str, ...] = (
+        "topology.kubernetes.io/zone",
+        "kubernetes.io/arch",
+        "karpenter.sh/capacity-type",
+    )
+    preferred: tuple[str, ...] = ()
+    fallback: bool = False
+    cordon_at_once: bool = True
+    parallelism: int = 1
+    recreate: bool = False
+    rotate_drifted: bool = False
+    rotate_ahead: bool = False
+    safety: Safety = Safety()
+    pre_pull: PrePull | None = None
+    """The settings of the pre-pull, or None if it is not enabled."""
+    jobs: Jobs | None = None
+
+    @property
+    def may_forgo_successor(self) -> bool:
+        """Whether the policy ever allows a node to be deleted before its replacement is ready."""
+        return self.fallback or self.recreate
+
+
+@dataclass(frozen=True, slots=True)
+class InvalidPolicy:
+    """A RotationPolicy that failed validation, with all the problems that were found in it."""
+
+    name: str
+    problems: tuple[Finding, ...]
+    # The policy's NodePool selector, or None if the selector is invalid too. When several policies select a
+    # NodePool, the most specific selector wins, even if it belongs to an invalid policy.
+    selector: Selector | None = None
+    uid: str = ""
+    generation: int = 0
