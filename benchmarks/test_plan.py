@@ -16,7 +16,7 @@ from tests.forecast.large_fleet import large_fleet
 # A process inherits the peak memory of the one that starts it, so a small one stands in between.
 MEASURE = """
 import resource, subprocess, sys
-subprocess.run([sys.executable, "-c", "from hooks.cli.main import main; main()", *sys.argv[1:]])
+subprocess.run([sys.executable, "-c", "from noderotation.commands.main import main; main()", *sys.argv[1:]])
 used = resource.getrusage(resource.RUSAGE_CHILDREN)
 unit = 1 if sys.platform == "darwin" else 1024
 print(used.ru_utime + used.ru_stime, used.ru_maxrss * unit / 1e6, file=sys.stderr)

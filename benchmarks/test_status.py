@@ -17,7 +17,7 @@ from uuid import UUID
 import pytest
 import urllib3
 
-from forecast.cli.listing import KINDS
+from noderotation.inputs.listing import KINDS
 from simulator.cluster.httpapi.server import ApiServer
 from tests.forecast.dumps import Object, at, budget, node, pod, policy, pool
 from tests.forecast.served import run_on, serving

@@ -1,7 +1,5 @@
-"""This package forecasts which nodes of a cluster will be rotated, and when.
+"""This package computes which nodes of a cluster will be rotated, and explains the rotations of the past.
 
-The package implements the ``plan``, ``status`` and ``page`` commands, which run on an administrator's
-machine and only read from the cluster. It also contains the ``rotate`` command, which writes an
-annotation and then prints a forecast. The servers do not import this package, and their container image
-does not include it.
+The package is pure: it takes parsed objects and a time, and uses no clock, file, network or terminal.
+:mod:`noderotation` reads the input and prints the results. The servers do not import this package.
 """

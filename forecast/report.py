@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime, tzinfo
 from typing import Final
 
+from forecast import check_report
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison, compare
 from forecast.model.event_queue import ProgressCallback
@@ -18,7 +19,6 @@ from forecast.model.remedies import SHORT_OF_TIME
 from forecast.model.safety_status import drift_loop_of
 from forecast.model.simulated_node import Assumptions
 from forecast.snapshot import Snapshot
-from hooks.cli import check_report
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.policy import Policy

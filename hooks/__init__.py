@@ -1,10 +1,10 @@
-"""The noderotation package rotates Karpenter nodes in maintenance windows, as Metacontroller hooks.
+"""This package implements the servers that rotate Karpenter nodes, as Metacontroller hooks.
 
 The subpackages and modules form the layers below, listed from highest to lowest. A layer may import only
 lower layers, and import-linter enforces this rule.
 
-cli > server > wiring > app > sync | customize | admission > telemetry > cluster
-> protocol | settings > rotation | drain > lazy | lru | names
+server > wiring > app > sync | customize | admission > telemetry > cluster
+> protocol | settings > history > rotation | drain > lazy | lru | names
 
 Names that are separated by ``|`` are in the same layer.
 

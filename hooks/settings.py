@@ -2,7 +2,7 @@
 
 :data:`OPTIONS` defines the name, default and syntax of every variable. The flags of ``noderotation
 serve`` and the table in the docs follow that list. All invalid settings are reported together. The
-caller in :mod:`hooks.cli` supplies the environment.
+``serve`` command supplies the environment.
 """
 
 from __future__ import annotations

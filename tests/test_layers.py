@@ -15,14 +15,35 @@ import hooks
 from noderotation import LANDMARKS
 
 CHECKOUT = Path(__file__).parents[1]
-PACKAGES = ("hooks", "forecast", "simulator")
+PACKAGES = ("hooks", "forecast", "noderotation", "simulator")
 LAYERS = "Each layer imports only those below it"
+PACKAGE_LAYERS = "Each package imports only those below it"
 CORE_LAYERS = "Each part of the rotation core imports only the parts below it"
 PURE = sorted(
-    path for core in ("rotation", "drain") for path in (CHECKOUT / "hooks" / core).rglob("*.py")
+    path.relative_to(CHECKOUT)
+    for core in ("hooks/rotation", "hooks/drain", "forecast")
+    for path in (CHECKOUT / core).rglob("*.py")
 )
 CLOCKS = {"now", "utcnow", "today"}
-IMPURE_MODULES = {"os", "random", "secrets", "socket", "subprocess", "threading", "time", "uuid"}
+IMPURE_BUILTINS = {"input", "open", "print"}
+IMPURE_MODULES = {
+    "http",
+    "io",
+    "os",
+    "pathlib",
+    "random",
+    "secrets",
+    "shutil",
+    "socket",
+    "subprocess",
+    "tempfile",
+    "threading",
+    "time",
+    "urllib",
+    "uuid",
+}
+SEEDED = {Path("forecast/model/attempts.py"): ["random"]}
+"""The forecast picks the attempts that fail with a generator of its own, from the user's seed."""
 
 
 def test_the_tests_run_against_the_wheel() -> None:
@@ -83,11 +104,10 @@ def copy_of_the_package(folder: Path) -> Path:
             ["The embedded cluster knows"],
         ),
         ("simulator/verdict/checks.py", "import hooks.names", ["The verdict knows"]),
-        (
-            "hooks/app/routes.py",
-            "import simulator.cluster.clock",
-            ["Nothing that runs in production"],
-        ),
+        ("hooks/app/routes.py", "import simulator.cluster.clock", [PACKAGE_LAYERS]),
+        ("noderotation/commands/serve.py", "import forecast.wording", ["The servers load neither"]),
+        ("noderotation/output/text.py", "import noderotation.flags.shared", ["A command takes"]),
+        ("forecast/report.py", "import click", ["The forecast computes from values alone"]),
     ],
 )
 def test_an_import_against_the_layers_is_found(
@@ -107,20 +127,22 @@ def test_the_imports_follow_the_layers(tmp_path: Path) -> None:
     assert outcome.returncode == 0, outcome.stdout
 
 
-@pytest.mark.parametrize("path", PURE, ids=lambda path: f"{path.parent.name}/{path.name}")
-def test_the_core_reads_no_clock_and_no_environment(path: Path) -> None:
-    impure = []
-    for node in ast.walk(ast.parse(path.read_text())):
+@pytest.mark.parametrize("path", PURE, ids=str)
+def test_the_core_reads_no_clock_no_file_and_no_environment(path: Path) -> None:
+    impure: list[str] = []
+    for node in ast.walk(ast.parse((CHECKOUT / path).read_text())):
         match node:
             case ast.Import(names=imported):
-                impure += [alias.name for alias in imported if alias.name in IMPURE_MODULES]
-            case ast.ImportFrom(module=str(module)) if module in IMPURE_MODULES:
-                impure.append(module)
+                impure += IMPURE_MODULES & {alias.name.partition(".")[0] for alias in imported}
+            case ast.ImportFrom(module=str(module)):
+                impure += IMPURE_MODULES & {module.partition(".")[0]}
+            case ast.Call(func=ast.Name(id=name)) if name in IMPURE_BUILTINS:
+                impure.append(name)
             case ast.Call(func=ast.Attribute(attr=name)) if name in CLOCKS:
                 impure.append(name)
             case _:
                 pass
-    assert impure == []
+    assert impure == SEEDED.get(path, [])
 
 
 @pytest.mark.parametrize(("package", "landmark"), LANDMARKS)

@@ -8,8 +8,8 @@ from functools import partial
 from pathlib import Path
 from unittest.mock import patch
 
-from hooks.cli.main import main
 from hooks.wiring import build_hook_app
+from noderotation.commands.main import main
 
 
 def _clock() -> datetime:
@@ -17,5 +17,5 @@ def _clock() -> datetime:
 
 
 if __name__ == "__main__":
-    with patch("hooks.cli.serve.build_hook_app", partial(build_hook_app, clock=_clock)):
+    with patch("noderotation.commands.serve.build_hook_app", partial(build_hook_app, clock=_clock)):
         main()

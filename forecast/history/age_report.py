@@ -13,7 +13,7 @@ from forecast.history.node_ages import RUNNING, NodeAge, Verdict, node_ages
 from forecast.history.outcomes import describe_counts
 from forecast.history.period import Period, format_age
 from forecast.history.unknowns import Unknown, time_after_period, unknowns_of
-from forecast.output.words import counted
+from forecast.wording import counted
 from hooks.history.model import BlockedBy, Outcome
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ZERO, format_human_duration

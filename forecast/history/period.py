@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta, tzinfo
 
 from typing_extensions import override
 
-from forecast.output.words import local
+from forecast.wording import local
 from hooks.rotation.model.durations import format_human_duration
 
 

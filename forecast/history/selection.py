@@ -9,7 +9,7 @@ from forecast.history.archive import Archive
 from forecast.history.node_ages import NodeAge, known_nodes, node_ages
 from forecast.history.period import Period
 from forecast.history.unknowns import MISSING_INPUT, NO_POLICY, Unknown, unknowns_of
-from forecast.output.words import counted, short_node_name
+from forecast.wording import counted, short_node_name
 from hooks.history.model import NodeFacts, RotationRecord
 
 

@@ -17,7 +17,7 @@ from forecast.history.archive import Archive
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
 from forecast.history.period import Period, format_age
 from forecast.model.causes import with_period
-from forecast.output.words import counted
+from forecast.wording import counted
 from hooks import names
 from hooks.history import model
 from hooks.history.coverage import SILENCE, last_written

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from forecast.check_report import Row, build_check_report
 from forecast.model.plan import initial_states_of
 from forecast.model.simulated_node import Assumptions
 from forecast.snapshot import Snapshot
@@ -16,7 +17,6 @@ from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import plan_runs
 from forecast.suggest.tuning import Tuner, pessimistic
-from hooks.cli.check_report import Row, build_check_report
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.feasibility import format_name_list

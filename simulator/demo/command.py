@@ -17,8 +17,8 @@ import click
 from rich.console import Console
 from typing_extensions import override
 
-from hooks.cli.shared_flags import output_flag
 from hooks.telemetry.log import configure
+from noderotation.flags.shared import output_flag
 from simulator.demo.historyfile import HistoryFile
 from simulator.demo.page import page
 from simulator.demo.reportview import show_report

@@ -7,10 +7,10 @@ from dataclasses import replace
 from typing import Final
 
 from forecast.model.simulated_node import Assumptions
-from forecast.page.document import render_html
 from forecast.report import build_report
-from forecast.snapshot import parse_snapshot
-from hooks.cli.documents import Document
+from noderotation.inputs.documents import Document
+from noderotation.inputs.snapshot import parse_snapshot
+from noderotation.page.document import render_html
 from simulator.demo import schedule
 from simulator.demo.run import AT_THE_LATEST
 from simulator.verdict.history import Change

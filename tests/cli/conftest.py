@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.cluster.standin import StandIn
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from tests.cluster.kubeconfigs import kubeconfig
 
 

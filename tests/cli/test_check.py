@@ -10,7 +10,7 @@ from unittest.mock import ANY
 import pytest
 from click.testing import CliRunner, Result
 
-from hooks.cli.check import command
+from noderotation.commands.check import command
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 AT = "2026-11-29T22:00:00Z"

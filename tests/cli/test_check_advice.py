@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from tests.forecast.dumps import dump, policy, pool, run
 
 

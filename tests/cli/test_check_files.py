@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner, Result
 
-from hooks.cli.check import command
+from noderotation.commands.check import command
 
 POLICY = """
 apiVersion: noderotation.io/v1alpha1

@@ -15,13 +15,13 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from hooks.cli.check import command
-from hooks.cli.nodepool_budgets import pauses_of
+from forecast.nodepool_budgets import pauses_of
 from hooks.cluster.responses import Json
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.consolidation import paused_time
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, occurrences
+from noderotation.commands.check import command
 from simulator.cluster.karpenter.disruption.budgets import allowed, next_change
 from tests.cli.conftest import Run
 from tests.cluster.standin import StandIn

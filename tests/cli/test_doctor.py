@@ -63,7 +63,7 @@ def metacontroller(cluster: Cluster, tag: str) -> None:
 
 @pytest.fixture
 def cluster(server: StandIn, monkeypatch: pytest.MonkeyPatch) -> Cluster:
-    monkeypatch.setattr("hooks.doctor.hook_calls.POLL_SECONDS", 0.01)
+    monkeypatch.setattr("noderotation.doctor.hook_calls.POLL_SECONDS", 0.01)
     crds = (one for one in ALL if one["kind"] == "CustomResourceDefinition")
     responses: Cluster = copy.deepcopy(
         {
@@ -194,7 +194,7 @@ def test_earlier_calls_are_no_evidence(
 ) -> None:
     cluster[PROXY] = calls(200, step=0)
     assert result(run, "hook-calls")["fix"] == "Pass --wait 70 or more."
-    monkeypatch.setattr("hooks.doctor.hook_calls.RESYNC_MARGIN", 0)
+    monkeypatch.setattr("noderotation.doctor.hook_calls.RESYNC_MARGIN", 0)
     cluster[DECORATOR]["spec"]["resyncPeriodSeconds"] = 1
     assert result(run, "hook-calls", wait=1)["status"] == "failed"
 

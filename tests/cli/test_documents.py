@@ -10,7 +10,8 @@ from typing import Any
 
 import pytest
 
-from hooks.cli.documents import Document, InputError, files_of, read_documents, subfolders
+from noderotation.console import InputError
+from noderotation.inputs.documents import Document, files_of, read_documents, subfolders
 
 POOL = "kind: NodePool\nmetadata: {name: api}\n"
 

@@ -18,9 +18,10 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from hooks.cli import documents
-from hooks.cli.documents import InputError, files_of, read_documents
-from hooks.cli.main import group
+from noderotation.commands.main import group
+from noderotation.console import InputError
+from noderotation.inputs import documents
+from noderotation.inputs.documents import files_of, read_documents
 from tests.forecast.dumps import Object, at, dump, listed, node, policy, pool
 
 MESSAGES = (

@@ -12,11 +12,12 @@ import click
 import pytest
 from typing_extensions import override
 
-from hooks.cli import inputs
-from hooks.cli.documents import InputError
-from hooks.cli.inputs import parse_at_flag, read_inputs
 from hooks.cluster.errors import MalformedObject
 from hooks.rotation.model.policy import InvalidPolicy
+from noderotation.console import InputError
+from noderotation.inputs import check_inputs as inputs
+from noderotation.inputs.check_inputs import read_inputs
+from noderotation.inputs.times import parse_at_flag
 
 POLICY = """
 apiVersion: noderotation.io/v1alpha1

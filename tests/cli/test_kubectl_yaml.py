@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from hooks.cli.kubectl_yaml import load_documents, whole_if_possible
+from noderotation.inputs.kubectl_yaml import load_documents, whole_if_possible
 
 
 def read(text: str) -> object:

@@ -13,10 +13,10 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from hooks.cli.main import COMMANDS, group, main
+from noderotation.commands.main import COMMANDS, group, main
 from tests.docs.pages import PAGES
 
-CLI = Path(importlib.import_module("hooks.cli").__file__ or "").parent
+CLI = Path(importlib.import_module("noderotation.commands").__file__ or "").parent
 
 
 @pytest.mark.parametrize("name", list(COMMANDS))
@@ -47,9 +47,9 @@ def test_the_help_lists_all_in_their_order() -> None:
 
 def test_the_help_loads_none_of_them() -> None:
     script = (
-        "import sys; from hooks.cli.main import main; sys.argv = ['noderotation', '--help']\n"
+        "import sys; from noderotation.commands.main import main; sys.argv = ['noderotation', '--help']\n"
         "try: main()\n"
-        "finally: print([name for name in sys.modules if name.startswith('hooks.cli.')])"
+        "finally: print([name for name in sys.modules if name.startswith('noderotation.')])"
     )
     ran = subprocess.run(
         [sys.executable, "-P", "-c", script],
@@ -58,7 +58,7 @@ def test_the_help_loads_none_of_them() -> None:
         text=True,
         check=True,
     )
-    assert ran.stdout.splitlines()[-1] == "['hooks.cli.main']"
+    assert ran.stdout.splitlines()[-1] == "['noderotation.commands', 'noderotation.commands.main']"
 
 
 def test_the_version_is_the_distributions(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -18,14 +18,16 @@ import requests
 from click.testing import CliRunner, Result
 
 import hooks
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.cluster.standin import StandIn, status_of
 from tests.e2e.processes import free_ports
 from tests.server.times import wait_until
 
 RECORDED = Path(__file__).parents[1] / "fixtures/recorded/rotation-with-pdb-blocked-drain.jsonl.gz"
-SCRIPT = "import sys; sys.argv[0] = 'noderotation'; from hooks.cli.main import main; main()"
+SCRIPT = (
+    "import sys; sys.argv[0] = 'noderotation'; from noderotation.commands.main import main; main()"
+)
 HEADERS = {"Authorization": "Bearer s3cret", "Content-Type": "application/json"}
 PODS = "/api/v1/namespaces/node-rotation-system/pods"
 

@@ -22,7 +22,7 @@ import trustme
 from click.testing import CliRunner, Result
 
 import hooks
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.cluster.standin import StandIn, status_of
 from tests.e2e.processes import free_ports
@@ -33,7 +33,9 @@ AUTHORITY = trustme.CA()
 PAIR, OTHER = issued(AUTHORITY), issued(AUTHORITY)
 CERT, KEY = "NODEROTATION_TLS_CERT_FILE", "NODEROTATION_TLS_KEY_FILE"
 REVIEWS = Path(__file__).parents[1] / "fixtures/recorded/eviction-reviews.jsonl"
-SCRIPT = "import sys; sys.argv[0] = 'noderotation'; from hooks.cli.main import main; main()"
+SCRIPT = (
+    "import sys; sys.argv[0] = 'noderotation'; from noderotation.commands.main import main; main()"
+)
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from hooks.cli.main import COMMANDS, group
-from hooks.cli.shared_flags import parse_time_flag
+from noderotation.commands.main import COMMANDS, group
+from noderotation.inputs.times import parse_time_flag
 from tests.forecast.dumps import dump, policy, pool, run
 
 

@@ -8,7 +8,7 @@ from typing import Any
 import click
 from click.testing import CliRunner
 
-from hooks.cli import main
+from noderotation.commands import main
 
 
 def group() -> click.Group:

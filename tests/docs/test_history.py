@@ -7,8 +7,8 @@ import re
 
 from click.testing import CliRunner
 
-from forecast.history.history_data import RECORD_COLUMNS
-from hooks.cli.main import group
+from noderotation.commands.main import group
+from noderotation.output.history.history_data import RECORD_COLUMNS
 from tests.docs.pages import ROOT
 
 PAGE = (ROOT / "docs" / "history.md").read_text()

@@ -28,7 +28,9 @@ def test_the_links_of_a_page_lead_somewhere(page: Path) -> None:
 @pytest.mark.parametrize("page", PAGES, ids=str)
 def test_the_files_that_a_page_names_are_there(page: Path) -> None:
     """A newcomer looks for them; names with a placeholder in them are left out."""
-    folders = "benchmarks|charts|crds|docs|examples|forecast|hooks|manifests|simulator|tests"
+    folders = (
+        "benchmarks|charts|crds|docs|examples|forecast|hooks|manifests|noderotation|simulator|tests"
+    )
     for name in re.findall(rf"`((?:{folders})/[\w./-]*)(?:`|::)", PAGES[page]):
         assert (ROOT / name).exists(), name
 

@@ -6,7 +6,7 @@ import re
 
 from click.testing import CliRunner
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from tests.docs.pages import ROOT
 
 

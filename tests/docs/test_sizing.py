@@ -6,7 +6,7 @@ import re
 
 from click.testing import CliRunner
 
-from hooks.cli.check import command as check
+from noderotation.commands.check import command as check
 from tests.docs.pages import ROOT
 
 SIZING = (ROOT / "docs" / "sizing.md").read_text()

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 import yaml
 
-from hooks.doctor import required_permissions as required
-from hooks.doctor.required_permissions import Permission
+from noderotation.doctor import required_permissions as required
+from noderotation.doctor.required_permissions import Permission
 from tests.manifest_files import ALL, DRAIN, EVICTION, HOOKS, OVERLAYS, identity
 
 

@@ -18,8 +18,8 @@ import requests
 from click.testing import CliRunner
 
 from hooks import names
-from hooks.cli.main import group
 from hooks.cluster.dry_run import DryRunClient
+from noderotation.commands.main import group
 from tests.e2e.api import Object
 from tests.e2e.audit import WRITES
 from tests.e2e.control_plane import ControlPlane
@@ -180,7 +180,7 @@ def test_a_working_installation_passes_before_any_policy_exists_and_nothing_chan
         return text
 
     monkeypatch.setattr(DryRunClient, "text", metrics)
-    monkeypatch.setattr("hooks.doctor.hook_calls.POLL_SECONDS", 0.2)
+    monkeypatch.setattr("noderotation.doctor.hook_calls.POLL_SECONDS", 0.2)
     status, results = doctor.run(wait=120)
     # Metacontroller has reported errors for the time in which no hook server ran.
     assert results.pop("sync-errors")["status"] in {"passed", "warning"}

@@ -9,8 +9,8 @@ from typing import Any, TypeAlias
 
 from click.testing import CliRunner, Result
 
-from hooks.cli.main import group
 from hooks.rotation.model.durations import format_timestamp, parse_duration
+from noderotation.commands.main import group
 
 Object: TypeAlias = dict[str, Any]
 NOW = datetime(2026, 11, 2, tzinfo=UTC)

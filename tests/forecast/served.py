@@ -8,7 +8,7 @@ from pathlib import Path
 
 from click.testing import CliRunner
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from simulator.cluster.httpapi.server import ApiServer
 from simulator.cluster.store.store import ObjectStore
 from tests.cluster.kubeconfigs import kubeconfig

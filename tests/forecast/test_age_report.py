@@ -14,8 +14,8 @@ from unittest.mock import patch
 import pytest
 from click.testing import CliRunner
 
-from hooks.cli.main import group
 from hooks.history.model import BlockedBy, Gap, Interval, Successor
+from noderotation.commands.main import group
 from tests.forecast.dumps import KEPT, Object, at, budget, dump, ours, pod, policy, pool, run
 from tests.forecast.histories import LIFE, ago, healthy, inventory, record, running
 
@@ -219,7 +219,9 @@ def test_a_node_can_pass_the_limit_between_the_newest_timestamp_and_the_dump(
     saved = ago("0s").timestamp() + quiet_days * 86400
     os.utime(file, (saved, saved))
     words = ["report", str(file), "--max-age", "21d", "-o", "json", *flags]
-    with patch("forecast.cli.source.parse_at_flag", return_value=ago("0s") + timedelta(days=90)):
+    with patch(
+        "noderotation.inputs.source.parse_at_flag", return_value=ago("0s") + timedelta(days=90)
+    ):
         found = json.loads(CliRunner().invoke(group, words).stdout)
         piped = CliRunner().invoke(group, ["report", "-", *words[2:]], input=file.read_text())
     assert found["verdict"] == verdict

@@ -13,7 +13,7 @@ from typing_extensions import override
 
 from forecast.model import alone
 from forecast.model.working_hours import WorkingHours
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from simulator.cluster.httpapi.bodies import refused
 from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
 from simulator.cluster.httpapi.server import ApiServer

@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from forecast.model.simulated_node import Assumptions
-from forecast.output.answers.render import render_answer
-from forecast.output.json_output import plan_json
 from forecast.report import Report, build_report
 from forecast.selection import Selection, narrow, select
-from forecast.snapshot import parse_snapshot
-from hooks.cli.documents import Document
+from noderotation.inputs.documents import Document
+from noderotation.inputs.snapshot import parse_snapshot
+from noderotation.output.answers.render import render_answer
+from noderotation.output.json_output import plan_json
 from tests.forecast.dumps import KEPT, NOW, Object, at, node, planned, pod, policy, pool, run
 from tests.forecast.large_fleet import POD_COUNT, large_fleet, weeknights
 from tests.forecast.test_safety import job_pod

@@ -15,7 +15,6 @@ from random import Random
 
 import pytest
 
-from forecast.cli import cluster_reading, listing
 from forecast.model.fleet import Fleet
 from forecast.model.request_estimate import RequestEstimate, estimate_request
 from hooks.cluster.admin import AdminClient
@@ -25,6 +24,7 @@ from hooks.rotation.model.records import Move, Workload
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.placeholder import placeholder_name_for
+from noderotation.inputs import cluster_reading, listing
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import KEPT, NOW, Object, at, budget, node, ours, pod, policy, pool, run
 from tests.forecast.served import run_on, serving

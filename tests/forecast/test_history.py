@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from forecast.cli import history_flags
-from forecast.history.spreadsheet import to_csv
-from hooks.cli.main import group
 from hooks.history.model import BlockedBy, Interval, Successor
+from noderotation.commands.main import group
+from noderotation.flags import history as history_flags
+from noderotation.output.history.spreadsheet import to_csv
 from tests.forecast.dumps import Object, dump, run
 from tests.forecast.histories import ago, busy_night, healthy, inventory, record
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from simulator.cluster.httpapi.bodies import NOT_SERVED, answer
 from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
 from simulator.cluster.httpapi.server import ApiServer

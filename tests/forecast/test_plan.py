@@ -13,8 +13,8 @@ import pytest
 from click.testing import CliRunner, Result
 
 from forecast.model import causes
-from hooks.cli import documents, text_values
-from hooks.cli.main import group
+from noderotation.commands.main import group
+from noderotation.inputs import documents, text_values
 from tests.forecast.dumps import EXAMPLE, at, dump, node, ours, planned, pod, policy, pool, run
 
 ROOT, GOLDEN = EXAMPLE.parents[1], Path(__file__).parent / "golden"
@@ -142,7 +142,9 @@ def test_names_cannot_steer_a_terminal() -> None:
 
 
 def test_files_are_planned_without_loading_a_client_or_a_template_engine() -> None:
-    program = "import sys, forecast.cli.plan; print({'kubernetes', 'jinja2'} & set(sys.modules))"
+    program = (
+        "import sys, noderotation.commands.plan; print({'kubernetes', 'jinja2'} & set(sys.modules))"
+    )
     assert subprocess.check_output([sys.executable, "-c", program], text=True) == "set()\n"
 
 

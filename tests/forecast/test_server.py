@@ -7,8 +7,8 @@ import socket
 import pytest
 from click.testing import CliRunner
 
-from forecast.page.server import LivePage
-from hooks.cli.main import group
+from noderotation.commands.main import group
+from noderotation.page.server import LivePage
 from tests.forecast.dumps import EXAMPLE, run
 
 

@@ -52,7 +52,7 @@ def test_a_new_start_check_blocks_the_nodes_of_a_plan(kind: str, tmp_path: Path)
         [
             sys.executable,
             "-c",
-            "from hooks.cli.main import main; main()",
+            "from noderotation.commands.main import main; main()",
             "plan",
             FLEET,
             "--output=json",

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from tests.forecast.dumps import KEPT, Object, at, budget, dump, node, ours, pod, policy, pool, run
 from tests.forecast.test_safety import job_pod
 from tests.scenarios.driver import begin

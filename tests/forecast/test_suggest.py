@@ -12,10 +12,10 @@ import pytest
 import yaml
 from click.testing import Result
 
-from forecast.suggest.compact_yaml import yaml_lines
-from forecast.suggest.manifest import manifest_of
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
+from noderotation.output.suggest.compact_yaml import yaml_lines
+from noderotation.output.suggest.manifest import manifest_of
 from tests.forecast.dumps import (
     EXAMPLE,
     KEPT,

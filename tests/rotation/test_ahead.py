@@ -10,9 +10,7 @@ from typing import Any
 import pytest
 
 from forecast.model.fleet import Fleet
-from forecast.snapshot import parse_snapshot
 from hooks import names
-from hooks.cli.documents import Document
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.pre_delete import is_successor_due
 from hooks.rotation.context import View
@@ -22,6 +20,8 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.events import started_event
 from hooks.rotation.selection.candidates import near_deadline_hosts
+from noderotation.inputs.documents import Document
+from noderotation.inputs.snapshot import parse_snapshot
 from tests.forecast.dumps import (
     KEPT,
     NOW,

@@ -20,7 +20,7 @@ from typing import Self
 import yaml
 from click.testing import CliRunner
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from simulator.cluster.controller import Pace
 from simulator.cluster.embedded import EmbeddedCluster
 from simulator.cluster.httpapi import ApiServer

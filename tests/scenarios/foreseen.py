@@ -8,9 +8,10 @@ from datetime import datetime
 
 from forecast.model.plan import Plan, build_plan
 from forecast.model.simulated_node import Assumptions
-from forecast.snapshot import Snapshot, parse_snapshot
+from forecast.snapshot import Snapshot
 from hooks import names
-from hooks.cli.documents import Document
+from noderotation.inputs.documents import Document
+from noderotation.inputs.snapshot import parse_snapshot
 from simulator.verdict.history import Change
 from tests.scenarios.manifests import NAMESPACE
 from tests.scenarios.stage import Stage

@@ -14,7 +14,7 @@ import click
 import pytest
 import yaml
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from tests.shipped.image import NAME
 from tests.shipped.shell import PAGES, VERSION, Shell, blocks, output
 

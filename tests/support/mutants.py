@@ -12,7 +12,7 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
-PACKAGES = ("hooks", "forecast", "simulator")
+PACKAGES = ("hooks", "forecast", "noderotation", "simulator")
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ import pytest
 from click.testing import CliRunner
 from playwright.sync_api import Browser, Page, expect
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import EXAMPLE, KEPT, Object, fleet, node, pod, policy, pool, run
 from tests.forecast.test_safety import HALTED

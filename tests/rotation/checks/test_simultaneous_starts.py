@@ -6,9 +6,9 @@ from datetime import timedelta
 
 import pytest
 
-from forecast.snapshot import parse_snapshot
-from hooks.cli.documents import Document
 from hooks.rotation.checks.simultaneous_starts import TURN_DELAY, turn_blocker
+from noderotation.inputs.documents import Document
+from noderotation.inputs.snapshot import parse_snapshot
 from tests.forecast.dumps import NOW, Object, at, ours, policy, pool
 
 OPEN = "23:00-03:00"

@@ -18,7 +18,9 @@ from typing import Any
 import hooks
 from simulator.verdict.history import Change, read
 
-PROGRAM = "import sys; sys.argv[0] = 'noderotation'; from hooks.cli.main import main; main()"
+PROGRAM = (
+    "import sys; sys.argv[0] = 'noderotation'; from noderotation.commands.main import main; main()"
+)
 UNTIL = (
     "import sys; sys.path.append({root!r}); "
     "from tests.simulator.demo.until_broken import play; play(*{promises!r})"

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from simulator.verdict.record import read_record
 from tests.simulator.demo.runs import LONGEST, PROGRAM, TESTED
 

@@ -12,7 +12,7 @@ import yaml
 from click.testing import CliRunner
 
 from hooks import names
-from hooks.cli.main import group
+from noderotation.commands.main import group
 from simulator.demo import manifests, schedule
 from simulator.demo.installation import SERVICE, installation
 from simulator.verdict.windows import is_open

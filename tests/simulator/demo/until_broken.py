@@ -10,7 +10,7 @@ from unittest.mock import patch
 
 from typing_extensions import override
 
-from hooks.cli.main import main
+from noderotation.commands.main import main
 from simulator.demo import manifests
 from simulator.demo.rows import State
 from simulator.demo.run import PROMISED, Demo

@@ -1,0 +1,236 @@
+"""This module builds the report of ``noderotation check``.
+
+The report shows which RotationPolicy applies to each NodePool. It also lists the configuration problems
+("findings") of the policies and the NodePools.
+:mod:`hooks.rotation.policy.findings` detects the problems, and :mod:`noderotation.output.check` formats
+the report.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from forecast.inputs import Inputs
+from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
+from hooks.rotation.model.selectors import matches
+from hooks.rotation.policy.feasibility import format_name_list
+from hooks.rotation.policy.findings import findings, policy_findings, short_lead
+from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
+from hooks.rotation.policy.schedule import Schedule, compute_schedule
+from hooks.rotation.policy.unrotatable import is_at_limit, unrotatable_findings
+from hooks.rotation.policy.zones import fixed_offset_hint
+from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    """One problem in the report, with the names of the RotationPolicy and NodePool that it concerns.
+
+    ``policy`` or ``pool`` is None if the problem does not concern one particular object of that kind.
+    """
+
+    finding: Finding
+    policy: str | None = None
+    pool: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class PoolSchedule:
+    """The rotation schedule computed for one NodePool from the RotationPolicy that governs it."""
+
+    pool: str
+    policy: str
+    schedule: Schedule
+    expire_after_valid: bool
+    """Whether the NodePool's ``expireAfter`` could be parsed."""
+    windows: tuple[Window, ...]
+    computed_at: datetime
+    lacks_room: bool
+    """Whether a rotation needs a new node first, and the NodePool's ``spec.limits`` do not allow one."""
+
+
+@dataclass(slots=True)
+class Report:
+    """The result of ``noderotation check``, which validates RotationPolicies against NodePools.
+
+    ``rows`` are the problems found, ``figures`` are the NodePools' rotation schedules, and ``notes`` are
+    informational messages.
+    """
+
+    rows: list[Row] = field(default_factory=list)
+    figures: list[PoolSchedule] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+
+    @property
+    def is_fatal(self) -> bool:
+        """Whether the report lists a fatal problem, which prevents a NodePool from being rotated."""
+        return any(row.finding.severity == "fatal" for row in self.rows)
+
+    @property
+    def is_clean(self) -> bool:
+        """Whether the report lists no problems and no informational notes."""
+        return not self.rows and not self.notes
+
+
+def build_check_report(inputs: Inputs, now: datetime) -> Report:
+    """Check all RotationPolicies, NodePools and NodeClaims in name order, and return the report."""
+    result = Report(notes=list(inputs.notes))
+    for policy in inputs.policies:
+        if isinstance(policy, InvalidPolicy):
+            result.rows += [Row(finding, policy.name) for finding in policy_findings(policy, now)]
+    result.rows += [Row(finding, name) for name, finding in inputs.policy_warnings]
+    used_policies: set[str] = set()
+    for pool in inputs.pools:
+        governance = resolve_governance(inputs.policies, pool.labels)
+        used_policies.update(governance.names)
+        governing = None if governance.policy is None else governance.policy.name
+        result.rows += [
+            Row(finding, governing, pool.name) for finding in inputs.manifest_findings_of(pool.name)
+        ]
+        if governance.policy is None:
+            _report_ungoverned_pool(
+                result,
+                pool,
+                governance,
+                invalid_selector=any(p.selector is None for p in inputs.policies),
+            )
+        else:
+            claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
+            blockers = policy_held_by(governance.policy, now, suspended=inputs.suspended)
+            result.notes += [
+                f"No rotation starts in NodePool {pool.name}, because {blocker.why}."
+                for blocker in (*blockers, *pool_held_by(pool, governance.policy, now))
+            ]
+            _report_governed_pool(result, governance.policy, pool, claims, now)
+    for policy in inputs.policies:
+        if isinstance(policy, Policy):
+            result.notes += _timezone_notes(policy)
+            if policy.name not in used_policies:
+                result.rows += [
+                    Row(finding, policy.name) for finding in policy_findings(policy, now)
+                ]
+                _report_unused_policy(result, policy, inputs)
+    result.notes += _orphaned_claim_notes(inputs)
+    return result
+
+
+def _report_ungoverned_pool(
+    result: Report, pool: Pool, governance: Governance, *, invalid_selector: bool
+) -> None:
+    """Add an entry to the report that explains why no RotationPolicy applies to a NodePool.
+
+    ``invalid_selector`` is true if the ``nodePoolSelector`` of any policy cannot be parsed.
+    """
+    policies = " and ".join(governance.names)
+    # The policy with the most specific selector normally wins, so a tie is a fatal problem. If the
+    # winning policy is invalid, or no policy matches, the report gets only an informational note.
+    if governance.kind is GovernanceKind.CONFLICT:
+        message = (
+            f"The policies {policies} select this NodePool with equally specific selectors, so no "
+            "policy applies and the NodePool is not rotated. Make one selector more specific, or "
+            "change the selectors so that only one matches."
+        )
+        result.rows.append(Row(fatal(ObjectCode.POLICY_CONFLICT, message), None, pool.name))
+    elif governance.kind is GovernanceKind.INVALID:
+        result.notes.append(
+            f"NodePool {pool.name} is not rotated, because its policy {policies} is invalid."
+        )
+    else:
+        # A policy whose selector cannot be parsed might have been meant for this NodePool.
+        subject = "no policy with a valid selector" if invalid_selector else "no policy"
+        result.notes.append(f"NodePool {pool.name} is not rotated, because {subject} selects it.")
+
+
+def _report_governed_pool(
+    result: Report, policy: Policy, pool: Pool, claims: tuple[Claim, ...], now: datetime
+) -> None:
+    """Add a NodePool's rotation schedule under ``policy``, and any configuration problems, to the report."""
+    schedule = compute_schedule(policy, pool, now)
+    readable = not isinstance(pool.expire_after, Malformed)
+    lacks_room = is_at_limit(pool) and not policy.may_forgo_successor
+    result.figures.append(
+        PoolSchedule(pool.name, policy.name, schedule, readable, policy.windows, now, lacks_room)
+    )
+    pool_findings = [
+        *findings(policy, pool, claims, schedule, now),
+        *unrotatable_findings(policy, pool),
+    ]
+    if not any(finding.severity == "fatal" for finding in pool_findings):
+        pool_findings += _short_lead_findings(policy, schedule, claims)
+    result.rows += [Row(finding, policy.name, pool.name) for finding in pool_findings]
+
+
+def _timezone_notes(policy: Policy) -> Iterator[str]:
+    """Yield a message for each misleading time zone name in the policy's maintenance windows.
+
+    Such a zone may differ from the local time that the user expects. For example, ``EST`` never switches
+    to daylight saving time.
+    """
+    for name in dict.fromkeys(window.timezone for window in policy.windows):
+        if fixed_offset_hint(name):
+            yield f"In policy {policy.name}, the time zone {fixed_offset_hint(name)}"
+
+
+def _short_lead_findings(
+    policy: Policy, schedule: Schedule, claims: tuple[Claim, ...]
+) -> Iterator[Finding]:
+    """Yield one warning about the NodeClaims that risk expiring before noderotation can replace them.
+
+    A NodeClaim is at risk if its ``expireAfter`` is too short to include as many maintenance windows as the
+    policy requires. Yield nothing if no NodeClaim is at risk.
+    """
+    short = [
+        (claim.name, finding)
+        for claim in claims
+        if (finding := short_lead(policy, schedule, claim)) is not None
+    ]
+    # One warning covers all affected NodeClaims, because a large NodePool could otherwise produce a
+    # thousand lines.
+    if len(short) == 1:
+        yield short[0][1]
+    elif short:
+        yield Finding(
+            "warning",
+            short[0][1].code,
+            f"{len(short)} NodeClaims have an expireAfter that is too short for the maintenance "
+            f"windows ({format_name_list([name for name, _ in short])}). For example: "
+            f"{short[0][1].message}",
+        )
+
+
+def _report_unused_policy(result: Report, policy: Policy, inputs: Inputs) -> None:
+    """Add a note or warning to the report about a RotationPolicy that governs no NodePool."""
+    if not inputs.pools:
+        result.notes.append(
+            f"The windows of policy {policy.name} cannot be checked without a NodePool. If you "
+            "check files, pass the NodePool manifest too."
+        )
+        return
+    if any(matches(policy.selector, pool.labels) for pool in inputs.pools):
+        result.notes.append(
+            f"Policy {policy.name} applies to no NodePool, because a more specific policy selects "
+            "each NodePool that it matches."
+        )
+        return
+    message = (
+        "The policy's nodePoolSelector matches no NodePool. The selector is compared with the "
+        "NodePool's own labels (metadata.labels), not with the labels of its nodes."
+    )
+    result.rows.append(Row(warning(ObjectCode.POLICY_UNUSED, message), policy.name))
+
+
+def _orphaned_claim_notes(inputs: Inputs) -> Iterator[str]:
+    """Yield a note that lists the NodeClaims whose NodePool is not among the inputs, if there are any."""
+    pools = {pool.name for pool in inputs.pools}
+    orphans = [claim.name for claim in inputs.claims if claim.pool not in pools]
+    if orphans:
+        yield (
+            "These NodeClaims were not checked, because their NodePool was not found: "
+            f"{format_name_list(orphans)}."
+        )

@@ -1,0 +1,144 @@
+"""``noderotation abort`` rolls back a node rotation, as long as the old NodeClaim has not been deleted.
+
+The command only writes an abort annotation on the NodePool. The hook server (which Metacontroller calls)
+then rolls the rotation back exactly as if it had timed out, and removes the annotation in the same sync.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import click
+
+from hooks import names
+from hooks.cluster.admin import AdminClient
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.responses import Json
+from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
+from noderotation.console import print_result
+from noderotation.flags.shared import cluster_flags
+from noderotation.inputs.access import open_cluster
+
+_FAILURE_PAUSE_NOTE: Final = (
+    "An abort counts as a failed rotation, so the NodePool starts no new rotation until "
+    "surge.failurePause has passed."
+)
+
+
+@click.command(name="abort")
+@click.argument("pool")
+@click.option("--claim", metavar="NAME", help="Abort only the rotation of this NodeClaim.")
+@cluster_flags
+def command(
+    *, pool: str, claim: str | None, kubeconfig: str | None, context: str | None, output: str
+) -> None:
+    """Roll back the rotations in progress in the NodePool POOL.
+
+    A rotation can be rolled back until noderotation deletes the old NodeClaim, which starts the drain.
+    """
+    with open_cluster(kubeconfig, context) as cluster:
+        claims = _request_abort(cluster, pool, claim)
+    lines = (
+        f"The rotation of NodeClaim {name} in NodePool {pool} will be rolled back."
+        for name in claims
+    )
+    extra_fields = {"nodeClaims": claims} if len(claims) > 1 else {}
+    print_result(
+        output,
+        {"nodePool": pool, "nodeClaim": claims[0], **extra_fields},
+        "\n".join((*lines, _FAILURE_PAUSE_NOTE)),
+    )
+
+
+def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> list[str]:
+    """Write annotations on the NodePool ``name`` that ask the hook server to abort its node rotations.
+
+    If ``only_claim`` is set, abort only the rotation that replaces that NodeClaim. Return the names of the
+    NodeClaims that the aborted rotations were replacing. Raise ClickException if there is nothing to abort,
+    or if the request comes too late.
+    """
+    asked: dict[str, str] = {}
+
+    def abort_annotations(nodepool: Json) -> dict[str, str]:
+        nonlocal asked
+        lanes = _lanes_to_abort(
+            parse_api_object(parse_nodepool, f"NodePool {name}", nodepool), only_claim
+        )
+        too_late = {
+            claim: _too_late_reason(_get_nodeclaim(cluster, claim), lane)
+            for claim, lane in lanes.items()
+        }
+        asked = {
+            names.lane_key(lanes[claim_name].lane, names.ABORT): claim_name
+            for claim_name in lanes
+            if not too_late[claim_name]
+        }
+        if not asked:
+            reasons = (f"NodeClaim {claim} {reason}" for claim, reason in too_late.items())
+            raise click.ClickException(
+                f"It is too late to abort in NodePool {name}. {' '.join(reasons)}"
+            )
+        return asked
+
+    cluster.annotate_nodepool(name, abort_annotations)
+    # A sync that was already running may have deleted a NodeClaim before it saw the annotation.
+    # So read the NodeClaims again: if one is gone or being deleted, the abort came too late.
+    deleted = [
+        requested
+        for requested in asked.values()
+        if (current := _get_nodeclaim(cluster, requested)) is None or current.deleting
+    ]
+    if deleted:
+        others = " The other rotations will be rolled back." if len(deleted) < len(asked) else ""
+        raise click.ClickException(
+            f"The abort came too late, because NodeClaim {', '.join(deleted)} is already being "
+            f"deleted.{others}"
+        )
+    return list(asked.values())
+
+
+def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
+    """Return the NodePool's running rotations, keyed by the name of the NodeClaim that each one replaces.
+
+    If ``only_claim`` is set, return only the rotation that replaces that NodeClaim. Raise ClickException if
+    there is nothing to abort.
+    """
+    # A NodePool can run several rotations at once. Each "lane" is a Pool object that describes the
+    # NodePool with the state of just one rotation.
+    lanes = {lane.anchor: lane for lane in lanes_of(pool) if lane.anchor}
+    if not lanes or pool.deleting:
+        reason = "the NodePool is being deleted" if pool.deleting else "no rotation is in progress"
+    elif only_claim is not None and only_claim not in lanes:
+        reason = (
+            f"NodeClaim {only_claim!r} is not being rotated. Pass one of these to --claim: "
+            f"{', '.join(lanes)}"
+        )
+    else:
+        return lanes if only_claim is None else {only_claim: lanes[only_claim]}
+    raise click.ClickException(
+        f"There is nothing to abort in NodePool {pool.name}, because {reason}."
+    )
+
+
+def _too_late_reason(claim: Claim | None, lane: Pool) -> str:
+    """Return why a node rotation can no longer be aborted, or an empty string if an abort is still possible.
+
+    An abort is too late once ``claim``, the NodeClaim being replaced, is being deleted or is gone (None).
+    ``lane`` contains what the NodePool records about this rotation.
+    """
+    if claim is None or not is_rotating_claim(lane, claim.name, claim.uid):
+        return "no longer exists."
+    return "is already being deleted, and a drain cannot be rolled back." if claim.deleting else ""
+
+
+def _get_nodeclaim(cluster: AdminClient, name: str) -> Claim | None:
+    """Read a NodeClaim from the API server and return it, or return None if it does not exist."""
+    nodeclaim = cluster.get_nodeclaim(name)
+    return (
+        None
+        if nodeclaim is None
+        else parse_api_object(parse_nodeclaim, f"NodeClaim {name}", nodeclaim)
+    )

@@ -1,0 +1,142 @@
+"""``noderotation doctor`` verifies an installation without changing anything in the cluster.
+
+This module has the flags, the output and the exit status. The checks are in :mod:`noderotation.doctor`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from typing import Final
+
+import click
+
+from hooks import names
+from hooks.cluster.dry_run import DryRunClient
+from noderotation.console import print_result
+from noderotation.doctor.checks import run_checks
+from noderotation.doctor.installation import Installation
+from noderotation.doctor.results import Result, Status
+from noderotation.flags.shared import cluster_flags
+from noderotation.inputs.access import open_cluster
+
+EXIT_FAILED: Final = 1
+EXIT_INCOMPLETE: Final = 3
+_LABELS: Final = {
+    Status.PASSED: "passed",
+    Status.WARNING: "warning",
+    Status.FAILED: "FAILED",
+    Status.NOT_CHECKED: "not checked",
+}
+_WIDTH: Final = 13
+_NAMESPACE: Final = "[a-z0-9]([a-z0-9-]*[a-z0-9])?"
+
+
+def _namespace(_context: click.Context, _flag: click.Parameter, value: str) -> str:
+    if not re.fullmatch(_NAMESPACE, value):
+        raise click.BadParameter(f"{value!r} is not the name of a namespace.")
+    return value
+
+
+def _account(_context: click.Context, _flag: click.Parameter, value: str) -> str:
+    if value and not re.fullmatch(f"{_NAMESPACE}:[a-z0-9][a-z0-9.-]*", value):
+        raise click.BadParameter(
+            f"{value!r} must be NAMESPACE:NAME, such as metacontroller:metacontroller."
+        )
+    return value
+
+
+@click.command(name="doctor")
+@click.argument("nodepools", nargs=-1, metavar="[NODEPOOL]...")
+@click.option(
+    "--namespace",
+    envvar="NODEROTATION_NAMESPACE",
+    default=names.NAMESPACE,
+    show_default=True,
+    callback=_namespace,
+    help="The namespace in which noderotation is installed.",
+)
+@click.option(
+    "--metacontroller-account",
+    metavar="NAMESPACE:NAME",
+    default="",
+    callback=_account,
+    help="The ServiceAccount of Metacontroller. By default, the command looks for it.",
+)
+@click.option(
+    "--wait",
+    metavar="SECONDS",
+    type=click.IntRange(0, 3600),
+    default=75,
+    show_default=True,
+    help="The longest time to wait for Metacontroller's next call to the hook server.",
+)
+@cluster_flags
+def command(
+    *,
+    nodepools: tuple[str, ...],
+    namespace: str,
+    metacontroller_account: str,
+    wait: int,
+    kubeconfig: str | None,
+    context: str | None,
+    output: str,
+) -> None:
+    """Verify that the installation can rotate nodes, without changing anything.
+
+    The command checks versions and permissions, that Metacontroller reaches the hook server, and that
+    the API server reaches the eviction webhook. It also sends the writes of a rotation as server-side
+    dry runs, for each NODEPOOL. By default, it uses the NodePools that a RotationPolicy selects.
+
+    The exit status is 0 if every check passed or gave a warning, and 1 if a check failed. It is 3 if no
+    check failed but some checks could not be made.
+    """
+    results = []
+    with open_cluster(kubeconfig, context) as cluster:
+        installation = Installation(
+            DryRunClient(cluster.connection), namespace, metacontroller_account, cluster.ca_file
+        )
+        for result in run_checks(installation, nodepools, wait):
+            results.append(result)
+            if output == "text":
+                click.echo(_as_text(result))
+    counts = Counter(result.outcome.status for result in results)
+    verdict, status = "passed", 0
+    if counts[Status.FAILED]:
+        verdict, status = "failed", EXIT_FAILED
+    elif counts[Status.NOT_CHECKED]:
+        verdict, status = "incomplete", EXIT_INCOMPLETE
+    print_result(
+        output,
+        {
+            "result": verdict,
+            "summary": {one.value: counts[one] for one in Status},
+            "checks": [_as_json(result) for result in results],
+        },
+        f"\nResult: {verdict} ({', '.join(f'{_LABELS[one].lower()}: {counts[one]}' for one in Status)})",
+    )
+    raise click.exceptions.Exit(status)
+
+
+def _as_text(result: Result) -> str:
+    outcome = result.outcome
+    name = f"{result.check} ({result.nodepool})" if result.nodepool else result.check
+    lines = [f"{_LABELS[outcome.status]:<{_WIDTH}}{name}: {outcome.message}"]
+    for label, text in (("Response", outcome.refusal), ("To do", outcome.fix)):
+        if text:
+            # The text can come from the cluster, so keep control characters away from the terminal.
+            printable = "".join(one if one.isprintable() else " " for one in text)
+            lines.append(f"{'':<{_WIDTH}}{label}: {printable}")
+    return "\n".join(lines)
+
+
+def _as_json(result: Result) -> dict[str, object]:
+    outcome = result.outcome
+    return {
+        "check": result.check,
+        "nodePool": result.nodepool or None,
+        "status": outcome.status.value,
+        "message": outcome.message,
+        "refusal": outcome.refusal or None,
+        "fix": outcome.fix or None,
+    }

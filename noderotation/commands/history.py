@@ -1,0 +1,92 @@
+"""Implement ``noderotation history``, which lists past rotations and the nodes that ended without one."""
+
+from __future__ import annotations
+
+import json
+from datetime import datetime, timedelta
+from typing import Final
+
+import click
+
+from forecast.history.node_ages import known_nodes
+from forecast.history.selection import Filters, node_names, select_history, workload_names
+from hooks.history.model import Outcome
+from noderotation.flags.history import Scope, history_flags, require_name
+from noderotation.flags.shared import output_flag
+from noderotation.inputs.history_source import DUMP_COMMAND, read_archive
+from noderotation.inputs.source import Source
+from noderotation.output.history.history_data import history_csv, history_json
+from noderotation.output.history.history_text import history_text
+from noderotation.output.history.node_text import node_text
+from noderotation.output.words import printable
+
+_DEFAULT_PERIOD: Final = timedelta(hours=24)
+
+
+@click.command(
+    name="history",
+    epilog=f"\b\nTo read a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}",
+)
+@click.option(
+    "--node", metavar="NAME", default="", help="Show all details of this Node or NodeClaim."
+)
+@click.option(
+    "--workload",
+    metavar="NAMESPACE/NAME",
+    default="",
+    help="Only the attempts and nodes that involved this workload.",
+)
+@click.option(
+    "--outcome",
+    "outcomes",
+    type=click.Choice([outcome.value for outcome in Outcome], case_sensitive=False),
+    multiple=True,
+    help="Only the records with this outcome. Repeatable.",
+)
+@history_flags("24 hours before the end, or the whole history with --node or --workload")
+@output_flag("text", "json", "csv")
+def command(
+    *,
+    source: Source,
+    scope: Scope,
+    node: str,
+    workload: str,
+    outcomes: tuple[str, ...],
+    output: str,
+) -> None:
+    """Show which nodes were rotated, which attempts failed, and which nodes ended without a rotation.
+
+    The command reads the RotationRecords in the given files. If you give no file, it reads your cluster.
+    It does not change anything.
+    """
+    notes: list[str] = []
+    archive, now = read_archive(source, notes)
+    archive = scope.narrow(archive)
+    if node:
+        known = (name for age in known_nodes(archive, now) for name in node_names(age.node))
+        require_name("--node", "Node or NodeClaim", node, known)
+    if workload:
+        moved = {each for record in archive.records for each in record.workloads}
+        # Only the form that the user has tried is suggested.
+        form = 0 if " " in workload else 1
+        require_name(
+            "--workload", "workload", workload, (workload_names(each)[form] for each in moved)
+        )
+
+    def default_since(until: datetime) -> datetime:
+        first = [record.times.ended_at for record in archive.records[:1] if node or workload]
+        return min([*first, until]) if first else until - _DEFAULT_PERIOD
+
+    filters = Filters(scope.pools, node, workload, outcomes)
+    history = select_history(archive, scope.period(now, default_since), filters, notes)
+    if output == "json":
+        click.echo(json.dumps(history_json(history), indent=2))
+    elif output == "csv":
+        click.echo(history_csv(history).encode(), nl=False)
+        for note in (
+            *(each.message for each in history.unknowns if not each.routine),
+            *history.notes,
+        ):
+            click.echo(f"note: {printable(note)}", err=True)
+    else:
+        click.echo((node_text if node else history_text)(history, scope.screen()))

@@ -1,0 +1,103 @@
+"""This module defines the ``noderotation`` command (also ``kubectl noderotation``) and lists its subcommands.
+
+Each subcommand has its own module, which defines a click command named ``command``. That module is imported
+only when the subcommand runs, which keeps start-up fast. The ``demo`` subcommand needs the ``simulator``
+package, which is not included in the server's container image.
+"""
+
+from __future__ import annotations
+
+import gc
+import importlib
+import importlib.util
+import io
+import os
+import sys
+from contextlib import ExitStack, redirect_stdout
+from pathlib import Path
+from types import MappingProxyType
+from typing import Final
+
+import click
+from typing_extensions import override
+
+COMMANDS: Final = MappingProxyType(
+    {
+        "serve": "Run noderotation's server or its eviction webhook.",
+        "demo": "Show a rotation on a simulated cluster, in about a minute.",
+        "windows": "Show when maintenance windows are open.",
+        "suggest": "Write RotationPolicies for your NodePools, and test them.",
+        "check": "Check whether the windows are sufficient for each NodePool.",
+        "doctor": "Verify an installation, without changing anything.",
+        "plan": "Forecast when each node is rotated, and what may prevent that.",
+        "status": "Show the rotations in progress, or why none starts.",
+        "page": "Serve the forecast as a live web page on 127.0.0.1.",
+        "history": "Show past rotations, failed attempts and expired nodes.",
+        "report": "Show whether any node was older than a limit.",
+        "rotate": "Request that nodes be rotated in the next windows.",
+        "abort": "Roll back a rotation before the old node is drained.",
+        "resume": "Restart rotations that noderotation halted after a failure.",
+        "sweep": "Remove noderotation's annotations and Pods when you uninstall.",
+    }
+)
+"""The name and summary of each subcommand, in the order in which the help lists them."""
+
+
+class Commands(click.Group):
+    """A click group that lists its subcommands without importing their modules."""
+
+    @override
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        return list(COMMANDS)
+
+    @override
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        if cmd_name not in COMMANDS:
+            return None
+        module = "simulator.demo.command" if cmd_name == "demo" else f"{__package__}.{cmd_name}"
+        if importlib.util.find_spec(module.partition(".")[0]) is None:
+            ctx.fail(
+                f"The {cmd_name} command is not included in the server's image. Install the full "
+                "noderotation package to use it."
+            )
+        command: click.Command = importlib.import_module(module).command
+        return command
+
+    @override
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        with formatter.section("Commands"):
+            formatter.write_dl(list(COMMANDS.items()))
+
+
+@click.command(
+    name="noderotation", cls=Commands, context_settings={"help_option_names": ["-h", "--help"]}
+)
+@click.version_option(package_name="noderotation", message="%(prog)s %(version)s")
+def group() -> None:
+    """Rotate the nodes of Karpenter NodePools during maintenance windows.
+
+    The exit status is 0 on success, even with warnings. It is 1 if the command finds a problem, such as a
+    setting that blocks rotations or a node that will expire, or if a request to the cluster fails. It is 2
+    if the arguments or an input file are invalid.
+    """
+
+
+def main() -> None:
+    """Run the ``noderotation`` command line.
+
+    Usage messages show the name of the executable, or ``kubectl noderotation`` if it runs as a kubectl
+    plugin.
+    """
+    with ExitStack() as stack:
+        if sys.argv[1:2] in (["plan"], ["suggest"]):
+            # These commands keep nearly all of their objects, so garbage collection only costs time.
+            gc.set_threshold(0)
+            stack.callback(gc.freeze)
+        if sys.stdout is None:
+            # Standard output is closed. Discard the output, and still return the exit status.
+            nowhere = stack.enter_context(Path(os.devnull).open("w", encoding="utf-8"))
+            stack.enter_context(redirect_stdout(nowhere))
+        if isinstance(sys.stdout, io.TextIOWrapper):
+            # A terminal without UTF-8 shows a question mark instead of a traceback.
+            sys.stdout.reconfigure(errors="replace")
+        group(prog_name=Path(sys.argv[0]).name.replace("kubectl-", "kubectl "))

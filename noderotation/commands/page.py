@@ -1,0 +1,56 @@
+"""Implement ``noderotation page``, which serves the rotation forecast as a web page that updates itself."""
+
+from __future__ import annotations
+
+import os
+from contextlib import ExitStack, suppress
+
+import click
+
+from forecast.model.event_queue import ForecastTooLarge
+from forecast.model.simulated_node import Assumptions
+from forecast.report import build_report
+from noderotation.flags.comparison import comparison_flags
+from noderotation.flags.forecast import forecast_flags, what_if_flags
+from noderotation.inputs.source import Source
+from noderotation.page.document import render_html
+from noderotation.page.server import LivePage
+
+
+@click.command(name="page")
+@forecast_flags
+@what_if_flags
+@comparison_flags
+@click.option(
+    "--port",
+    type=click.IntRange(0, 65535),
+    default=0,
+    help="The port to listen on. By default, a free port is chosen.",
+)
+def command(*, source: Source, assumed: Assumptions, port: int) -> None:
+    """Serve the rotation plan as a web page on 127.0.0.1 that updates itself.
+
+    The command runs until you press Ctrl-C. It does not change anything in the cluster.
+    """
+
+    def render_page() -> str:
+        return render_html(build_report(*source.read(), assumed), live=True)
+
+    with suppress(KeyboardInterrupt), ExitStack() as stack:
+        rounds = source.poll()
+        next(rounds)
+        server = LivePage(render_page(), "the files" if source.files else "the cluster")
+        try:
+            address = stack.enter_context(server.serving(port))
+        except OSError as error:
+            message = (
+                f"Cannot listen on port {port}: {os.strerror(error.errno or 0)}. Omit --port to use a"
+                " free port."
+            )
+            raise click.BadParameter(message, param_hint="--port") from None
+        click.echo(f"Serving the plan at {address} (press Ctrl-C to stop).")
+        for _ in rounds:
+            try:
+                server.publish(render_page())
+            except (click.ClickException, ForecastTooLarge) as error:
+                server.fail(str(error))

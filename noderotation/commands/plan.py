@@ -1,0 +1,128 @@
+"""Implement ``noderotation plan``, which forecasts when each node will be rotated or will expire."""
+
+from __future__ import annotations
+
+import importlib
+import json
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Final
+
+import click
+
+from forecast.model.event_queue import ProgressCallback
+from forecast.model.simulated_node import Assumptions
+from forecast.report import build_report
+from noderotation.flags.comparison import comparison_flags
+from noderotation.flags.forecast import forecast_flags, what_if_flags
+from noderotation.flags.question import question_flags
+from noderotation.flags.shared import output_flag
+from noderotation.inputs.source import DUMP_COMMAND, Source
+from noderotation.output.json_output import plan_json
+from noderotation.output.text import plan_text
+
+_PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
+"""The seconds between progress messages, keyed by whether standard error is a terminal."""
+
+
+@click.command(
+    name="plan",
+    epilog=f"\b\nTo plan from a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}"
+    "\nLeave out rotationpolicies if noderotation is not installed yet.",
+)
+@forecast_flags
+@question_flags
+@what_if_flags
+@comparison_flags
+@output_flag(
+    "text",
+    "json",
+    "markdown",
+    "html",
+    "svg",
+    description="The output format. markdown is a digest for a chat, html is a self-contained web page,"
+    " and svg shows the timelines.",
+)
+def command(
+    *,
+    source: Source,
+    assumed: Assumptions,
+    output: str,
+    pool: str | None,
+    node: str | None,
+    workload: str | None,
+    next_window: bool,
+    complete: bool,
+) -> None:
+    """Forecast when each node will be rotated, and which nodes will expire before they can be rotated.
+
+    The command reads the given files. If you give no file, it reads your cluster. It does not
+    change anything. Without a RotationPolicy, it shows what Karpenter does alone.
+
+    The exit status is 1 if a node will expire before its RotationPolicy rotates it, or if the plan
+    reports a problem that stops all rotations in a NodePool. With --pool, --node, --workload or
+    --next-window, only the selected nodes count.
+    """
+    is_narrowed = next_window or (pool, node, workload) != (None, None, None)
+    if is_narrowed and output in {"html", "svg"}:
+        raise click.UsageError(
+            f"--output {output} always shows the whole cluster. Use --output text, json or markdown"
+            " with --pool, --node, --workload and --next-window."
+        )
+    with _progress_reporter() as progress:
+        result = build_report(*source.read(), assumed, progress)
+    if output in {"html", "svg"}:
+        # Imported here so that text and JSON output do not have to wait for Jinja to load.
+        page = importlib.import_module("noderotation.page.document")
+        drawn = result.plan if result.has_policy else result.alone
+        click.echo(
+            (page.render_html(result) if output == "html" else page.render_svg(drawn)).encode()
+        )
+    elif output == "json" and not is_narrowed:
+        click.echo(json.dumps(plan_json(result), indent=2))
+    elif output == "text" and result.has_policy and not is_narrowed:
+        click.echo(plan_text(result, complete=complete))
+    else:
+        # The full plan does not have to wait for these modules either.
+        from forecast.selection import SelectionError, narrow, select  # noqa: PLC0415
+        from noderotation.output.answers.render import render_answer  # noqa: PLC0415
+
+        try:
+            selection = select(result, pool, node, workload, next_window=next_window)
+        except SelectionError as error:
+            raise click.BadParameter(str(error), param_hint=error.flag) from None
+        whole, result = result, narrow(result, selection) if is_narrowed else result
+        click.echo(render_answer(whole, result, selection, output, complete=complete))
+    if result.is_bad:
+        raise click.exceptions.Exit(1)
+
+
+@contextmanager
+def _progress_reporter() -> Iterator[ProgressCallback]:
+    """Print the forecast's progress to standard error periodically while the ``with`` block runs.
+
+    Yield a callback that the block calls with its progress, from 0 to 1.
+    """
+    is_terminal = sys.stderr is not None and sys.stderr.isatty()
+    doing, finished = "Reading the input", threading.Event()
+
+    def advance(fraction: float) -> None:
+        nonlocal doing
+        doing = f"Simulating rotations: {fraction:.0%}"
+
+    def print_progress() -> None:
+        # The loop waits before it prints, so a short run shows no progress message.
+        while not finished.wait(_PROGRESS_INTERVALS[is_terminal]):
+            click.echo(f"\r{doing}" if is_terminal else doing, err=True, nl=not is_terminal)
+        if is_terminal:
+            click.echo("\r\x1b[K", err=True, nl=False)
+
+    thread = threading.Thread(target=print_progress)
+    thread.start()
+    try:
+        yield advance
+    finally:
+        finished.set()
+        thread.join()

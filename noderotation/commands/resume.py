@@ -1,0 +1,164 @@
+"""``noderotation resume`` lets a NodePool rotate again after a halt, a drift loop or an invalid record.
+
+The command only removes annotations from the NodePool. The hook server sees the change in its next sync.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+import click
+
+from hooks import names
+from hooks.cluster.admin import AdminClient
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.responses import Json
+from hooks.protocol.karpenter import parse_nodepool
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.records import Failures
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.state.halt import describe_failure, halt_of
+from hooks.rotation.state.lanes import lanes_of
+from noderotation.console import print_result
+from noderotation.flags.shared import cluster_flags
+from noderotation.inputs.access import open_cluster
+
+_CANARY_NOTE: Final = (
+    "If the current node image and template are still untested, noderotation first rotates a single "
+    "node. If that node's workloads do not recover, rotations halt again."
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Resumption:
+    """What stops a NodePool's rotations, and which annotations must be removed so that they continue."""
+
+    halted: bool = False
+    """Whether failed verifications have halted the NodePool."""
+    causes: tuple[str, ...] = ()
+    """One message for each thing that stops rotations."""
+    annotations: tuple[str, ...] = ()
+    skipped: tuple[str, ...] = ()
+    """The old NodeClaims of the rotations whose pending verification is dropped."""
+    pending: tuple[str, ...] = ()
+    """The old NodeClaims of the rotations whose verification continues."""
+
+
+@click.command(name="resume")
+@click.argument("pool")
+@click.option(
+    "--skip-verification",
+    is_flag=True,
+    help=(
+        "After a rotation, noderotation waits for the evicted workloads to become Ready again. "
+        "With this flag, noderotation stops waiting for workloads that it has already evicted."
+    ),
+)
+@click.option(
+    "--dry-run",
+    is_flag=True,
+    help="Print which annotations would be removed from the NodePool, and change nothing.",
+)
+@cluster_flags
+def command(
+    *,
+    pool: str,
+    skip_verification: bool,
+    dry_run: bool,
+    kubeconfig: str | None,
+    context: str | None,
+    output: str,
+) -> None:
+    """Restart rotations in the NodePool POOL after noderotation has stopped them.
+
+    Run this command after you have fixed the cause. noderotation stops rotating a NodePool if evicted
+    workloads do not become Ready again, if Karpenter marks every new node as Drifted, or if one of
+    noderotation's annotations on the NodePool is invalid.
+    """
+    resumption = Resumption()
+    with open_cluster(kubeconfig, context) as cluster:
+
+        def removals(nodepool: Json) -> dict[str, None]:
+            nonlocal resumption
+            resumption = _plan(cluster, pool, nodepool, skip_verification=skip_verification)
+            return {} if dry_run else dict.fromkeys(resumption.annotations)
+
+        cluster.annotate_nodepool(pool, removals)
+    result = {
+        "nodePool": pool,
+        "dryRun": dry_run,
+        "halted": resumption.halted,
+        "causes": resumption.causes,
+        "removedAnnotations": resumption.annotations,
+        "skippedVerifications": resumption.skipped,
+    }
+    print_result(output, result, _describe(pool, resumption, dry_run=dry_run))
+
+
+def _plan(
+    cluster: AdminClient, name: str, nodepool: Json, *, skip_verification: bool
+) -> Resumption:
+    """Return what stops the NodePool's rotations, and the annotations to remove."""
+    pool = parse_api_object(parse_nodepool, f"NodePool {name}", nodepool)
+    halt, probe = _find_halt(cluster, pool), pool.drift_probe
+    causes: dict[str, str] = {}
+    if halt is not None:
+        causes[names.VERIFICATION_FAILED] = f"Rotations were halted. {describe_failure(halt)}"
+    if probe is not None and probe.looping:
+        causes[names.DRIFT_PROBE] = (
+            f"A drift loop was found. NodeClaim {probe.claim} drifted right after its creation, "
+            f"and so did its replacement {probe.looping}."
+        )
+    causes |= {key: f"The annotation {key} was invalid." for key, _ in pool.invalid_records}
+    keys = {*causes, names.VERIFICATION_FAILED, names.LAST_VERIFIED} if causes else set()
+    pending = {
+        names.lane_key(lane.lane, names.VERIFYING): move.claim
+        for lane in lanes_of(pool)
+        if (move := lane.pending_verification)
+    }
+    # The other lanes moved their Pods onto the same image, so their verifications would halt the NodePool
+    # again at once.
+    skipped = pending if halt is not None or skip_verification else {}
+    present = nodepool["metadata"].get("annotations") or {}
+    return Resumption(
+        halted=halt is not None,
+        causes=tuple(causes.values()),
+        annotations=tuple(sorted(key for key in (*keys, *skipped) if key in present)),
+        skipped=tuple(skipped.values()),
+        pending=() if skipped else tuple(pending.values()),
+    )
+
+
+def _find_halt(cluster: AdminClient, pool: Pool) -> Failures | None:
+    """Return the failed verifications that have halted the NodePool, or None if it is not halted."""
+    if pool.failures is None:
+        return None
+    policies = tuple(map(parse_policy, cluster.list_policies()))
+    policy = resolve_governance(policies, pool.labels).policy
+    # The hook server keeps the record while no valid policy applies, so the halt would return later.
+    return pool.failures if policy is None else halt_of(pool, policy)
+
+
+def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
+    lines = [f"NodePool {pool}: {cause}" for cause in resumption.causes]
+    if not resumption.causes:
+        unchanged = "" if resumption.annotations else ", so nothing was changed"
+        lines.append(f"NodePool {pool} is not halted{unchanged}.")
+    skip, remove = ("Would skip", "Would remove") if dry_run else ("Skipped", "Removed")
+    lines += [
+        f"{skip} the verification of the rotation of NodeClaim {claim}."
+        for claim in resumption.skipped
+    ]
+    lines += [f"{remove} the annotation {key}." for key in resumption.annotations]
+    lines += [
+        f"The rotation of NodeClaim {claim} is still being verified. To stop waiting for its"
+        " workloads, add --skip-verification."
+        for claim in resumption.pending
+    ]
+    if resumption.annotations:
+        lines.append(_CANARY_NOTE)
+    else:
+        lines.append(f"If no rotation starts, `noderotation status {pool}` shows why.")
+    return "\n".join(lines)

@@ -1,0 +1,161 @@
+"""Implement ``noderotation status``, which shows the current rotation state of each NodePool.
+
+The output lists the rotations in progress and explains why no new rotation starts. It also shows when the
+nodes that are due for rotation will be rotated.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Container, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime
+
+import click
+
+from forecast.model.fleet import Fleet
+from forecast.model.linked_pools import linked_pools
+from forecast.model.plan import initial_states_of
+from forecast.model.pool_status import PoolStatusReport, pool_status_of
+from forecast.model.simulated_node import Assumptions, SimulatedNode
+from forecast.model.simulation import simulate_until
+from hooks.rotation.checks.drain_blockers import join_first
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.nodepool import Pool
+from noderotation.flags.forecast import forecast_flags
+from noderotation.flags.pool_argument import file_hint, split_arguments
+from noderotation.flags.shared import output_flag
+from noderotation.inputs.cluster_reading import OnDemandReader
+from noderotation.inputs.source import Source
+from noderotation.output.json_output import status_json
+from noderotation.output.text import status_text
+from noderotation.output.words import printable
+
+
+@click.command(name="status")
+@click.argument("pool", required=False)
+@click.argument("paths", nargs=-1, metavar="[FILE]...")
+@click.option(
+    "-w",
+    "--watch",
+    is_flag=True,
+    help="Refresh the status until you press Ctrl-C. With --output json, each refresh prints one line.",
+)
+@forecast_flags
+@output_flag("text", "json")
+def command(
+    *,
+    pool: str | None,
+    paths: tuple[str, ...],
+    watch: bool,
+    source: Source,
+    assumed: Assumptions,
+    output: str,
+) -> None:
+    """Show the rotations in progress in each NodePool, or why no rotation starts.
+
+    Give a NodePool's name (POOL) to see only that NodePool. Give files or folders to read them instead of
+    the cluster. An argument is a file if it contains a slash or ends in a suffix such as .json or .yaml.
+
+    The column NEXT shows when rotations can start again, for example when a maintenance window opens.
+
+    The column LEFT counts the nodes that are due for rotation or are being rotated, and DONE estimates
+    when the last of these nodes will have been rotated. NEXT and DONE are "unknown" while the NodePool is
+    blocked and the block has no known end.
+    """
+    name, files = split_arguments(() if pool is None else (pool, *paths))
+    source = replace(source, files=(*source.files, *files))
+    with file_hint(name):
+        if watch:
+            _watch(source, assumed, name, output)
+        else:
+            click.echo(_render_status(source, assumed, name, output, watching=False))
+
+
+def _watch(source: Source, assumed: Assumptions, pool: str | None, output: str) -> None:
+    with suppress(KeyboardInterrupt):
+        for iteration in source.poll():
+            try:
+                text = _render_status(source, assumed, pool, output, watching=True)
+            except click.ClickException as error:
+                if not iteration:
+                    raise
+                click.echo(
+                    "The status could not be refreshed, and the command will try again:"
+                    f" {printable(error.message)}",
+                    err=True,
+                )
+                continue
+            if output == "text" and sys.stdout.isatty():
+                click.clear()
+            click.echo(text)
+
+
+def _render_status(
+    source: Source, assumed: Assumptions, pool_name: str | None, output: str, *, watching: bool
+) -> str:
+    if pool_name is None or source.files:
+        loaded, now = source.read()
+        fleet, notes = loaded.fleet, loaded.inputs.notes
+        shown = fleet.pools() if pool_name is None else (_find_pool(fleet, pool_name),)
+        pools = _statuses(fleet, shown, now, assumed)
+    else:
+        now = source.start()
+        pools, notes = _read_one_status(source, pool_name, now, assumed)
+    if output == "json":
+        return json.dumps(status_json(pools, now, notes), indent=None if watching else 2)
+    text = status_text(pools, now, notes)
+    return f"{format_timestamp(now)}\n{text}\n" if watching else text
+
+
+def _read_one_status(
+    source: Source, name: str, now: datetime, assumed: Assumptions
+) -> tuple[list[PoolStatusReport], tuple[str, ...]]:
+    """Return the status of one NodePool and the notes, and read only what that status depends on."""
+    notes: list[str] = []
+    with source.listing(notes) as listing:
+        reader = OnDemandReader(listing)
+        _find_pool(reader.snapshot.fleet, name)
+
+        def status_among(simulated: Container[str]) -> list[PoolStatusReport]:
+            return reader.answer(
+                lambda fleet: _statuses(fleet, (fleet.node_pools[name],), now, assumed, simulated)
+            )
+
+        pools = status_among({name})
+        # Other NodePools affect only the time at which the due nodes are rotated.
+        if pools[0].left:
+            linked = reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[name], now))
+            pools = status_among(linked) if linked != {name} else pools
+    return pools, (*notes, *reader.snapshot.inputs.notes)
+
+
+def _find_pool(fleet: Fleet, name: str) -> Pool:
+    if name not in fleet.node_pools:
+        known_pools = printable(join_first(list(fleet.node_pools))) or "none"
+        raise click.ClickException(
+            f"NodePool {name!r} was not found. The available NodePools are: {known_pools}."
+        )
+    return fleet.node_pools[name]
+
+
+def _statuses(
+    fleet: Fleet,
+    shown: Sequence[Pool],
+    now: datetime,
+    assumed: Assumptions,
+    simulated: Container[str] | None = None,
+) -> list[PoolStatusReport]:
+    """Return the status of each NodePool in ``shown``. By default, all NodePools are simulated."""
+    names = {pool.name for pool in shown}
+
+    def is_reported(node: SimulatedNode) -> bool:
+        due = node.due is not None and node.due <= now
+        # A node with Jobs can be closed before it is due.
+        closable = node.load.job_wait is not None and not node.generation
+        return node.claim.pool in names and (due or closable)
+
+    nodes = simulate_until(initial_states_of(fleet, now, simulated), now, assumed, is_reported)
+    return [pool_status_of(fleet, pool, now, nodes.get(pool.name, ())) for pool in shown]

@@ -1,0 +1,219 @@
+"""``noderotation windows`` shows the maintenance windows of each RotationPolicy.
+
+The output says whether a window is open now and when the next one opens, and it lists the upcoming
+windows.
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+import click
+from typing_extensions import override
+
+from hooks.rotation.model.durations import (
+    ZERO,
+    add_clamped,
+    format_human_duration,
+    format_timestamp,
+    parse_flag_duration,
+)
+from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.policy.chances import merge_exclusions
+from hooks.rotation.policy.due import active_exclusion
+from hooks.rotation.policy.windows import (
+    Occurrence,
+    next_opening,
+    occurrences,
+    open_occurrence,
+    window_figures,
+)
+from hooks.rotation.policy.zones import load_zone
+from noderotation.console import print_note, print_result
+from noderotation.flags.shared import input_flags
+from noderotation.inputs.check_inputs import read_inputs
+from noderotation.inputs.times import parse_at_flag
+
+_MAX_LOOKAHEAD: Final = timedelta(days=3660)
+_SECOND: Final = timedelta(seconds=1)
+_MINUTE: Final = timedelta(minutes=1)
+
+
+class _DurationParam(click.ParamType[timedelta]):
+    name = "duration"
+
+    @override
+    def convert(
+        self, value: object, param: click.Parameter | None, ctx: click.Context | None
+    ) -> timedelta:
+        """Parse a flag's value as a duration, and fail unless it is positive and at most ten years."""
+        if isinstance(value, timedelta):
+            return value
+        try:
+            duration = parse_flag_duration(str(value))
+        except ValueError as error:
+            self.fail(str(error), param, ctx)
+        if not ZERO < duration <= _MAX_LOOKAHEAD:
+            self.fail("The duration must be greater than zero and at most ten years.", param, ctx)
+        return duration
+
+
+@click.command(name="windows")
+@input_flags
+@click.option(
+    "--for",
+    "ahead",
+    type=_DurationParam(),
+    default=timedelta(days=30),
+    metavar="DURATION",
+    help="How far ahead to list windows. The default is 30d.",
+)
+def command(
+    *,
+    files: tuple[str, ...],
+    more: tuple[str, ...],
+    recursive: bool,
+    at: str | None,
+    ahead: timedelta,
+    kubeconfig: str | None,
+    context: str | None,
+    output: str,
+) -> None:
+    """Show when the maintenance windows of each RotationPolicy are open."""
+    now = parse_at_flag(at)
+    policies = read_inputs(
+        (*files, *more), kubeconfig, context, recursive=recursive, note=print_note
+    ).policies
+    valid = [policy for policy in policies if isinstance(policy, Policy)]
+    text = "\n\n".join(_format_policy(policy, now, ahead) for policy in valid)
+    if not policies:
+        text = "The cluster has no RotationPolicy."
+    print_result(output, {"policies": [_as_json(policy, now, ahead) for policy in valid]}, text)
+    broken = [policy for policy in policies if isinstance(policy, InvalidPolicy)]
+    for policy in broken:
+        for problem in policy.problems:
+            click.echo(f"Policy {policy.name} is invalid: {problem.message}", err=True)
+    if broken:
+        raise click.exceptions.Exit(1)
+
+
+def _as_json(policy: Policy, now: datetime, ahead: timedelta) -> dict[str, object]:
+    current = open_occurrence(policy.windows, now)
+    opens = next_opening(policy.windows, now)
+    figures = window_figures(policy.windows, now)
+    closes = None if current is None or figures.continuous else format_timestamp(current.end)
+    return {
+        "name": policy.name,
+        "open": current is not None,
+        "opensAt": None if opens is None else format_timestamp(opens),
+        "closesAt": closes,
+        "periodSeconds": figures.period // _SECOND,
+        "occurrences": [
+            {"start": format_timestamp(occurrence.start), "end": format_timestamp(occurrence.end)}
+            for occurrence in _upcoming_occurrences(policy, now, ahead)
+        ],
+    }
+
+
+def _upcoming_occurrences(
+    policy: Policy, now: datetime, ahead: timedelta
+) -> tuple[Occurrence, ...]:
+    """Return the periods in which the policy's maintenance windows are open from ``now`` to ``now + ahead``.
+
+    If the windows cover all times without a gap, return a single period from ``now`` to ``now + ahead``.
+    """
+    until = add_clamped(now, ahead)
+    if window_figures(policy.windows, now).continuous:
+        return (Occurrence(now, until),)
+    return occurrences(policy.windows, now, until)
+
+
+def _format_policy(policy: Policy, now: datetime, ahead: timedelta) -> str:
+    lines = [f"policy {policy.name}: {_format_state(policy, now)}"]
+    if policy.suspend:
+        lines.append(
+            "  The policy is suspended (spec.suspend), so no rotation starts even in an open "
+            "window."
+        )
+    if policy.dry_run:
+        lines.append(
+            "  The policy is a dry run (spec.dryRun), so no rotation starts even in an open window."
+        )
+    figures = window_figures(policy.windows, now)
+    lines.append(
+        "  The windows cover the whole week."
+        if figures.continuous
+        else f"  Windows open at most {format_human_duration(figures.period)} apart."
+    )
+    lines += [
+        _format_occurrence(policy, occurrence)
+        for occurrence in _upcoming_occurrences(policy, now, ahead)
+    ]
+    return "\n".join(lines)
+
+
+def _format_state(policy: Policy, now: datetime) -> str:
+    current = open_occurrence(policy.windows, now)
+    if current is None:
+        opens = next_opening(policy.windows, now)
+        if opens is None:
+            return "CLOSED"
+        excluded = (
+            ""
+            if active_exclusion(policy, opens) is None
+            else ", but spec.exclusions blocks rotations at that time"
+        )
+        return f"CLOSED, opens {_format_time(policy, opens, now)}{excluded}"
+    exclusion = active_exclusion(policy, now)
+    if exclusion is not None:
+        reason = f" ({exclusion.reason})" if exclusion.reason else ""
+        return (
+            "OPEN, but spec.exclusions blocks rotations until "
+            f"{_format_time(policy, exclusion.end, now)}{reason}"
+        )
+    if window_figures(policy.windows, now).continuous:
+        return "OPEN, never closes"
+    return f"OPEN until {_format_time(policy, current.end, now)}"
+
+
+def _format_time(policy: Policy, at: datetime, now: datetime) -> str:
+    """Return ``at`` as text, followed by the time that remains from ``now`` until then.
+
+    ``at`` is shown in the time zone of the policy's first maintenance window.
+    """
+    local = at.astimezone(load_zone(policy.windows[0].timezone))
+    # Show seconds only if less than a minute remains.
+    unit = _MINUTE if at - now >= _MINUTE else _SECOND
+    wait = format_human_duration((at - now) // unit * unit)
+    return f"{local:%a %Y-%m-%d %H:%M} {policy.windows[0].timezone} (in {wait})"
+
+
+def _format_occurrence(policy: Policy, occurrence: Occurrence) -> str:
+    """Return a line that shows one window's start and end in each of the policy's time zones and in UTC.
+
+    The line also says if all or part of the window falls in an exclusion (a period in which the policy
+    starts no rotations).
+    """
+    zones = dict.fromkeys(window.timezone for window in policy.windows)
+    spans = [f"{_format_time_range(occurrence, name)} {name}" for name in zones if name != "UTC"]
+    spans.append(f"{_format_time_range(occurrence, 'UTC')} UTC")
+    overlapping = [
+        exclusion
+        for exclusion in merge_exclusions(policy.exclusions)
+        if exclusion.start < occurrence.end and exclusion.end > occurrence.start
+    ]
+    if not overlapping:
+        return "  " + "  =  ".join(spans)
+    fully_excluded = any(
+        exclusion.start <= occurrence.start and occurrence.end <= exclusion.end
+        for exclusion in overlapping
+    )
+    return "  " + "  =  ".join(spans) + ("  EXCLUDED" if fully_excluded else "  partly excluded")
+
+
+def _format_time_range(occurrence: Occurrence, zone_name: str) -> str:
+    tz = UTC if zone_name == "UTC" else load_zone(zone_name)
+    start, end = occurrence.start.astimezone(tz), occurrence.end.astimezone(tz)
+    until = f"{end:%H:%M}" if start.date() == end.date() else f"{end:%a %Y-%m-%d %H:%M}"
+    return f"{start:%a %Y-%m-%d %H:%M}-{until}"

@@ -1,0 +1,37 @@
+"""Runs all groups of checks in order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from hooks.cluster.errors import ClusterError
+from noderotation.doctor.dry_runs import check_dry_runs
+from noderotation.doctor.hook_calls import check_hook_calls
+from noderotation.doctor.installation import Installation
+from noderotation.doctor.permissions import check_permissions
+from noderotation.doctor.results import Outcome, Result, Status
+from noderotation.doctor.servers import check_servers
+from noderotation.doctor.versions import check_versions
+from noderotation.doctor.webhook import check_webhook
+
+
+def run_checks(installation: Installation, pools: Sequence[str], wait: float) -> Iterator[Result]:
+    """Yield the result of every check that applies, as soon as the result is known.
+
+    ``pools`` names the NodePools for the dry runs, and ``wait`` is how many seconds to wait for a call
+    from Metacontroller.
+    """
+    try:
+        installation.client.get("/version")
+    except ClusterError as error:
+        message = "No check was made, because the API server cannot be used."
+        fix = "Check your kubeconfig and your credentials, for example with 'kubectl version'."
+        yield Result("kubernetes", Outcome(Status.NOT_CHECKED, message, fix, str(error)))
+        return
+    yield from check_versions(installation)
+    yield from check_servers(installation)
+    yield from check_permissions(installation)
+    yield from check_dry_runs(installation, pools)
+    yield from check_webhook(installation)
+    # This group is last, because it can wait for a minute.
+    yield from check_hook_calls(installation, wait)

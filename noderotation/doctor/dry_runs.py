@@ -1,0 +1,436 @@
+"""Checks by server-side dry run that the cluster admits the writes of a rotation.
+
+Each write is built from a real node of the NodePool by the code that a rotation uses. It is sent as the
+ServiceAccount that would really send it, because admission policies often treat users differently.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from functools import cache, partial
+from http import HTTPStatus
+from typing import Final
+
+from hooks import names
+from hooks.cluster.dry_run import DryRunResult
+from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.patches import build_node_patch, build_patch
+from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, NODES, PODS
+from hooks.cluster.responses import Json
+from hooks.lazy import lazy
+from hooks.protocol.core import parse_node, parse_pod
+from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import pods_with_volumes
+from hooks.rotation.model.selectors import Selector
+from hooks.rotation.policy.governance import Governance, resolve_governance
+from hooks.rotation.state.annotations import record_rotation_start
+from hooks.rotation.state.closed_nodes import close_change
+from hooks.rotation.state.node_marks import protect_change
+from hooks.rotation.successor.images import WantedImage, images_to_pull
+from hooks.rotation.successor.placeholder import PlaceholderContext, build_placeholder
+from hooks.rotation.successor.pod_requests import reschedulable_pods
+from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod
+from hooks.rotation.successor.taints import placeholder_tolerations
+from noderotation.doctor.installation import MAX_OBJECTS, Installation
+from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
+from noderotation.doctor.workloads import find
+
+SAMPLE_SIZE: Final = 20
+"""The number of NodeClaims to read from each NodePool. The check uses the largest of them."""
+MAX_ATTEMPTS: Final = 4
+_DEFAULT_POLICY: Final = Policy("", Selector((), ()), ())
+_WHO_AM_I: Final = "/apis/authentication.k8s.io/v1/selfsubjectreviews"
+
+
+def check_dry_runs(installation: Installation, wanted: Sequence[str]) -> Iterator[Result]:
+    """Yield the results of the dry runs for the NodePools named in ``wanted``.
+
+    If ``wanted`` is empty, use the NodePools that a policy selects, or all if no policy selects any.
+    """
+    pools: list[str] = []
+    yield from run("nodepools", partial(_select, installation, wanted, pools))
+    shared = _Shared(
+        cache(partial(_impersonate, installation)),
+        cache(lambda: installation.client.reader(installation.namespace).daemon_sets()),
+    )
+    for name in pools:
+        trial = _Trial(installation, shared, name)
+        yield from run("nodepool-update", trial.update_nodepool, name)
+        yield from run("nodeclaim-patch", trial.patch_nodeclaim, name)
+        yield from run("node-patch", trial.patch_node, name)
+        yield from run("placeholder", trial.create_placeholder, name)
+        yield from run("pre-pull", trial.create_pre_pull_pod, name)
+        yield from run("nodeclaim-delete", trial.delete_nodeclaim, name)
+
+
+def _select(installation: Installation, wanted: Sequence[str], pools: list[str]) -> Outcome:
+    """Add the names of the NodePools to check to ``pools``, and return an outcome that explains them."""
+    if wanted:
+        get = partial(find, installation.client)
+        pools += [name for name in dict.fromkeys(wanted) if get(NODEPOOLS.object_path(name))]
+        if missing := [name for name in wanted if name not in pools]:
+            return failed(
+                f"The cluster has no NodePool {', '.join(map(repr, missing))}.",
+                "Run 'kubectl get nodepools' to list the valid names.",
+            )
+        return passed(f"The dry runs use the NodePools that you named: {', '.join(pools)}.")
+    every = [pool["metadata"] for pool in installation.nodepools]
+    selected = [one for one in every if _governance(installation, one.get("labels") or {}).names]
+    pools += [one["name"] for one in selected or every]
+    if not every:
+        raise CannotCheck("The cluster has no NodePool for the dry runs.", "Create a NodePool.")
+    if len(every) == MAX_OBJECTS:
+        raise CannotCheck(
+            f"Only the first {MAX_OBJECTS} NodePools were read.", "Name the NodePools to check."
+        )
+    if not selected:
+        return warning(
+            "No RotationPolicy selects a NodePool yet, so the dry runs use every NodePool.",
+            "Apply a RotationPolicy, or name the NodePools that you want to rotate.",
+        )
+    return passed(f"The dry runs use the NodePools that a policy selects: {', '.join(pools)}.")
+
+
+def _governance(installation: Installation, labels: dict[str, str]) -> Governance:
+    return resolve_governance(tuple(map(parse_policy, installation.policies)), labels)
+
+
+def _impersonate(installation: Installation, user: str) -> str:
+    """Return ``user`` if the API server treats impersonated requests as that user's. Otherwise raise."""
+    # A proxy in front of the API server may drop the impersonation. A dry run would then prove nothing.
+    review = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
+    result = installation.client.create(_WHO_AM_I, review, as_user=user)
+    seen = result.body.get("status", {}).get("userInfo", {}).get("username")
+    if seen != user:
+        raise CannotCheck(
+            f"The dry run must be sent as {user}, but you cannot impersonate that ServiceAccount.",
+            "Run the command as a user who has the permission to impersonate it.",
+            _quote(result.error) if result.error else f"The API server saw the user {seen}.",
+        )
+    return user
+
+
+def _quote(error: ClusterError) -> str:
+    return error.message if isinstance(error, Refused) else str(error)
+
+
+@dataclass(frozen=True, slots=True)
+class _Shared:
+    """The reads whose results are the same for all NodePools, and are cached."""
+
+    impersonate: Callable[[str], str]
+    daemon_sets: Callable[[], tuple[Pod, ...]]
+
+
+@dataclass(frozen=True, slots=True)
+class _Sample:
+    """A NodeClaim and its Node, each parsed and as the API server returned it."""
+
+    claim: Claim
+    claim_json: Json
+    node: Node
+    node_json: Json
+
+
+@dataclass(frozen=True)
+class _Trial:
+    """The dry runs for the NodePool ``name``."""
+
+    installation: Installation
+    shared: _Shared
+    name: str
+
+    def update_nodepool(self) -> Outcome:
+        """Try the update with which Metacontroller records the start of a rotation."""
+        user = self.shared.impersonate(self.installation.metacontroller_user)
+        client, path = self.installation.client, NODEPOOLS.object_path(self.name)
+        changes = record_rotation_start(
+            self._pool, self._sample.claim, Mode.SURGE, datetime.now(UTC)
+        )
+        attempts = 0
+        while True:
+            pool = client.get(path)
+            annotations = {**(pool["metadata"].get("annotations") or {}), **changes}
+            pool["metadata"]["annotations"] = {
+                key: value for key, value in annotations.items() if value is not None
+            }
+            result = client.update(path, pool, as_user=user)
+            attempts += 1
+            if attempts == MAX_ATTEMPTS or not isinstance(result.error, Conflict):
+                break
+        return _judge(
+            result,
+            f"the annotations on the NodePool {self.name}",
+            f"Allow {user} to update the NodePool. If your cloud provider manages this NodePool, as "
+            "EKS Auto Mode does for its built-in NodePools, create and select your own NodePool.",
+        )
+
+    def patch_nodeclaim(self) -> Outcome:
+        """Try the patch that marks a NodeClaim as being rotated."""
+        user, sample = self._hook_user, self._sample
+        annotations = {
+            names.STATE: ClaimState.PENDING.value,
+            names.STARTED_AT: format_timestamp(datetime.now(UTC)),
+        }
+        patch = build_patch(sample.claim_json, annotations=annotations)
+        return _judge(
+            self._patch(NODECLAIMS.object_path(sample.claim.name), patch),
+            f"the annotations on the NodeClaim {sample.claim.name}",
+            f"Allow {user} to patch NodeClaims, in RBAC and in the policy that the refusal names.",
+        )
+
+    def patch_node(self) -> Outcome | None:
+        """Try the patch that protects, labels and cordons a Node, unless the NodePool never needs it."""
+        refusal = self._refusal_to_close() if self._policy.jobs and not self._pool.static else None
+        if refusal is not None or self._policy.recreate or self._pool.static:
+            return refusal
+        user, sample = self._hook_user, self._sample
+        change = protect_change(sample.node, sample.claim.name, cordon=True)
+        if change is None:
+            raise CannotCheck(f"The Node {sample.node.name} is being rotated.")
+        path, what = (
+            NODES.object_path(sample.node.name),
+            f"the patch of the Node {sample.node.name}",
+        )
+        build = partial(
+            build_patch,
+            sample.node_json,
+            annotations=change.annotations,
+            unschedulable=change.unschedulable,
+        )
+        result = self._patch(path, build(labels=change.labels))
+        if isinstance(result.error, Refused) and self._patch(path, build()).error is None:
+            return failed(
+                f"An admission policy denies label changes on the Node {sample.node.name}. A rotation "
+                f"must set the label {names.SURGE_FOR}.",
+                f"Exempt {user}, or the labels with the prefix {names.PREFIX}, from the policy that "
+                "the refusal names. On AKS, Deployment Safeguards has such a policy.",
+                result.error.message,
+            )
+        return _judge(
+            result,
+            what,
+            f"Allow {user} to annotate, label and cordon Nodes, in RBAC and in the policy that the "
+            "refusal names.",
+        )
+
+    def create_placeholder(self) -> Outcome | None:
+        """Try to create the placeholder Pod for a node, unless the NodePool never needs one."""
+        if self._policy.recreate or self._pool.static:
+            return None
+        user = self.shared.impersonate(self.installation.metacontroller_user)
+        client, sample = self.installation.client, self._sample
+        settings = self.installation.placeholder_settings
+        built = build_placeholder(
+            self._pool,
+            self._policy,
+            sample.claim,
+            sample.node,
+            pods_with_volumes(client.reader(settings.namespace), sample.node.name),
+            PlaceholderContext(daemon_sets=self.shared.daemon_sets()),
+            namespace=settings.namespace,
+            image=settings.placeholder_image,
+            labels=settings.placeholder_labels,
+            annotations=settings.placeholder_annotations,
+        )
+        if isinstance(built, str):
+            raise CannotCheck(
+                f"No placeholder Pod can be built for the Node {sample.node.name}.",
+                "Run 'noderotation plan' to see which nodes cannot be rotated.",
+                built,
+            )
+        result = client.create(
+            PODS.collection_path(settings.namespace),
+            _as_attachment(built.manifest, self._pool),
+            as_user=user,
+        )
+        what = f"the placeholder Pod for the Node {sample.node.name}"
+        fix = _placeholder_fix(str(result.error), settings.namespace, user)
+        if isinstance(result.error, NotFound):
+            return failed(f"The cluster refuses {what}.", fix, str(result.error))
+        return _judge(result, what, fix)
+
+    def create_pre_pull_pod(self) -> Outcome | None:
+        """Try to create the pre-pull Pod for a node's images, if the policy enables the pre-pull."""
+        pre_pull = self._policy.pre_pull
+        if pre_pull is None or self._policy.recreate or self._pool.static:
+            return None
+        user = self.shared.impersonate(self.installation.metacontroller_user)
+        client, sample = self.installation.client, self._sample
+        settings = self.installation.placeholder_settings
+        pods = client.reader(settings.namespace).pods_on(sample.node.name)
+        stand_in = {"example": WantedImage(settings.placeholder_image, "IfNotPresent", Pod(""))}
+        manifest = build_pre_pull_pod(
+            Observation(
+                datetime.now(UTC),
+                self._pool,
+                namespace=settings.namespace,
+                image=settings.placeholder_image,
+                placeholder_labels=settings.placeholder_labels,
+                placeholder_annotations=settings.placeholder_annotations,
+            ),
+            sample.claim.name,
+            sample.node.name,
+            images_to_pull(pods, pre_pull).wanted or stand_in,
+            secrets=pre_pull.secrets,
+            tolerations=placeholder_tolerations(self._pool, sample.node, reschedulable_pods(pods)),
+        )
+        path = PODS.collection_path(settings.namespace)
+        result = client.create(path, _as_attachment(dict(manifest), self._pool), as_user=user)
+        what = f"the pre-pull Pod for the Node {sample.node.name}"
+        if result.error is None:
+            status = parse_api_object(parse_pod, what, result.body).pull_status
+            if status is None or not status.volumes:
+                return failed(
+                    f"The cluster removes the image volumes from {what}, so no image is pulled.",
+                    "Enable the ImageVolume feature gate, or set spec.prePull.enabled to false.",
+                )
+        fix = (
+            f"Allow Pods with image volumes, spec.nodeName and no requests in the namespace "
+            f"{settings.namespace}, in the policy, LimitRange or quota that the refusal names. "
+            "Pod Security allows image volumes from Kubernetes 1.33."
+        )
+        if isinstance(result.error, NotFound):
+            return failed(f"The cluster refuses {what}.", fix, str(result.error))
+        return _judge(result, what, fix)
+
+    def delete_nodeclaim(self) -> Outcome:
+        """Try the delete that makes Karpenter drain a node."""
+        user, claim = self._hook_user, self._sample.claim
+        path = NODECLAIMS.object_path(claim.name)
+        return _judge(
+            self.installation.client.delete(path, uid=claim.uid, as_user=user),
+            f"the deletion of the NodeClaim {claim.name}",
+            f"Allow {user} to delete NodeClaims, in RBAC and in the policy that the refusal names.",
+        )
+
+    def _refusal_to_close(self) -> Outcome | None:
+        """Try the patch that closes a Node for ``spec.jobs``. Return None if the patch is admitted."""
+        sample = self._sample
+        patch = build_node_patch(sample.node_json, close_change(sample.node, datetime.now(UTC)))
+        result = self._patch(NODES.object_path(sample.node.name), patch)
+        if result.error is None:
+            return None
+        return _judge(
+            result,
+            f"the taint {names.CLOSED} on the Node {sample.node.name}",
+            f"Allow {self._hook_user} to taint and label Nodes, which spec.jobs needs, in RBAC and in "
+            "the policy that the refusal names.",
+        )
+
+    def _patch(self, path: str, patch: Sequence[Json]) -> DryRunResult:
+        # The test of the resourceVersion has no effect on admission, and would fail on a busy object.
+        changes = [op for op in patch if op["op"] != "test"]
+        return self.installation.client.patch(path, changes, as_user=self._hook_user)
+
+    @property
+    def _hook_user(self) -> str:
+        return self.shared.impersonate(self.installation.require_hook_server().user)
+
+    @lazy
+    def _pool(self) -> Pool:
+        pool = self.installation.client.get(NODEPOOLS.object_path(self.name))
+        return parse_api_object(parse_nodepool, f"NodePool {self.name}", pool)
+
+    @lazy
+    def _policy(self) -> Policy:
+        """The NodePool's RotationPolicy, or a policy with the defaults if it has none."""
+        return _governance(self.installation, dict(self._pool.labels)).policy or _DEFAULT_POLICY
+
+    @lazy
+    def _sample(self) -> _Sample:
+        """The largest of the NodePool's first nodes that is not being rotated or deleted."""
+        client = self.installation.client
+        found = client.first(
+            NODECLAIMS.collection_path(), SAMPLE_SIZE, labels=f"{names.NODEPOOL_LABEL}={self.name}"
+        )
+        claims = [(parse_api_object(parse_nodeclaim, "a NodeClaim", one), one) for one in found]
+        claims.sort(key=lambda pair: -(pair[0].allocatable or {}).get("cpu", 0))
+        for claim, claim_json in claims:
+            if claim.deleting or claim.state is ClaimState.PENDING or not claim.node_name:
+                continue
+            if node_json := find(client, NODES.object_path(claim.node_name)):
+                node = parse_api_object(parse_node, f"Node {claim.node_name}", node_json)
+                # The patch would omit a cordon or an annotation that the Node already has.
+                if not (node.marked or node.unschedulable or node.opted_out):
+                    return _Sample(claim, claim_json, node, node_json)
+        raise CannotCheck(
+            f"The NodePool {self.name} has no node for a dry run.",
+            "Run the command again when the NodePool has a node that is not cordoned, excluded or "
+            "being rotated.",
+        )
+
+
+def _as_attachment(manifest: Json, pool: Pool) -> Json:
+    """Return a Pod's manifest with the owner and the annotation that Metacontroller adds."""
+    owner = {
+        "apiVersion": "karpenter.sh/v1",
+        "kind": names.NODEPOOL_KIND,
+        "name": pool.name,
+        "uid": pool.uid,
+        "controller": True,
+        "blockOwnerDeletion": True,
+    }
+    annotations = {
+        **manifest["metadata"]["annotations"],
+        "metacontroller.k8s.io/decorator-controller": names.DECORATOR_CONTROLLER,
+    }
+    metadata = {**manifest["metadata"], "annotations": annotations, "ownerReferences": [owner]}
+    return {**manifest, "metadata": metadata}
+
+
+def _placeholder_fix(refusal: str, namespace: str, user: str) -> str:
+    """Return what to change so that the cluster admits a placeholder Pod that it has refused."""
+    if (
+        "usage per " in refusal
+        or "request ratio per " in refusal
+        or "less than or equal to" in refusal
+    ):
+        return (
+            f"A LimitRange in the namespace {namespace} rejects the Pod, which requests as much as "
+            "all Pods of a node together. Remove the LimitRange, or raise its bounds."
+        )
+    if "quota" in refusal:
+        return (
+            f"Remove or raise the ResourceQuota in the namespace {namespace}. A placeholder Pod "
+            "requests as much as all Pods of a node together."
+        )
+    if "no PriorityClass" in refusal:
+        return f"Create the PriorityClass {names.PRIORITY_CLASS} from manifests/hooks."
+    if "cannot create resource" in refusal:
+        return f"Grant the roles in manifests/overlays/metacontroller-rights to {user}."
+    return (
+        f"Exempt the namespace {namespace} from the policy that the refusal names. If the policy "
+        "requires a label, an annotation or a registry, you can instead set "
+        "NODEROTATION_PLACEHOLDER_LABELS, NODEROTATION_PLACEHOLDER_ANNOTATIONS or "
+        "NODEROTATION_PLACEHOLDER_IMAGE for the hook server."
+    )
+
+
+def _judge(result: DryRunResult, what: str, fix: str) -> Outcome:
+    """Return the outcome of a dry run. Raise if its error says nothing about a real write."""
+    error = result.error
+    if error is None:
+        if result.warnings:
+            message = f"The cluster admits {what}, but with a warning."
+            fix = "Check whether the policy that warns will be enforced later."
+            return warning(message, fix, result.warnings)
+        return passed(f"The cluster admits {what}.")
+    text = _quote(error)
+    if "cannot impersonate" in text or "does not support dry run" in text:
+        raise CannotCheck(f"The API server refused to try {what}.", "", text)
+    if "failed calling webhook" in text:
+        fix = "Repair or remove the admission webhook that the refusal names."
+    elif not isinstance(error, Refused) or error.status == HTTPStatus.UNAUTHORIZED:
+        raise error
+    return failed(f"The cluster refuses {what}.", fix, text)

@@ -1,0 +1,250 @@
+"""Checks that Metacontroller reaches the hook server now.
+
+Metacontroller calls the hook server for every NodePool once per resync period, even if no RotationPolicy
+exists. This module watches the counters of those calls. Only a counter that rises is evidence, because a
+counter's value may be days old.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from typing import Final, TypeAlias
+
+from hooks import names
+from hooks.cluster.errors import ClusterError
+from hooks.cluster.resources import PODS, event_resource_of
+from hooks.cluster.responses import Json
+from hooks.telemetry.definitions import HOOK_DURATION
+from noderotation.doctor.installation import MAX_OBJECTS, Installation
+from noderotation.doctor.results import (
+    CannotCheck,
+    Outcome,
+    Result,
+    Status,
+    failed,
+    passed,
+    run,
+    warning,
+)
+from noderotation.doctor.workloads import Workload
+
+POLL_SECONDS: Final = 2.0
+RESYNC_MARGIN: Final = 10
+"""The number of seconds by which a periodic call may be late."""
+RECENT: Final = timedelta(minutes=10)
+"""How old a recent Event can be. Metacontroller updates a repeated Event only every five minutes."""
+_OK: Final = "200"
+_UNAUTHORIZED: Final = "401"
+_SAMPLE: Final = re.compile(r"^(\w+)\{(.*)\} (\S+)$", re.MULTILINE)
+_LABEL: Final = re.compile(r'(\w+)="([^"]*)"')
+_CAUSES: Final = (
+    "Check that Metacontroller runs, and read its log. If Metacontroller is not in the namespace "
+    "metacontroller, allow its namespace in the NetworkPolicy noderotation-hooks."
+)
+_UNAUTHORIZED_FIX: Final = (
+    "Metacontroller sends a different token than the hook server expects. Replace the token as "
+    "docs/install.md describes."
+)
+
+Counts: TypeAlias = Counter[tuple[str, bool, str]]
+"""The number of calls by Pod, by whether the call was a NodePool sync, and by HTTP status."""
+
+
+def check_hook_calls(installation: Installation, wait: float) -> Iterator[Result]:
+    """Yield the results about Metacontroller's calls. Wait at most ``wait`` seconds for a call."""
+    yield from run("controller-objects", partial(_controller_objects, installation))
+    calls = run("hook-calls", partial(_hook_calls, installation, wait))
+    yield from calls
+    reached = calls[0].outcome.status in {Status.PASSED, Status.WARNING}
+    yield from run("sync-errors", partial(_sync_errors, installation, reached=reached))
+    yield from run("policy-status", partial(_policy_status, installation))
+
+
+def _controller_objects(installation: Installation) -> Outcome:
+    controllers = installation.controllers
+    if missing := [name for name, found in controllers.items() if found is None]:
+        return failed(
+            f"Metacontroller does not call all hooks, because this is missing: {', '.join(missing)}.",
+            "Apply noderotation's manifests or chart again, after Metacontroller's CRDs are installed.",
+        )
+    return passed(f"These controller objects exist: {', '.join(controllers)}.")
+
+
+@dataclass(frozen=True, slots=True)
+class _Counters:
+    """The call counters of one program, which are read through the API server's proxy to its Pods."""
+
+    workload: Workload
+    port: str
+    classify: Callable[[str, dict[str, str]], tuple[bool, str] | None]
+
+    def read(self) -> Counts:
+        """Return the current counters of all Ready Pods."""
+        if not self.workload.ready_pods:
+            raise CannotCheck(f"No Pod of {self.workload.name} is Ready.")
+        counts: Counts = Counter()
+        for pod in self.workload.ready_pods:
+            name = pod["metadata"]["name"]
+            path = PODS.object_path(name, self.workload.namespace)
+            text = self.workload.client.text(f"{path}:{self.port}/proxy{names.METRICS}")
+            for metric, labels, value in _SAMPLE.findall(text):
+                if key := self.classify(metric, dict(_LABEL.findall(labels))):
+                    counts[name, *key] += int(float(value))
+        return counts
+
+
+def _hook_server_counters(installation: Installation) -> _Counters:
+    def classify(metric: str, labels: dict[str, str]) -> tuple[bool, str] | None:
+        if metric != f"{HOOK_DURATION.name}_count":
+            return None
+        return labels["hook"] == names.SYNC_NODEPOOL, labels["status"]
+
+    server = installation.require_hook_server()
+    ports = {one.get("name"): one["containerPort"] for one in server.container.get("ports") or ()}
+    return _Counters(server, str(ports.get("http", 8080)), classify)
+
+
+def _metacontroller_counters(installation: Installation) -> _Counters:
+    def classify(metric: str, labels: dict[str, str]) -> tuple[bool, str] | None:
+        match = re.fullmatch("metacontroller_(sync|customize)_requests_total", metric)
+        if match is None or labels.get("controller_name") != names.DECORATOR_CONTROLLER:
+            return None
+        return match[1] == "sync", labels["code"]
+
+    workload = installation.metacontroller
+    address = workload.flag("--metrics-address") or ":9999"
+    return _Counters(workload, address.rpartition(":")[2], classify)
+
+
+def _readable_counters(installation: Installation) -> tuple[_Counters, Counts]:
+    """Return the first counters that can be read, with their current values."""
+    problems = []
+    # The shipped NetworkPolicy can block the API server's proxy to the hook server, but not the proxy to
+    # Metacontroller.
+    for source in (_hook_server_counters, _metacontroller_counters):
+        try:
+            counters = source(installation)
+            return counters, counters.read()
+        except (CannotCheck, ClusterError) as error:
+            problems.append(str(error))
+    raise CannotCheck(
+        "Neither the hook server's nor Metacontroller's call counters are available through the API "
+        "server's proxy.",
+        "You need the permission to get pods/proxy, and the API server must be able to reach the "
+        f"Pods. You can also watch whether {HOOK_DURATION.name}_count rises in Prometheus.",
+        " / ".join(problems),
+    )
+
+
+def _hook_calls(installation: Installation, wait: float) -> Outcome:
+    controller = installation.controllers[f"DecoratorController {names.DECORATOR_CONTROLLER}"]
+    if controller is None or not installation.nodepools:
+        missing = "NodePool" if controller else f"DecoratorController {names.DECORATOR_CONTROLLER}"
+        raise CannotCheck(f"The cluster has no {missing}, so Metacontroller has no call to make.")
+    counters, before = _readable_counters(installation)
+    deadline = time.monotonic() + wait
+    calls: Counts = Counter()
+    while (remaining := deadline - time.monotonic()) > 0:
+        time.sleep(min(POLL_SECONDS, remaining))
+        calls = counters.read() - before
+        if any(status == _UNAUTHORIZED or (sync and status == _OK) for _, sync, status in calls):
+            break
+    return judge_calls(calls, wait, controller["spec"].get("resyncPeriodSeconds") or 0)
+
+
+def judge_calls(calls: Counts, wait: float, resync: int) -> Outcome:
+    """Return the outcome for the calls that were made during at most ``wait`` seconds.
+
+    ``resync`` is the number of seconds between Metacontroller's periodic calls, or 0 if it makes none.
+    """
+    errors = sorted({status for _, _, status in calls} - {_OK})
+    refusal = f"HTTP status {', '.join(errors)}"
+    fix = _UNAUTHORIZED_FIX if _UNAUTHORIZED in errors else "The hook server's log gives the cause."
+    if any(sync and status == _OK for _, sync, status in calls):
+        message = "The hook server answered a NodePool sync from Metacontroller during this check."
+        if errors:
+            return warning(f"{message} Other calls failed.", fix, refusal)
+        return passed(message)
+    if errors:
+        return failed("Metacontroller reaches the hook server, but the calls fail.", fix, refusal)
+    message = f"Metacontroller completed no NodePool sync in {wait:g} seconds."
+    if not resync or wait < resync + RESYNC_MARGIN:
+        raise CannotCheck(
+            f"{message} An idle NodePool can be without a sync for that long.",
+            f"Pass --wait {resync + RESYNC_MARGIN} or more."
+            if resync
+            else "Set resyncPeriodSeconds in the DecoratorController, as the manifests do.",
+        )
+    return failed(f"{message} It should sync each NodePool every {resync} seconds.", _CAUSES)
+
+
+def _sync_errors(installation: Installation, *, reached: bool) -> Outcome:
+    path = event_resource_of("v1").collection_path(names.EVENT_NAMESPACE)
+    lists = [
+        installation.client.first(path, MAX_OBJECTS, fields=f"reason={reason}")
+        for reason in ("SyncError", "CreateError")
+    ]
+    since = datetime.now(UTC) - RECENT
+    events = [
+        event
+        for found in lists
+        for event in found
+        if _is_about_noderotation(event["involvedObject"]) and _last_seen(event) > since
+    ]
+    if not events:
+        if any(len(found) == MAX_OBJECTS for found in lists):
+            raise CannotCheck(f"There are {MAX_OBJECTS} or more error Events, too many to read.")
+        return passed("Metacontroller has reported no error about noderotation for ten minutes.")
+    last = max(events, key=_last_seen)
+    about, text = last["involvedObject"], last.get("message", "")
+    message = (
+        f"Metacontroller reported a {last['reason']} for the {about['kind']} {about['name']} at "
+        f"{_last_seen(last):%H:%M:%S} UTC."
+    )
+    if reached:
+        fix = "Other calls succeed now. If the Event repeats, fix the cause that it names."
+        return warning(message, fix, text)
+    fix = "Fix the cause that the Event names. docs/install.md lists the common causes."
+    return failed(message, _UNAUTHORIZED_FIX if re.search(r"\b401\b", text) else fix, text)
+
+
+def _is_about_noderotation(reference: Json) -> bool:
+    if reference.get("kind") in {"DecoratorController", "CompositeController"}:
+        ours = {names.DECORATOR_CONTROLLER, names.COMPOSITE_CONTROLLER, names.DRAIN_CONTROLLER}
+        return reference.get("name") in ours
+    return reference.get("kind") in {names.NODEPOOL_KIND, names.POLICY_KIND}
+
+
+def _last_seen(event: Json) -> datetime:
+    return datetime.fromisoformat(
+        (event.get("series") or {}).get("lastObservedTime")
+        or event.get("lastTimestamp")
+        or event.get("eventTime")
+        or event["metadata"]["creationTimestamp"]
+    )
+
+
+def _policy_status(installation: Installation) -> Outcome | None:
+    for policy in installation.policies:
+        name, status = policy["metadata"]["name"], policy.get("status") or {}
+        if status.get("observedGeneration") != policy["metadata"].get("generation"):
+            return warning(
+                f"The RotationPolicy {name} has no status for its current spec.",
+                f"If you have just applied the policy, run this command again. {_CAUSES}",
+            )
+        for condition in status.get("conditions") or ():
+            if condition["type"] == "Ready" and condition["status"] != "True":
+                return warning(
+                    f"The RotationPolicy {name} is not Ready.",
+                    "Run 'noderotation check' for the details.",
+                    f"{condition.get('reason')}: {condition.get('message')}",
+                )
+    if not installation.policies:
+        return None
+    return passed("Every RotationPolicy has a status for its current spec, and is Ready.")

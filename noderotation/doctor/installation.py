@@ -1,0 +1,152 @@
+"""Finds the parts of an installation that several checks need, and reads each part only once."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from hooks import names, settings
+from hooks.cluster import resources
+from hooks.cluster.dry_run import DryRunClient
+from hooks.cluster.errors import Refused
+from hooks.cluster.resources import Resource
+from hooks.cluster.responses import Json
+from hooks.lazy import lazy
+from noderotation.doctor.results import CannotCheck
+from noderotation.doctor.workloads import Workload, find
+
+HOOK_SERVER: Final = "noderotation-hooks"
+MAX_OBJECTS: Final = 500
+"""The largest number of NodePools, RotationPolicies or Events to read."""
+COMPOSITECONTROLLERS: Final = Resource(
+    resources.DECORATORCONTROLLERS.group_path, "compositecontrollers"
+)
+_WEBHOOKS: Final = Resource(
+    "/apis/admissionregistration.k8s.io/v1", "validatingwebhookconfigurations"
+)
+_BINDINGS: Final = Resource("/apis/rbac.authorization.k8s.io/v1", "clusterrolebindings")
+_METACONTROLLER_LABELS: Final = f"{names.APP_NAME_LABEL} in (metacontroller,metacontroller-helm)"
+_METACONTROLLER_BINDING: Final = "noderotation-metacontroller"
+_MAX_METACONTROLLERS: Final = 5
+
+
+@dataclass(frozen=True)
+class Installation:
+    """The installed parts of noderotation and Metacontroller. A property raises if it cannot be read."""
+
+    client: DryRunClient
+    namespace: str = names.NAMESPACE
+    metacontroller_account: str = ""
+    """Metacontroller's ServiceAccount as ``NAMESPACE:NAME``, or "" to look for it."""
+    ca_file: str | None = None
+    """The file with the cluster's CA, from the user's kubeconfig."""
+
+    @lazy
+    def hook_server(self) -> Workload | None:
+        """The Deployment of the hook server, or None if it does not exist."""
+        return self._deployment(HOOK_SERVER)
+
+    @lazy
+    def eviction_server(self) -> Workload | None:
+        """The Deployment of the eviction webhook, or None if it does not exist."""
+        return self._deployment(names.EVICTION_SERVER)
+
+    @lazy
+    def webhook_configuration(self) -> Json | None:
+        """The ValidatingWebhookConfiguration of the graceful drain, or None if it does not exist."""
+        return find(self.client, _WEBHOOKS.object_path(names.WEBHOOK_CONFIGURATION))
+
+    @property
+    def has_graceful_drain(self) -> bool:
+        """Whether any part of the optional graceful drain is installed."""
+        return self.eviction_server is not None or self.webhook_configuration is not None
+
+    def require_hook_server(self) -> Workload:
+        """Return the Deployment of the hook server. Raise CannotCheck if it does not exist."""
+        if self.hook_server is None:
+            raise CannotCheck(f"The Deployment {self.namespace}/{HOOK_SERVER} does not exist.")
+        return self.hook_server
+
+    @lazy
+    def placeholder_settings(self) -> settings.Settings:
+        """The hook server's settings for placeholder Pods. All other settings have their defaults."""
+        server = self.require_hook_server()
+        environ = {
+            option.variable: server.setting(option)
+            for option in settings.OPTIONS
+            if option.field == "namespace" or option.field.startswith("placeholder_")
+        }
+        try:
+            return settings.read_settings({**environ, "NODEROTATION_TOKEN_FILE": "unused"})
+        except settings.SettingsError as error:
+            raise CannotCheck(
+                f"The Deployment {HOOK_SERVER} has an invalid setting.",
+                "Correct the setting.",
+                str(error),
+            ) from error
+
+    @lazy
+    def controllers(self) -> dict[str, Json | None]:
+        """The objects that tell Metacontroller to call the hooks, by kind and name. None if missing."""
+        decorators = [names.DECORATOR_CONTROLLER]
+        if self.eviction_server is not None:
+            decorators.append(names.DRAIN_CONTROLLER)
+        paths = {
+            f"DecoratorController {name}": resources.DECORATORCONTROLLERS.object_path(name)
+            for name in decorators
+        }
+        composite = names.COMPOSITE_CONTROLLER
+        paths[f"CompositeController {composite}"] = COMPOSITECONTROLLERS.object_path(composite)
+        return {name: find(self.client, path) for name, path in paths.items()}
+
+    @lazy
+    def metacontroller(self) -> Workload:
+        """The StatefulSet or Deployment of Metacontroller. Raise CannotCheck unless there is exactly one."""
+        namespace = self.metacontroller_account.partition(":")[0] or None
+        for kind in (resources.STATEFULSETS, resources.DEPLOYMENTS):
+            found = self.client.first(
+                kind.collection_path(namespace), _MAX_METACONTROLLERS, labels=_METACONTROLLER_LABELS
+            )
+            if len(found) == 1:
+                return Workload(self.client, found[0])
+            if found:
+                raise CannotCheck(
+                    f"{len(found)} {kind.plural} run Metacontroller.",
+                    "Pass --metacontroller-account NAMESPACE:NAME to choose one.",
+                )
+        raise CannotCheck(
+            f"No StatefulSet or Deployment has the label {_METACONTROLLER_LABELS}.",
+            f"If Metacontroller runs in this cluster, label it {names.APP_NAME_LABEL}=metacontroller.",
+        )
+
+    @lazy
+    def metacontroller_user(self) -> str:
+        """The user name of Metacontroller's ServiceAccount."""
+        if self.metacontroller_account:
+            return f"system:serviceaccount:{self.metacontroller_account}"
+        try:
+            return self.metacontroller.user
+        except (CannotCheck, Refused) as error:
+            binding = find(self.client, _BINDINGS.object_path(_METACONTROLLER_BINDING)) or {}
+            subjects = binding.get("subjects") or []
+            if [one["kind"] for one in subjects] == ["ServiceAccount"]:
+                return f"system:serviceaccount:{subjects[0]['namespace']}:{subjects[0]['name']}"
+            raise CannotCheck(
+                "Metacontroller's ServiceAccount is unknown.",
+                "Pass --metacontroller-account NAMESPACE:NAME.",
+                str(error),
+            ) from error
+
+    @lazy
+    def policies(self) -> list[Json]:
+        """The RotationPolicies of the cluster."""
+        return self.client.first(resources.ROTATIONPOLICIES.collection_path(), MAX_OBJECTS)
+
+    @lazy
+    def nodepools(self) -> list[Json]:
+        """The NodePools of the cluster."""
+        return self.client.first(resources.NODEPOOLS.collection_path(), MAX_OBJECTS)
+
+    def _deployment(self, name: str) -> Workload | None:
+        found = find(self.client, resources.DEPLOYMENTS.object_path(name, self.namespace))
+        return None if found is None else Workload(self.client, found)

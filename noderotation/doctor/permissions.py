@@ -1,0 +1,126 @@
+"""Checks the permissions of the hook server, the eviction webhook and Metacontroller.
+
+Each permission is one SubjectAccessReview, which the API server answers without storing it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+from hooks import names
+from hooks.cluster.responses import Json
+from noderotation.doctor import required_permissions as required
+from noderotation.doctor.installation import Installation
+from noderotation.doctor.required_permissions import Permission
+from noderotation.doctor.results import (
+    CannotCheck,
+    Outcome,
+    Result,
+    Status,
+    failed,
+    passed,
+    run,
+    warning,
+)
+
+_REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
+
+
+def check_permissions(installation: Installation) -> Iterator[Result]:
+    """Yield one result for each ServiceAccount."""
+    yield from run("hook-server-permissions", partial(_hook_server, installation))
+    yield from run("eviction-server-permissions", partial(_eviction_server, installation))
+    yield from run("metacontroller-permissions", partial(_metacontroller, installation))
+
+
+def _hook_server(installation: Installation) -> Outcome:
+    needed, files = required.HOOK_SERVER, "manifests/hooks/rbac.yaml"
+    if installation.has_graceful_drain:
+        needed += required.HOOK_SERVER_FOR_DRAIN
+        files += " and manifests/drain/rbac.yaml"
+    return _review(installation, installation.require_hook_server().user, needed, files)
+
+
+def _eviction_server(installation: Installation) -> Outcome | None:
+    if not installation.has_graceful_drain:
+        return None
+    if installation.eviction_server is None:
+        raise CannotCheck(f"The Deployment {names.EVICTION_SERVER} does not exist.")
+    user = installation.eviction_server.user
+    return _review(installation, user, required.EVICTION_SERVER, "manifests/drain/rbac.yaml")
+
+
+def _metacontroller(installation: Installation) -> Outcome:
+    needed = required.METACONTROLLER
+    if installation.has_graceful_drain:
+        needed += required.METACONTROLLER_FOR_DRAIN
+    controllers = installation.controllers.values()
+    reads_secrets = not any(controllers) or any(map(_refers_to_secret, controllers))
+    if reads_secrets:
+        needed += required.METACONTROLLER_FOR_TOKEN
+    user = installation.metacontroller_user
+    outcome = _review(installation, user, needed, "manifests/overlays/metacontroller-rights")
+    if not reads_secrets:
+        note = (
+            "No controller object refers to a Secret, so Metacontroller needs no access to Secrets."
+        )
+        return replace(outcome, message=f"{outcome.message} {note}")
+    if outcome.status is Status.FAILED and " secrets" in outcome.message:
+        note = "docs/security.md describes how to run Metacontroller without access to Secrets."
+        return replace(outcome, fix=f"{outcome.fix} {note}")
+    return outcome
+
+
+def _refers_to_secret(controller: Json | None) -> bool:
+    hooks = (controller or {}).get("spec", {}).get("hooks") or {}
+    return any((hook.get("webhook") or {}).get("authorization") for hook in hooks.values())
+
+
+def _review(
+    installation: Installation, user: str, needed: Iterable[Permission], files: str
+) -> Outcome:
+    statuses = {one: _ask(installation, user, one) for one in dict.fromkeys(needed)}
+    missing = {one: status for one, status in statuses.items() if not status.get("allowed")}
+    if not missing:
+        return passed(f"{user} has all {len(statuses)} permissions that it needs.")
+    listed = ", ".join(_installed(installation, one).describe() for one in missing)
+    reasons = (one.get("reason") or one.get("evaluationError") for one in missing.values())
+    refusal = "; ".join(dict.fromkeys(filter(None, reasons))) or "allowed: false"
+    message = f"{user} is not allowed to: {listed}."
+    fix = f"Grant the roles in {files} to this ServiceAccount."
+    if missing.keys() <= required.OPTIONAL:
+        return warning(f"{message} Most rotations work without these permissions.", fix, refusal)
+    return failed(message, fix, refusal)
+
+
+def _installed(installation: Installation, permission: Permission) -> Permission:
+    """Return the permission for the namespace in which noderotation is really installed."""
+    if permission.namespace != names.NAMESPACE:
+        return permission
+    return permission._replace(namespace=installation.namespace)
+
+
+def _ask(installation: Installation, user: str, permission: Permission) -> Json:
+    resource, _, subresource = permission.resource.partition("/")
+    attributes = _installed(installation, permission)._asdict()
+    namespace = user.split(":")[2]
+    review = {
+        "apiVersion": "authorization.k8s.io/v1",
+        "kind": "SubjectAccessReview",
+        "spec": {
+            "user": user,
+            "groups": [
+                "system:serviceaccounts",
+                f"system:serviceaccounts:{namespace}",
+                "system:authenticated",
+            ],
+            "resourceAttributes": {**attributes, "resource": resource, "subresource": subresource},
+        },
+    }
+    result = installation.client.create(_REVIEWS, review)
+    if result.error is not None:
+        raise result.error
+    return dict(result.body.get("status") or {})

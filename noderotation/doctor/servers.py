@@ -1,0 +1,170 @@
+"""Checks that noderotation's servers run, and looks for properties of the cluster that would stop them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import partial
+from importlib.metadata import version
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+from hooks import names, settings
+from hooks.cluster.errors import Refused
+from hooks.cluster.resources import Resource
+from hooks.cluster.responses import Json
+from hooks.cluster.tls import ca_lacks_key_identifier
+from noderotation.doctor.installation import HOOK_SERVER, Installation
+from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
+from noderotation.doctor.workloads import CONFIGMAPS, Workload, find
+
+_SERVICES: Final = Resource("/api/v1", "services")
+_BIND: Final = next(option for option in settings.OPTIONS if option.field == "bind")
+_NEW_IMAGE: Final = "Use an image that is built from this command's version of noderotation."
+
+
+def check_servers(installation: Installation) -> Iterator[Result]:
+    """Yield the results for the two servers, the cluster's CA and the cluster's IP family."""
+    yield from run("hook-server", partial(_hook_server, installation))
+    yield from run("eviction-server", partial(_eviction_server, installation))
+    yield from run("cluster-ca", partial(_cluster_ca, installation))
+    yield from run("ip-family", partial(_ip_family, installation))
+
+
+def _hook_server(installation: Installation) -> Outcome:
+    return _readiness(installation.hook_server, installation.namespace, HOOK_SERVER)
+
+
+def _eviction_server(installation: Installation) -> Outcome | None:
+    if not installation.has_graceful_drain:
+        return None
+    return _readiness(installation.eviction_server, installation.namespace, names.EVICTION_SERVER)
+
+
+def _readiness(server: Workload | None, namespace: str, name: str) -> Outcome:
+    if server is None:
+        return failed(
+            f"The Deployment {namespace}/{name} does not exist.",
+            "Install it as docs/install.md describes, or pass --namespace if it is in another "
+            "namespace.",
+        )
+    ready, wanted = server.ready_pods, server.manifest["spec"].get("replicas", 1)
+    image = server.container["image"]
+    message = (
+        f"The Deployment {name} has {len(ready)} of {wanted} Pods Ready, with the image {image}."
+    )
+    fix = (
+        f"Run 'kubectl --namespace {namespace} describe deployment/{name}' and 'kubectl --namespace "
+        f"{namespace} logs deployment/{name}'. The last log line names a problem at startup."
+    )
+    if not ready:
+        scale = "Scale the Deployment to at least one replica."
+        return failed(message, fix if wanted else scale, _why_not_ready(server))
+    if len(ready) < wanted:
+        return warning(message, fix, _why_not_ready(server))
+    if not any(_runs(pod, image) for pod in ready):
+        return warning(
+            f"The Deployment {name} specifies the image {image}, but its Ready Pods run another image.",
+            f"Wait until the rollout has finished. {fix}",
+            _why_not_ready(server),
+        )
+    release, own = re.fullmatch(r"v?(\d+\.\d+\.\d+)", server.image_tag), version("noderotation")
+    if release and release[1] != own:
+        return warning(
+            f"{message} This command has the version {own}, so its checks and its placeholder Pod may "
+            "differ from what that image does.",
+            "Use the same version for the command and the image.",
+        )
+    return passed(message)
+
+
+def _runs(pod: Json, image: str) -> bool:
+    # An admission webhook may have changed the registry, or added a digest.
+    name = image.rpartition("/")[2]
+    return any(name in container["image"] for container in pod["spec"]["containers"])
+
+
+def _why_not_ready(server: Workload) -> str:
+    """Return what Kubernetes reports about the Deployment's Pods that are missing or not Ready."""
+    reports = [
+        condition
+        for condition in server.manifest.get("status", {}).get("conditions") or ()
+        if condition["type"] == "ReplicaFailure"
+    ]
+    for pod in server.pods:
+        status = pod.get("status", {})
+        states = (one.get("state", {}) for one in status.get("containerStatuses") or ())
+        waiting = [state["waiting"] for state in states if "waiting" in state]
+        unmet = [one for one in status.get("conditions") or () if one["status"] == "False"]
+        reports += (waiting or unmet)[:1]
+    texts = (": ".join(filter(None, (one.get("reason"), one.get("message")))) for one in reports)
+    return "; ".join(dict.fromkeys(filter(None, texts)))
+
+
+def _servers(installation: Installation) -> list[Workload]:
+    return [one for one in (installation.hook_server, installation.eviction_server) if one]
+
+
+def _pods_ca_lacks_key_identifier(installation: Installation) -> bool:
+    """Return whether the CA that Pods use has no key identifier. Fall back to the kubeconfig's CA."""
+    # The two CAs differ if the user reaches the cluster through a proxy.
+    bundle = None
+    with suppress(Refused):
+        path = CONFIGMAPS.object_path("kube-root-ca.crt", installation.namespace)
+        bundle = (find(installation.client, path) or {}).get("data", {}).get("ca.crt")
+    if bundle:
+        with TemporaryDirectory() as folder:
+            file = Path(folder, "ca.crt")
+            file.write_text(bundle, encoding="utf-8")
+            return ca_lacks_key_identifier(file)
+    if not installation.ca_file:
+        raise CannotCheck(
+            "The cluster's CA is neither in a readable ConfigMap kube-root-ca.crt nor in your kubeconfig."
+        )
+    return ca_lacks_key_identifier(installation.ca_file)
+
+
+def _cluster_ca(installation: Installation) -> Outcome:
+    try:
+        if not _pods_ca_lacks_key_identifier(installation):
+            return passed("The cluster's CA has a key identifier.")
+    except OSError as error:
+        raise CannotCheck("The cluster's CA cannot be parsed.", "", str(error)) from error
+    message = (
+        "The cluster's CA has no key identifier. Older images of noderotation cannot use such a CA, "
+        "and exit with 'Missing Authority Key Identifier'."
+    )
+    for server in _servers(installation):
+        if server.pods and not server.ready_pods:
+            return failed(
+                f"{message} No Pod of {server.name} is Ready.", _NEW_IMAGE, _why_not_ready(server)
+            )
+    return warning(message, f"{_NEW_IMAGE} Do not roll back to an older image.")
+
+
+def _ip_family(installation: Installation) -> Outcome:
+    # This Service always has an address of the cluster's primary IP family.
+    service = installation.client.get(_SERVICES.object_path("kubernetes", "default"))
+    if ":" not in service["spec"]["clusterIP"]:
+        return passed("The cluster's primary IP family is IPv4.")
+    installation.require_hook_server()
+    for server in _servers(installation):
+        bind = server.setting(_BIND)
+        hosts = (address.rpartition(":")[0] for address in bind.split(","))
+        if any(host and not host.startswith("[") for host in hosts):
+            return failed(
+                f"The cluster uses IPv6, but {server.name} listens only on IPv4, because "
+                f"{_BIND.variable} is {bind!r}.",
+                f"Leave out the host in {_BIND.variable}, as in ':{bind.rpartition(':')[2]}'. "
+                f"{_NEW_IMAGE}",
+            )
+        if not server.ready_pods:
+            return failed(
+                f"The cluster uses IPv6, and no Pod of {server.name} is Ready. Older images of "
+                "noderotation listen only on IPv4 by default, so their probes never pass.",
+                _NEW_IMAGE,
+                _why_not_ready(server),
+            )
+    return passed("The cluster uses IPv6, and noderotation's servers listen on IPv6.")

@@ -1,0 +1,150 @@
+"""Reads the image, the settings and the Pods of a Deployment or StatefulSet."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from hooks import settings
+from hooks.cluster.dry_run import DryRunClient
+from hooks.cluster.errors import NotFound, NotServed
+from hooks.cluster.resources import PODS, Resource
+from hooks.cluster.responses import Json
+from hooks.lazy import lazy
+from hooks.rotation.model.selectors import Requirement, Selector, format_selector
+from noderotation.doctor.results import CannotCheck
+
+CONFIGMAPS: Final = Resource("/api/v1", "configmaps")
+MAX_PODS: Final = 20
+_CONTAINER_NAMES: Final = frozenset({"hooks", "eviction", "metacontroller", "metacontroller-helm"})
+
+
+def find(client: DryRunClient, path: str) -> Json | None:
+    """Return the object at an API path, or None if the object or its kind does not exist."""
+    try:
+        return client.get(path)
+    except (NotFound, NotServed):
+        return None
+
+
+def selector_text(selector: Json) -> str:
+    """Return the JSON of a label selector in the syntax of ``kubectl --selector``."""
+    expressions = tuple(
+        Requirement(entry["key"], entry["operator"], tuple(entry.get("values") or ()))
+        for entry in selector.get("matchExpressions") or ()
+    )
+    labels = tuple((selector.get("matchLabels") or {}).items())
+    return format_selector(Selector(labels, expressions))
+
+
+@dataclass(frozen=True)
+class Workload:
+    """A Deployment or StatefulSet in the cluster. Its Pods are read when they are first needed."""
+
+    client: DryRunClient
+    manifest: Json
+
+    @property
+    def name(self) -> str:
+        """The name of the workload."""
+        return str(self.manifest["metadata"]["name"])
+
+    @property
+    def namespace(self) -> str:
+        """The namespace of the workload."""
+        return str(self.manifest["metadata"]["namespace"])
+
+    @property
+    def pod_spec(self) -> Json:
+        """The ``spec`` of the workload's Pod template."""
+        return dict(self.manifest["spec"]["template"]["spec"])
+
+    @property
+    def container(self) -> Json:
+        """The container that runs the program, as opposed to a sidecar."""
+        containers: list[Json] = self.pod_spec["containers"]
+        return next((one for one in containers if one["name"] in _CONTAINER_NAMES), containers[0])
+
+    @property
+    def image_tag(self) -> str:
+        """The tag of the container's image, or "" if the image has none."""
+        return str(self.container["image"]).partition("@")[0].rpartition("/")[2].partition(":")[2]
+
+    @property
+    def user(self) -> str:
+        """The user name of the workload's ServiceAccount."""
+        account = self.pod_spec.get("serviceAccountName") or "default"
+        return f"system:serviceaccount:{self.namespace}:{account}"
+
+    @lazy
+    def pods(self) -> list[Json]:
+        """The workload's Pods that have not finished and are not being deleted."""
+        pods = self.client.first(
+            PODS.collection_path(self.namespace),
+            MAX_PODS,
+            labels=selector_text(self.manifest["spec"]["selector"]),
+            fields="status.phase!=Succeeded,status.phase!=Failed",
+        )
+        return [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
+
+    @property
+    def ready_pods(self) -> list[Json]:
+        """The workload's Pods that are Ready."""
+        return [
+            pod
+            for pod in self.pods
+            if any(
+                (condition["type"], condition["status"]) == ("Ready", "True")
+                for condition in pod.get("status", {}).get("conditions") or ()
+            )
+        ]
+
+    def flag(self, name: str) -> str | None:
+        """Return the value of a flag on the container's command line, or None if the flag is not set."""
+        words = [*(self.container.get("command") or ()), *(self.container.get("args") or ())]
+        value = None
+        for word, following in zip(words, [*words[1:], None], strict=False):
+            if word == name:
+                value = following
+            elif word.startswith(f"{name}="):
+                value = word.partition("=")[2]
+        return value
+
+    def setting(self, option: settings.Option) -> str:
+        """Return the text of a server setting as the container gets it, or "" if it is not set."""
+        if value := self.flag(option.flag):
+            return value
+        for entry in reversed(self.container.get("env") or ()):
+            if entry["name"] == option.variable:
+                return self._value_of(entry)
+        for source in reversed(self.container.get("envFrom") or ()):
+            prefix = source.get("prefix") or ""
+            if not option.variable.startswith(prefix):
+                continue
+            if "configMapRef" not in source:
+                raise self._unknown(option.variable)
+            data = self._config_map(source["configMapRef"]["name"])
+            if (key := option.variable.removeprefix(prefix)) in data:
+                return str(data[key])
+        return ""
+
+    def _value_of(self, entry: Json) -> str:
+        source = entry.get("valueFrom")
+        if not source:
+            return str(entry.get("value") or "")
+        if reference := source.get("configMapKeyRef"):
+            return str(self._config_map(reference["name"]).get(reference["key"], ""))
+        if source.get("fieldRef", {}).get("fieldPath") == "metadata.namespace":
+            return self.namespace
+        raise self._unknown(entry["name"])
+
+    def _config_map(self, name: str) -> Json:
+        found = find(self.client, CONFIGMAPS.object_path(name, self.namespace))
+        return (found or {}).get("data") or {}
+
+    def _unknown(self, variable: str) -> CannotCheck:
+        return CannotCheck(
+            f"The Deployment {self.name} may take {variable} from a Secret or from a field of its "
+            "Pods, which this command does not read.",
+            f"Set {variable} directly in the Deployment, or in a ConfigMap.",
+        )

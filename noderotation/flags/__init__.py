@@ -1,0 +1,1 @@
+"""This package defines the flags that several commands share, and converts their values."""

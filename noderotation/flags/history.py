@@ -1,0 +1,153 @@
+"""Define and interpret the flags that ``history`` and ``report`` share."""
+
+from __future__ import annotations
+
+import shutil
+import sys
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta, tzinfo
+from functools import wraps
+from typing import Any, Final
+
+import click
+
+from forecast.history.archive import Archive
+from forecast.history.period import Period
+from hooks.protocol.suggestions import as_sentence, closest_names, time_zone_hint
+from hooks.rotation.model.durations import ZERO, parse_flag_duration
+from hooks.rotation.policy.zones import is_known_zone, load_zone
+from noderotation.flags.shared import connection_flags, file_flags
+from noderotation.inputs.source import Source
+from noderotation.inputs.times import parse_time_flag
+from noderotation.output.history.screen import Screen
+
+_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+_MIN_WIDTH: Final = 80
+_MAX_WIDTH: Final = 100
+_TIME_FORMS: Final = (
+    "a duration before now such as 12h or 90d, a date, or a time such as 2026-11-29T22:00"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Scope:
+    """The flags that choose the period and the NodePools, and how much of the result is shown."""
+
+    since: datetime | timedelta | None
+    until: datetime | timedelta | None
+    zone: tzinfo
+    pools: tuple[str, ...]
+    everything: bool
+
+    def period(self, now: datetime, default_since: Callable[[datetime], datetime]) -> Period:
+        """Return the period, which ends no later than now. ``default_since`` receives the period's end."""
+        until = min(_resolve(self.until, now) or now, now)
+        period = Period(_resolve(self.since, now) or default_since(until), until, self.zone)
+        if period.since > until:
+            raise click.BadParameter(
+                f"{period.moment(period.since)} is after the end of the period,"
+                f" {period.moment(until)}. Choose an earlier time.",
+                param_hint="--since",
+            )
+        return period
+
+    def narrow(self, archive: Archive) -> Archive:
+        """Return the part of the archive that ``--pool`` selects."""
+        for pool in self.pools:
+            require_name("--pool", "NodePool", pool, archive.pools)
+        return archive.of_pools(self.pools) if self.pools else archive
+
+    def screen(self) -> Screen:
+        """Return the space for text. Output that is not sent to a terminal gets the full width."""
+        columns = shutil.get_terminal_size().columns if sys.stdout.isatty() else _MAX_WIDTH
+        return Screen(min(max(columns, _MIN_WIDTH), _MAX_WIDTH), unlimited=self.everything)
+
+
+def require_name(flag: str, kind: str, name: str, known: Iterable[str]) -> None:
+    """Raise BadParameter with the closest of the ``known`` names, unless ``name`` is one of them."""
+    choices = set(known) - {""}
+    if name not in choices:
+        name = name[:253]
+        listed = ", ".join(map(repr, closest_names(name, choices)))
+        hint = f" The closest names are {listed}." if listed else ""
+        raise click.BadParameter(
+            f"The history has no {kind} named {name!r}.{hint}", param_hint=flag
+        )
+
+
+def history_flags(since_default: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Return a decorator that adds the shared flags, which a command receives as ``source`` and ``scope``."""
+    flags = (
+        click.option(
+            "--since",
+            metavar="TIME",
+            help=f"The start of the period: {_TIME_FORMS}. The default is {since_default}.",
+        ),
+        click.option("--until", metavar="TIME", help="The end of the period. The default is now."),
+        click.option(
+            "--timezone",
+            metavar="ZONE",
+            default="UTC",
+            show_default=True,
+            help="The time zone in which times are shown, and in which --since and --until are read.",
+        ),
+        click.option(
+            "--pool", "pools", metavar="NAME", multiple=True, help="Only this NodePool. Repeatable."
+        ),
+        click.option(
+            "--all", "everything", is_flag=True, help="Print every row, instead of one screen."
+        ),
+        click.argument("more", nargs=-1, metavar="[FILE]..."),
+        file_flags,
+        connection_flags,
+    )
+
+    def decorate(command: Callable[..., None]) -> Callable[..., None]:
+        @wraps(command)
+        def wrapper(**given: object) -> None:
+            values: dict[str, Any] = dict(given)
+            take, zone = values.pop, _parse_zone(values.pop("timezone"))
+            files = take("files") + take("more")
+            source = Source(
+                files, take("recursive"), take("at"), take("kubeconfig"), take("context")
+            )
+            since, until = (
+                _parse_bound(take(name), f"--{name}", zone) for name in ("since", "until")
+            )
+            scope = Scope(since, until, zone, take("pools"), take("everything"))
+            command(source=source, scope=scope, **values)
+
+        decorated: Callable[..., None] = wrapper
+        for flag in reversed(flags):
+            decorated = flag(decorated)
+        return decorated
+
+    return decorate
+
+
+def _parse_zone(name: str) -> tzinfo:
+    if not is_known_zone(name):
+        hint = as_sentence(time_zone_hint(name) or "write a name such as Europe/Berlin")
+        raise click.BadParameter(
+            f"{name[:64]!r} is not a time zone{hint}.", param_hint="--timezone"
+        )
+    return load_zone(name)
+
+
+def _parse_bound(text: str | None, flag: str, zone: tzinfo) -> datetime | timedelta | None:
+    if text is None:
+        return None
+    with suppress(ValueError):
+        if (span := parse_flag_duration(text)) >= ZERO:
+            return span
+    try:
+        return parse_time_flag(text, flag, zone)
+    except click.BadParameter:
+        message = f"{text[:64]!r} is not a time. Write {_TIME_FORMS}."
+        raise click.BadParameter(message, param_hint=flag) from None
+
+
+def _resolve(bound: datetime | timedelta | None, now: datetime) -> datetime | None:
+    return max(now - bound, _EPOCH) if isinstance(bound, timedelta) else bound

@@ -1,0 +1,53 @@
+"""Define the flags with which the user asks ``noderotation plan`` about a part of the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+import click
+
+from noderotation.flags.forecast import Callback
+
+
+def _only_once(_: click.Context, _flag: click.Parameter, values: Sequence[str]) -> str | None:
+    if len(values) > 1:
+        raise click.BadParameter(
+            f"The flag takes one name, but got {values[0][:64]!r} and {values[1][:64]!r}. Run the"
+            " command once for each name."
+        )
+    return values[0] if values else None
+
+
+_FLAGS: Final = (
+    *(
+        click.option(flag, metavar=metavar, multiple=True, callback=_only_once, help=text)
+        for flag, metavar, text in (
+            ("--pool", "NAME", "Show only what happens in this NodePool."),
+            ("--node", "NAME", "Show only what happens to this Node or NodeClaim, and why."),
+            (
+                "--workload",
+                "NAMESPACE/NAME",
+                "Show only when the Pods of this workload move, and whether the workload is down.",
+            ),
+        )
+    ),
+    click.option(
+        "--next-window",
+        is_flag=True,
+        help="Show only what happens until the end of each NodePool's open or next maintenance window.",
+    ),
+    click.option(
+        "--all",
+        "complete",
+        is_flag=True,
+        help="Show the rows that are otherwise left out to keep an answer on one screen.",
+    ),
+)
+
+
+def question_flags(command: Callback) -> Callback:
+    """Add ``--pool``, ``--node``, ``--workload``, ``--next-window`` and ``--all`` to a click command."""
+    for flag in reversed(_FLAGS):
+        command = flag(command)
+    return command

@@ -1,0 +1,1 @@
+"""This package reads Kubernetes objects from files or from a cluster, and parses them for the commands."""

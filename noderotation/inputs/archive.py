@@ -1,0 +1,85 @@
+"""Parse RotationRecords, NodeInventories and the objects that exist now into an :class:`Archive`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable, Iterator
+from datetime import datetime
+from typing import TypeVar
+
+from forecast.history.archive import Archive, InvalidObject
+from hooks import names
+from hooks.history.coverage import last_written
+from hooks.history.manifests import record_name
+from hooks.history.model import Interval, NodeInventory, RotationRecord
+from hooks.protocol.errors import ShapeError
+from hooks.protocol.history import parse_node_inventory, parse_rotation_record
+from hooks.rotation.model.durations import parse_timestamp
+from noderotation.inputs.documents import Document, Json
+from noderotation.inputs.snapshot import SnapshotBuilder
+
+Parsed = TypeVar("Parsed")
+
+
+def parse_archive(documents: Iterable[Document], complete_kinds: Container[str] = ()) -> Archive:
+    """Parse Kubernetes objects into an :class:`Archive`.
+
+    ``complete_kinds`` are the kinds of which ``documents`` is known to contain all objects, even if there
+    are none. An invalid record or inventory is kept as an :class:`InvalidObject`. Raise InputError for any
+    other invalid object.
+    """
+    others, kinds, invalid = SnapshotBuilder(), set[str](), list[InvalidObject]()
+    records: dict[str, RotationRecord] = {}
+    inventories: list[NodeInventory] = []
+    created: dict[str, datetime] = {}
+    for document in documents:
+        value, kind = document.value, str(document.value.get("kind"))
+        kinds.add(kind)
+        if kind == names.RECORD_KIND:
+            # Dumps of different days overlap, and the name identifies a record.
+            parsed = _parse(parse_rotation_record, value, invalid)
+            records.update((record_name(record), record) for record in parsed)
+        elif kind == names.INVENTORY_KIND:
+            inventories += _parse(parse_node_inventory, value, invalid)
+        else:
+            others.add(document)
+            if kind == "NodePool" and (at := _created_at(value)):
+                created[_text_at(value, "metadata", "name")] = at
+    snapshot = others.build()
+    ordered = sorted(records.values(), key=lambda r: (r.times.ended_at, r.node.node_claim))
+    times = [snapshot.newest, *map(last_written, inventories)]
+    times += [record.times.ended_at for record in ordered[-1:]]
+    observed = [Interval(each.recording_since, each.recording_since) for each in inventories]
+    observed += [interval for each in inventories for interval in each.observed]
+    wanted = (names.RECORD_KIND, names.INVENTORY_KIND, names.POLICY_KIND, "NodePool", "NodeClaim")
+    return Archive(
+        records=tuple(ordered),
+        inventories={each.node_pool: each for each in sorted(inventories, key=last_written)},
+        invalid=tuple(invalid),
+        fleet=snapshot.fleet,
+        observed=tuple(sorted(observed)),
+        pools_created=created,
+        missing_kinds=frozenset(k for k in wanted if k not in kinds and k not in complete_kinds),
+        newest=max(filter(None, times), default=None),
+    )
+
+
+def _parse(
+    parse: Callable[[object], Parsed], value: Json, invalid: list[InvalidObject]
+) -> Iterator[Parsed]:
+    """Yield the parsed object, or else append its problem to ``invalid``."""
+    try:
+        yield parse(value)
+    except ShapeError as error:
+        name, pool = _text_at(value, "metadata", "name"), _text_at(value, "spec", "nodePool")
+        invalid.append(InvalidObject(value["kind"], name, str(error), pool, _created_at(value)))
+
+
+def _created_at(value: Json) -> datetime | None:
+    at = parse_timestamp(_text_at(value, "metadata", "creationTimestamp"))
+    return at if isinstance(at, datetime) else None
+
+
+def _text_at(value: Json, section: str, key: str) -> str:
+    part = value.get(section)
+    text = part.get(key) if isinstance(part, dict) else None
+    return text if isinstance(text, str) else ""

@@ -1,0 +1,321 @@
+"""This module loads RotationPolicies, NodePools and NodeClaims from files or from a cluster.
+
+These objects are the input of ``noderotation windows`` and ``noderotation check``. Objects of other
+kinds are ignored, and a message informs the user. :mod:`noderotation.inputs.documents` reads the files, and
+:mod:`hooks.protocol` parses each kind.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from typing import Final, TypeVar
+
+import click
+
+from forecast.inputs import Inputs
+from forecast.nodepool_budgets import parse_disruption
+from hooks import names
+from hooks.cluster.parsing import parse_api_object
+from hooks.protocol.errors import ShapeError
+from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.reports.held_by import SUSPEND_SETTING
+from noderotation.console import InputError
+from noderotation.inputs.access import open_cluster
+from noderotation.inputs.documents import (
+    Document,
+    Json,
+    files_of,
+    read_documents,
+    source_of,
+    subfolders,
+)
+from noderotation.inputs.policy_manifest import ignored_settings
+
+Value = TypeVar("Value")
+
+_POOL: Final = "NodePool"
+_CLAIM: Final = "NodeClaim"
+_VERSIONS: Final = {
+    names.POLICY_KIND: (names.POLICY_GROUP, names.POLICY_VERSION),
+    _POOL: ("karpenter.sh", "v1"),
+    _CLAIM: ("karpenter.sh", "v1"),
+}
+_WITHOUT_KIND: Final = "without a kind in"
+
+
+def read_inputs(
+    files: tuple[str, ...],
+    kubeconfig: str | None,
+    context: str | None,
+    *,
+    recursive: bool = False,
+    note: Callable[[str], None] | None = None,
+) -> Inputs:
+    """Return the RotationPolicies, NodePools and NodeClaims from ``files``, or else from the cluster.
+
+    The cluster is read only if ``files`` is empty. Raise :class:`InputError` (exit status 2) for
+    an unusable file, and ClickException (exit status 1) if a request to the cluster fails. Notes about
+    text that was skipped in a file are passed to ``note``, or else added to the result's notes.
+    """
+    if files:
+        return _from_files(files, note, recursive=recursive)
+    if recursive:
+        raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
+    return _from_cluster(kubeconfig, context)
+
+
+def is_suspended(policies: Iterable[Json]) -> bool:
+    """Return whether the setting ``NODEROTATION_SUSPEND`` stops the server from starting any node rotation.
+
+    The result is true if the status of any RotationPolicy reports the suspension, or if the variable is
+    "true" in the CLI's own environment.
+    """
+    # A RotationPolicy's status.heldBy lists what blocks rotations. A suspended server names the setting
+    # there.
+    statuses = (policy.get("status") for policy in policies)
+    return os.environ.get(SUSPEND_SETTING) == names.TRUE or any(
+        isinstance(status, dict) and SUSPEND_SETTING in str(status.get("heldBy"))
+        for status in statuses
+    )
+
+
+def _from_files(
+    paths: tuple[str, ...], note: Callable[[str], None] | None, *, recursive: bool
+) -> Inputs:
+    objects: list[Document] = []
+    notes: list[str] = []
+    for path, listed in files_of(paths, recursive=recursive):
+        in_file = list(read_documents(path, listed=listed, note=note or notes.append))
+        objects += in_file
+        if not in_file:
+            notes.append(f"No Kubernetes object was found in {source_of(path)}.")
+    by_kind, ignored = _group_by_kind(objects)
+    if not by_kind[0]:
+        details = "".join(f" {note}" for note in (*ignored, *notes))
+        raise InputError(f"{', '.join(paths)}: No {names.POLICY_KIND} was found.{details}")
+    if not recursive:
+        notes += [
+            f"The subfolder {folder} was not read. Add -R to read it."
+            for folder in subfolders(paths)
+        ]
+    return _parse_inputs(by_kind, [*ignored, *notes])
+
+
+def inputs_of(objects: Iterable[Document]) -> Inputs:
+    """Parse already loaded objects into RotationPolicies, NodePools and NodeClaims, and return them.
+
+    Raise :class:`InputError` if an object is malformed, or is defined in two different ways.
+    """
+    return _parse_inputs(*_group_by_kind(objects))
+
+
+def _group_by_kind(objects: Iterable[Document]) -> tuple[list[list[Document]], list[str]]:
+    """Return the objects grouped by kind, together with a message for the user about each unsupported kind.
+
+    The groups are RotationPolicies, NodePools and NodeClaims, in that order. Each group is sorted by
+    name. Objects of other kinds are left out.
+    """
+    by_kind: dict[str, dict[str, Document]] = {kind: {} for kind in _VERSIONS}
+    ignored: Counter[str] = Counter()
+    repeated: Counter[str] = Counter()
+    for document in objects:
+        kind = _checked_kind(document)
+        if kind in by_kind:
+            repeated[kind] += _add(by_kind[kind], document, kind)
+        else:
+            ignored[kind] += 1
+    return (
+        [[by_kind[kind][name] for name in sorted(by_kind[kind])] for kind in _VERSIONS],
+        [
+            *(_ignored_kind_note(kind, ignored[kind]) for kind in sorted(ignored)),
+            *(
+                f"The input contains the same {kind} more than once. The last copy of each {kind} is used."
+                for kind, count in repeated.items()
+                if count
+            ),
+        ],
+    )
+
+
+def _parse_inputs(by_kind: list[list[Document]], notes: list[str]) -> Inputs:
+    policies, pools, claims = by_kind
+    pool_files = [parse_nodepool_file(document.value) for document in pools]
+    return Inputs(
+        policies=tuple(parse_policy(document.value) for document in policies),
+        pools=tuple(file.pool for file in pool_files),
+        claims=tuple(
+            parse_document(parse_nodeclaim, _with_default_uid(document)) for document in claims
+        ),
+        notes=(
+            *notes,
+            *(_defaults_note(file) for file in pool_files if file.defaults),
+            *(note for document in policies for note in _null_label_notes(document.value)),
+        ),
+        manifest_findings=tuple(
+            (file.pool.name, finding) for file in pool_files for finding in file.findings
+        ),
+        suspended=is_suspended(document.value for document in policies),
+        disruptions=tuple(parse_disruption(document.value) for document in pools),
+        policy_warnings=tuple(
+            (_metadata_name(d.value), found)
+            for d in policies
+            for found in ignored_settings(d.value)
+        ),
+    )
+
+
+def _add(by_name: dict[str, Document], document: Document, kind: str) -> bool:
+    """Add an object, and return whether it replaces an earlier copy, as dumps that overlap contain them.
+
+    Raise :class:`InputError` if two manifests define the same object.
+    """
+    name = _required_name(document, kind)
+    existing, by_name[name] = by_name.get(name), document
+    if existing is None:
+        return False
+    stored, also_stored = (bool(each.value["metadata"].get("uid")) for each in (existing, document))
+    if stored and not also_stored and kind == names.POLICY_KIND:
+        # The manifest is an edit of the stored policy, so it replaces that policy without a note.
+        return False
+    # A handwritten RotationPolicy that appears twice is probably a copy that was meant to be edited.
+    if (stored and also_stored) or (kind != names.POLICY_KIND and existing.value == document.value):
+        return True
+    raise InputError(f"{document.source}: {kind} {name} is already defined in {existing.source}.")
+
+
+def _ignored_kind_note(kind: str, count: int) -> str:
+    """Return a note that ``count`` objects of an unsupported kind were ignored.
+
+    If ``kind`` differs from a supported kind only in case or by a plural "s", the note gives the
+    correct spelling.
+    """
+    suggestion = next(
+        (
+            supported
+            for supported in _VERSIONS
+            if kind.casefold().rstrip("s") == supported.casefold()
+        ),
+        "",
+    )
+    objects = "1 object" if count == 1 else f"{count} objects"
+    ending = (
+        f". Did you mean kind: {suggestion}?"
+        if suggestion
+        else ", because this command does not need such objects."
+    )
+    description = kind if kind.startswith(_WITHOUT_KIND) else f"of kind {kind}"
+    return f"Ignored {objects} {description}{ending}"
+
+
+def _null_label_notes(policy: Json) -> Iterator[str]:
+    """Yield a note for each label in the policy's ``nodePoolSelector.matchLabels`` whose value is null.
+
+    An unset Helm value produces such a label. The API server drops the label, so the policy selects
+    more NodePools than intended.
+    """
+    labels: object = policy
+    for field in ("spec", "nodePoolSelector", "matchLabels"):
+        labels = labels.get(field) if isinstance(labels, dict) else None
+    for key, value in labels.items() if isinstance(labels, dict) else ():
+        if value is None:
+            yield (
+                f"In policy {_metadata_name(policy)}, the label {key[:64]!r} in "
+                "nodePoolSelector.matchLabels has no value. The API server drops such a label, so "
+                "the policy may select more NodePools than you intend. Give the label a value."
+            )
+
+
+def _defaults_note(file: PoolFile) -> str:
+    provider = "EKS Auto Mode" if file.pool.auto_mode else "Karpenter"
+    defaults = " and ".join(f"{name} ({text})" for name, text in file.defaults)
+    return (
+        f"The manifest of NodePool {file.pool.name} relies on the defaults of {provider} for "
+        f"{defaults}."
+    )
+
+
+def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
+    with open_cluster(kubeconfig, context) as cluster:
+        policies = sorted(cluster.list_policies(), key=_metadata_name)
+        pools = sorted(cluster.list_nodepools(), key=_metadata_name)
+        claims = sorted(cluster.list_nodeclaims(), key=_metadata_name)
+        return Inputs(
+            policies=tuple(parse_policy(obj) for obj in policies),
+            suspended=is_suspended(policies),
+            disruptions=tuple(map(parse_disruption, pools)),
+            pools=tuple(
+                parse_api_object(parse_nodepool, f"{_POOL} {_metadata_name(obj)}", obj)
+                for obj in pools
+            ),
+            claims=tuple(
+                parse_api_object(parse_nodeclaim, f"{_CLAIM} {_metadata_name(obj)}", obj)
+                for obj in claims
+            ),
+        )
+
+
+def _checked_kind(document: Document) -> str:
+    """Return a Kubernetes object's kind, or a text such as "NodePool of example.com/v1" for one to ignore.
+
+    Raise :class:`InputError` if an object has no kind and the user named its file directly. Also raise that
+    error if a RotationPolicy, NodePool or NodeClaim has an unsupported ``apiVersion``.
+    """
+    kind, version = document.value.get("kind"), document.value.get("apiVersion")
+    if not isinstance(kind, str) or not kind:
+        # The user named the folder rather than this file. Return a description, which matches no
+        # supported kind, so that the caller ignores the object.
+        if document.listed:
+            return f"{_WITHOUT_KIND} {document.source}"
+        raise InputError(f"{document.source}: The input contains an object without a kind.")
+    if kind not in _VERSIONS:
+        return kind
+    group, supported_version = _VERSIONS[kind]
+    if version == f"{group}/{supported_version}":
+        return kind
+    # The caller also ignores an object of another API group, such as another project's NodePool.
+    if isinstance(version, str) and "/" in version and not version.startswith(f"{group}/"):
+        return f"{kind} of {version}"
+    raise InputError(
+        f"{document.source}: The apiVersion of a {kind} must be {group}/{supported_version}, not "
+        f"{version!r}."
+    )
+
+
+def _required_name(document: Document, kind: str) -> str:
+    name = _metadata_name(document.value)
+    if not name:
+        raise InputError(f"{document.source}: A {kind} has no metadata.name.")
+    return name
+
+
+def _metadata_name(value: Json) -> str:
+    meta = value.get("metadata")
+    name = meta.get("name") if isinstance(meta, dict) else None
+    return name if isinstance(name, str) else ""
+
+
+def _with_default_uid(document: Document) -> Document:
+    """Return a NodeClaim document with ``metadata.uid`` set to the NodeClaim's name if the UID is missing.
+
+    A hand-written NodeClaim has no UID. The parser requires one, but these commands do not depend on
+    its value.
+    """
+    meta = {"uid": _metadata_name(document.value), **document.value["metadata"]}
+    return Document(document.source, {**document.value, "metadata": meta})
+
+
+def parse_document(read: Callable[[object], Value], document: Document) -> Value:
+    """Parse a document with the function ``read``, and return the result.
+
+    If the object is malformed, raise :class:`InputError` with the names of the file and the
+    object.
+    """
+    try:
+        return read(document.value)
+    except ShapeError as error:
+        kind_and_name = f"{document.value['kind']} {_metadata_name(document.value)}"
+        raise InputError(f"{document.source}: {kind_and_name}: {error}") from None

@@ -1,0 +1,210 @@
+"""Decide which objects a forecast reads from a cluster: those of all NodePools, or what one question needs.
+
+A question about one NodePool is first answered from an incomplete snapshot, which records each look-up of
+objects that have not been read. Those objects are then read, and the question is answered again, until
+nothing is missing. The last answer is therefore the same as with all objects of the cluster.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field, fields, replace
+from datetime import datetime
+from typing import Final, TypeVar
+
+from typing_extensions import override
+
+from forecast.model.fleet import Fleet
+from forecast.snapshot import Snapshot
+from hooks import names
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
+from hooks.rotation.model.reader import LIST_LIMIT
+from hooks.rotation.model.selectors import Selector, format_selector
+from hooks.rotation.state.lanes import lanes_of
+from noderotation.inputs.listing import KINDS, UNFINISHED, Listing, Query, pods_on_query
+
+Answer = TypeVar("Answer")
+
+_SMALL_KINDS: Final = (names.POLICY_KIND, "NodePool", "DaemonSet", "DecoratorController")
+_PLACEHOLDERS: Final = Query("Pod", labels=names.SURGE_FOR)
+_EVICTION_SERVERS: Final = Query("Pod", labels="app.kubernetes.io/component=eviction")
+
+
+def read_all_pools(listing: Listing) -> Snapshot:
+    """Return a snapshot of the whole cluster, without the finished Pods that cannot affect a forecast."""
+    with gc_disabled():
+        for kind in KINDS:
+            listing.read(Query(kind, fields=UNFINISHED if kind == "Pod" else ""))
+        snapshot = listing.objects.build()
+        wanted = set(_finished_pod_queries(snapshot.fleet))
+        if not wanted:
+            return snapshot
+        listing.read_cheaply(wanted)
+        return listing.objects.build()
+
+
+def _finished_pod_queries(fleet: Fleet) -> Iterator[Query]:
+    # A finished Pod can be the reason why a PDB allows no disruption.
+    for budget in fleet.disruption_budgets:
+        if budget.never_allows or (budget.min_pods and not budget.allowed):
+            yield Query("Pod", budget.namespace, fields="status.phase!=Running")
+    # A rotation also looks at the Pods that have failed on its nodes, and at its own placeholder.
+    for lane in (lane for pool in fleet.pools() for lane in lanes_of(pool)):
+        if lane.anchor is not None:
+            yield _PLACEHOLDERS
+            old = fleet.claim(lane.anchor)
+            yield from (pods_on_query(old.node_name),) if old and old.node_name else ()
+        if lane.verifying is not None and lane.verifying.successor:
+            yield pods_on_query(lane.verifying.successor)
+    yield from (
+        pods_on_query(pod.node_name) for pod in fleet.placeholders.values() if pod.node_name
+    )
+    if not fleet.pods:
+        yield Query("Pod")
+
+
+class OnDemandReader:
+    """Answers questions about a cluster, and reads only the objects that the questions look up."""
+
+    def __init__(self, listing: Listing) -> None:
+        self._listing = listing
+        # One object of each other kind shows whether the kind exists and whether the user may list it.
+        for kind in KINDS:
+            (listing.read if kind in _SMALL_KINDS else listing.count)(Query(kind))
+        listing.read(_PLACEHOLDERS)
+        if not listing.objects.graceful_drain:
+            listing.read(_EVICTION_SERVERS)
+        self.snapshot = listing.objects.build()
+        """The objects that have been read so far. They include all NodePools and RotationPolicies."""
+
+    def answer(self, question: Callable[[Fleet], Answer]) -> Answer:
+        """Return what ``question`` would return for the whole cluster. It is called several times."""
+        while True:
+            members = {each.name: getattr(self.snapshot.fleet, each.name) for each in fields(Fleet)}
+            fleet = RecordingFleet(**members, volume_name=self._listing.objects.volume_name)
+            result = question(fleet)
+            missing = [query for query in fleet.asked if not self._listing.has(query)]
+            if not missing:
+                return result
+            first = min(map(_turn_of, missing))
+            with gc_disabled():
+                self._listing.read_cheaply(query for query in missing if _turn_of(query) == first)
+                self.snapshot = self._listing.objects.build()
+
+
+def _turn_of(query: Query) -> int:
+    """Return how early a query is sent. An earlier query can make a later one unnecessary."""
+    if query.kind == "Pod":
+        return 1 if query.fields.startswith("spec.nodeName") else 2
+    return 0 if query.labels else 1
+
+
+@dataclass(frozen=True)
+class RecordingFleet(Fleet):
+    """An incomplete snapshot that adds the query behind each look-up to ``asked``."""
+
+    volume_name: Callable[[str, str], str] = field(kw_only=True)
+    asked: set[Query] = field(default_factory=set)
+
+    @override
+    def claims_of(self, pool: str) -> tuple[Claim, ...]:
+        self.asked.add(Query("NodeClaim", labels=f"{names.NODEPOOL_LABEL}={pool}"))
+        claims = super().claims_of(pool)
+        # NodeClaims without conditions are taken for handwritten, unless any other NodeClaim has some.
+        if claims and not any(claim.conditions for claim in self.claims.values()):
+            self.asked.add(Query("NodeClaim"))
+        return claims
+
+    @override
+    def observation(self, pool: Pool, now: datetime) -> Observation:
+        obs = super().observation(pool, now)
+        self.asked.add(Query("Node", labels=f"{names.NODEPOOL_LABEL}={pool.name}"))
+        self.asked.update(Query("Node", name=c.node_name) for c in obs.claims if c.node_name)
+        return obs
+
+    @override
+    def claim(self, name: str) -> Claim | None:
+        self.asked.update([Query("NodeClaim", name=name)] if name else [])
+        return super().claim(name)
+
+    @override
+    def node(self, name: str) -> Node | None:
+        self.asked.update([Query("Node", name=name)] if name else [])
+        return super().node(name)
+
+    @override
+    def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
+        self.asked.add(Query("Node", labels=format_selector(selector), most=most))
+        return super().some_nodes(selector, most)
+
+    @override
+    def pods_on(self, node: str) -> tuple[Pod, ...]:
+        pods = super().pods_on(node)
+        self.asked.update([pods_on_query(node)] if node else [])
+        # Some callers take the PDBs of these Pods straight from `disruption_budgets`.
+        self.asked.update(Query("PodDisruptionBudget", ns) for ns in {p.namespace for p in pods})
+        return pods
+
+    @override
+    def pods_in(self, namespace: str, selector: Selector) -> tuple[Pod, ...]:
+        self.asked.add(Query("Pod", namespace, labels=format_selector(selector)))
+        return super().pods_in(namespace, selector)
+
+    @override
+    def unscheduled_pods(
+        self, namespace: str | None, selector: Selector, most: int
+    ) -> tuple[Pod, ...]:
+        labels, no_node = format_selector(selector), f"spec.nodeName=,{UNFINISHED}"
+        self.asked.add(Query("Pod", namespace or "", labels=labels, fields=no_node, most=most))
+        return super().unscheduled_pods(namespace, selector, most)
+
+    @override
+    def active_pods(
+        self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
+    ) -> tuple[Pod, ...]:
+        query = Query("Pod", namespace or "", labels=format_selector(selector), fields=UNFINISHED)
+        nodes = {pod.node_name for pod in self.pod_index.active(namespace, selector)} - {""}
+        self.asked.add(
+            replace(query, seen_on=tuple(sorted(nodes))) if namespace else replace(query, most=most)
+        )
+        return super().active_pods(namespace, selector, most)
+
+    @override
+    def budgets(self, namespace: str) -> tuple[Budget, ...]:
+        self.asked.add(Query("PodDisruptionBudget", namespace))
+        return super().budgets(namespace)
+
+    @override
+    def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
+        self.asked.update([Query(kind, namespace, name)] if kind in KINDS else [])
+        if (namespace, kind, name) not in self.controllers:
+            # The controller is inferred from its Pods.
+            self.asked.add(Query("Pod", namespace, fields=UNFINISHED))
+        return super().controller(namespace, kind, name)
+
+    @override
+    def volume(self, pod: Pod, volume: Volume) -> Volume:
+        if volume.claim:
+            self.asked.add(Query("PersistentVolumeClaim", pod.namespace, volume.claim))
+        if name := self.volume_name(pod.namespace, volume.claim):
+            self.asked.add(Query("PersistentVolume", name=name))
+        return super().volume(pod, volume)
+
+
+@contextmanager
+def gc_disabled() -> Iterator[None]:
+    """Disable Python's cyclic garbage collector during the ``with`` block.
+
+    Parsing a large cluster creates millions of objects without reference cycles, and the collector would
+    waste time scanning them.
+    """
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.enable()

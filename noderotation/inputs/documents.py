@@ -1,0 +1,152 @@
+"""This module reads Kubernetes objects from YAML or JSON files, folders and standard input.
+
+A file may contain several documents, List objects and arrays. Each object is returned as a plain dictionary.
+:mod:`noderotation.inputs.file_text` decompresses and decodes a file, and
+:mod:`noderotation.inputs.text_values` parses the text.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import nullcontext
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final, TypeAlias
+
+from noderotation.console import InputError, print_note
+from noderotation.inputs.file_text import MIB, UnusableText, read_text
+from noderotation.inputs.text_values import parse_values
+
+Json: TypeAlias = dict[str, Any]
+
+STDIN: Final = "-"
+_SUFFIXES: Final = frozenset({".yaml", ".yml", ".json"})
+_COMPRESSED_SUFFIXES: Final = frozenset({".gz", ".bz2", ".xz", ".zst", ".lz4"})
+MAX_JSON_BYTES: Final = 512 * MIB
+"""The maximum size in bytes of an input file, after decompression."""
+
+
+@dataclass(frozen=True, slots=True)
+class Document:
+    """One Kubernetes object, together with the name of the file that it was read from.
+
+    ``listed`` is true if the file was found in a folder, and false if the user named the file directly.
+    """
+
+    source: str
+    value: Json
+    listed: bool = False
+
+
+def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tuple[str, bool]]:
+    """Yield the path of each input file, together with whether the file was found by listing a folder.
+
+    As with kubectl, subfolders are read only if ``recursive`` is true. Raise :class:`InputError`
+    for a folder that contains no YAML or JSON file.
+    """
+    for path in paths:
+        if path == STDIN or not Path(path).is_dir():
+            yield path, False
+            continue
+        files = list(_manifest_files(Path(path), recursive=recursive))
+        if not files:
+            hint = (
+                ". Add -R to read its subfolders" if not recursive and subfolders((path,)) else ""
+            )
+            raise InputError(f"{path}: The folder contains no .yaml, .yml or .json file{hint}.")
+        yield from ((str(file), True) for file in files)
+
+
+def has_manifest_suffix(path: str) -> bool:
+    """Return whether the file's name is that of a YAML or JSON file, which may be compressed."""
+    file = Path(path)
+    return (Path(file.stem) if file.suffix in _COMPRESSED_SUFFIXES else file).suffix in _SUFFIXES
+
+
+def source_of(path: str) -> str:
+    """Return the name to use for an input file in messages: its path, or "standard input" for ``-``."""
+    return "standard input" if path == STDIN else path
+
+
+def read_documents(
+    path: str, *, listed: bool = False, note: Callable[[str], None] = print_note
+) -> Iterator[Document]:
+    """Yield every Kubernetes object in a file or in standard input, including the items of Lists and arrays.
+
+    Pass ``listed=True`` to record in each result that the file was found by listing a folder. ``note`` is
+    called with a sentence about any text that is skipped, such as a warning from kubectl.
+
+    Raise :class:`InputError` with the file's name if the file cannot be opened or parsed, or is too large.
+    """
+    source = source_of(path)
+    try:
+        with nullcontext(sys.stdin.buffer) if path == STDIN else Path(path).open("rb") as file:
+            values = parse_values(
+                read_text(file, MAX_JSON_BYTES), lambda text: note(f"{source}: {text}")
+            )
+        for line, value in values:
+            for each in () if value is None else _objects_in(value, line):
+                yield from _unpack_lists(Document(source, each, listed))
+    except OSError as error:
+        raise InputError(f"{source}: {error.strerror or error}") from None
+    except UnusableText as error:
+        raise InputError(f"{source}: {error}") from None
+
+
+def subfolders(paths: tuple[str, ...]) -> list[str]:
+    """Return the sorted paths of the direct subfolders of the given folders, except hidden ones."""
+    folders = [Path(path) for path in paths if path != STDIN and Path(path).is_dir()]
+    return sorted(
+        str(entry) for folder in folders for entry in _visible_entries(folder) if entry.is_dir()
+    )
+
+
+def _manifest_files(folder: Path, *, recursive: bool) -> Iterator[Path]:
+    entries = sorted(_visible_entries(folder))
+    yield from (
+        entry for entry in entries if has_manifest_suffix(entry.name) and not entry.is_dir()
+    )
+    # Do not follow symbolic links to folders, because they can form a cycle.
+    for entry in entries if recursive else ():
+        if entry.is_dir() and not entry.is_symlink():
+            yield from _manifest_files(entry, recursive=True)
+
+
+def _visible_entries(folder: Path) -> list[Path]:
+    try:
+        return [entry for entry in folder.iterdir() if not entry.name.startswith(".")]
+    except OSError as error:
+        raise InputError(f"{folder}: {error.strerror or error}") from None
+
+
+def _objects_in(value: object, line: int) -> Iterator[Json]:
+    if isinstance(value, dict):
+        yield value
+    elif isinstance(value, list):
+        for item in value:
+            yield from _objects_in(item, line)
+    else:
+        raise UnusableText(
+            f"The input contains a document that is not a Kubernetes object: {str(value)[:60]!r}. Remove "
+            "that text, or export the objects with `kubectl get -o json`.",
+            line,
+        )
+
+
+def _unpack_lists(document: Document) -> Iterator[Document]:
+    kind, items = document.value.get("kind"), document.value.get("items", False)
+    # Go writes a list without items as null.
+    items = [] if items is None else items
+    if not isinstance(kind, str) or not kind.endswith("List") or not isinstance(items, list):
+        yield document
+        return
+    # The items of a typed list, such as a NodePoolList, may omit kind and apiVersion.
+    implied = {"kind": kind.removesuffix("List"), "apiVersion": document.value.get("apiVersion")}
+    for item in items:
+        if not isinstance(item, dict):
+            raise InputError(
+                f"{document.source}: The {kind} contains an item that is not a Kubernetes object."
+            )
+        complete_item = item if kind == "List" else {**implied, **item}
+        yield from _unpack_lists(Document(document.source, complete_item, document.listed))

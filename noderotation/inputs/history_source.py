@@ -1,0 +1,121 @@
+"""Read the input of ``history`` and ``report`` from files or from a cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from http import HTTPStatus
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import click
+
+from forecast.history.archive import Archive
+from hooks import names
+from hooks.cluster import resources
+from hooks.cluster.errors import NotServed, Refused
+from hooks.rotation.model.durations import format_timestamp
+from noderotation.console import InputError
+from noderotation.inputs.access import open_cluster
+from noderotation.inputs.archive import parse_archive
+from noderotation.inputs.cluster_reading import gc_disabled
+from noderotation.inputs.documents import STDIN, Document, files_of, read_documents, subfolders
+from noderotation.inputs.source import Source, replaces_clock
+
+if TYPE_CHECKING:
+    from hooks.cluster.connection import Connection
+
+DUMP_COMMAND: Final = (
+    "kubectl get nodeinventories,rotationpolicies,nodepools,nodeclaims,rotationrecords -o json"
+)
+_KINDS: Final = {
+    names.INVENTORY_KIND: resources.NODEINVENTORIES,
+    names.POLICY_KIND: resources.ROTATIONPOLICIES,
+    "NodePool": resources.NODEPOOLS,
+    "NodeClaim": resources.NODECLAIMS,
+    # The records are read last, so that a node that ends meanwhile is found in at least one list.
+    names.RECORD_KIND: resources.ROTATIONRECORDS,
+}
+_HISTORY_KINDS: Final = frozenset({names.INVENTORY_KIND, names.RECORD_KIND})
+
+
+def read_archive(source: Source, notes: list[str]) -> tuple[Archive, datetime]:
+    """Return the archive and the time that counts as now, and append any remarks to ``notes``.
+
+    Raise ClickException if reading fails, or if there is no history to read.
+    """
+    source.start()  # An invalid --at is reported before anything is read.
+    with gc_disabled():
+        archive = _from_files(source, notes) if source.files else _from_cluster(source, notes)
+    now, newest = source.start(), archive.newest if source.files and source.at is None else None
+    # A dump shows nothing about the time after it was taken.
+    if newest is not None and replaces_clock(newest, now):
+        notes.append(
+            f"The newest timestamp in the files, {format_timestamp(newest)}, counts as now. If the"
+            " files were saved later, give that time with --at."
+        )
+        now = newest
+    return archive, now
+
+
+def saved_by(source: Source) -> datetime:
+    """Return the latest time at which the files can have been saved. For a pipe, that is now."""
+    now = source.start()
+    times = (
+        Path(path).stat().st_mtime if path != STDIN and Path(path).is_file() else now.timestamp()
+        for path, _ in files_of(source.files, recursive=source.recursive)
+    )
+    return datetime.fromtimestamp(int(min(max(times), now.timestamp())), UTC)
+
+
+def _from_files(source: Source, notes: list[str]) -> Archive:
+    archive = parse_archive(
+        document
+        for path, listed in files_of(source.files, recursive=source.recursive)
+        for document in read_documents(path, listed=listed, note=notes.append)
+    )
+    if archive.missing_kinds >= {*_HISTORY_KINDS, "NodeClaim"}:
+        raise InputError(
+            f"No {names.RECORD_KIND}, {names.INVENTORY_KIND} or NodeClaim was found in"
+            f" {', '.join(source.files)}. Pass the output of `{DUMP_COMMAND}`."
+        )
+    if not source.recursive:
+        notes += [f"Add -R to read the subfolder {folder}." for folder in subfolders(source.files)]
+    return archive
+
+
+def _from_cluster(source: Source, notes: list[str]) -> Archive:
+    if source.recursive:
+        raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
+    complete: set[str] = set()
+    with open_cluster(source.kubeconfig, source.context) as cluster:
+        try:
+            return parse_archive(_list_all(cluster.connection, complete, notes), complete)
+        except InputError as error:
+            raise click.ClickException(error.message) from error
+
+
+def _list_all(connection: Connection, complete: set[str], notes: list[str]) -> Iterator[Document]:
+    """Yield the objects of all kinds, and add each kind that could be listed to ``complete``."""
+    for kind, resource in _KINDS.items():
+        implied = {"kind": kind, "apiVersion": resource.group_path.removeprefix("/apis/")}
+        try:
+            for item in connection.items(resource.collection_path()):
+                yield Document("the cluster", {**item, **implied})
+            complete.add(kind)
+        except NotServed as error:
+            if kind in _HISTORY_KINDS:
+                raise click.ClickException(
+                    f"The cluster has no history, because the {kind} CRD is not installed. Apply"
+                    " crds/rotationrecords.yaml, and noderotation records from then on."
+                ) from error
+        except Refused as error:
+            if error.status != HTTPStatus.FORBIDDEN:
+                raise
+            denied = f"You do not have permission to list {resource.plural}."
+            if kind == names.RECORD_KIND:
+                raise click.ClickException(
+                    f"{denied} Ask for a ClusterRole that allows `list` on rotationrecords and"
+                    f" nodeinventories in the API group {names.POLICY_GROUP}."
+                ) from error
+            notes.append(denied)

@@ -1,0 +1,294 @@
+"""Parse Kubernetes objects from files or from a cluster into a :class:`Fleet`, the input of a forecast.
+
+If a kind of object is missing from the input, a note tells the user what the forecast cannot know.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Any, Final
+
+from forecast.inputs import Inputs
+from forecast.model.fleet import Fleet
+from forecast.snapshot import Snapshot
+from hooks import names
+from hooks.protocol.controllers import parse_controller
+from hooks.protocol.core import parse_daemon_set, parse_node, parse_pdb, parse_pod_leniently
+from hooks.protocol.storage import parse_volume, parse_volume_name
+from hooks.rotation.model.durations import add_clamped, parse_timestamp
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
+from hooks.rotation.steps.registration import registers_again_since
+from noderotation.console import InputError
+from noderotation.inputs.check_inputs import inputs_of, parse_document
+from noderotation.inputs.documents import Document, Json
+
+
+def _parse_pdb(value: Json) -> Budget:
+    """Parse a PodDisruptionBudget. One without a status, as in a manifest, is assumed to be healthy."""
+    budget = parse_pdb(value)
+    if value.get("status") or budget.never_allows:
+        return budget
+    return replace(budget, allowed=1, stale=False)
+
+
+_CONTROLLER_TYPES: Final = (
+    ("apps/v1", "Deployment"),
+    ("apps/v1", "ReplicaSet"),
+    ("apps/v1", "StatefulSet"),
+    ("batch/v1", "Job"),
+)
+_PARSERS: Final[Mapping[tuple[str, str], Callable[[Any], object] | None]] = {
+    ("v1", "Node"): parse_node,
+    ("v1", "Pod"): parse_pod_leniently,
+    ("policy/v1", "PodDisruptionBudget"): _parse_pdb,
+    ("apps/v1", "DaemonSet"): parse_daemon_set,
+    ("v1", "PersistentVolumeClaim"): parse_volume_name,
+    ("v1", "PersistentVolume"): None,
+    ("metacontroller.k8s.io/v1alpha1", "DecoratorController"): None,
+    ("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration"): None,
+}
+"""The parser for each (apiVersion, kind) that a forecast reads in addition to what ``check`` reads.
+
+Objects whose parser is None are kept as unparsed documents.
+"""
+_MAX_RUN_SECONDS: Final = 2**31
+_TIMESTAMP_ANNOTATIONS: Final = (
+    names.LAST_ROTATION_AT,
+    names.LAST_FAILURE_AT,
+    names.STARTED_AT,
+    names.DRAINING_AT,
+)
+
+
+def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
+    """Parse Kubernetes objects into a :class:`Snapshot`.
+
+    Raise :class:`noderotation.inputs.documents.InputError` if an object cannot be parsed.
+    """
+    builder = SnapshotBuilder()
+    for document in objects:
+        builder.add(document)
+    return builder.build()
+
+
+class SnapshotBuilder:
+    """Parses Kubernetes objects one at a time, and builds a :class:`Snapshot` of those added so far.
+
+    The methods raise :class:`noderotation.inputs.documents.InputError` if an object cannot be parsed.
+    """
+
+    def __init__(self) -> None:
+        self._by_kind: defaultdict[str, dict[tuple[str, str], Any]] = defaultdict(dict)
+        self._policies: dict[str, Document] = {}
+        self._others: list[Document] = []
+        self._notes: list[str] = []
+        self._timestamps: set[str] = set()
+
+    @property
+    def graceful_drain(self) -> bool:
+        """Whether the objects show that the graceful drain is installed."""
+        return _has_graceful_drain(self._by_kind)
+
+    def volume_name(self, namespace: str, claim: str) -> str:
+        """Return the name of the PersistentVolume of a PersistentVolumeClaim, or "" if it is unknown."""
+        return self._by_kind["PersistentVolumeClaim"].get((namespace, claim)) or ""
+
+    def add(self, document: Document) -> None:
+        """Parse one object and keep the result."""
+        value = document.value
+        meta, kind = _mapping_at(value, "metadata"), str(value.get("kind"))
+        name, type_key = str(meta.get("name")), (str(value.get("apiVersion")), kind)
+        self._timestamps.update(_past_timestamps(value))
+        key = str(meta.get("namespace") or ""), name
+        if kind in {"Job", "Pod"} and (limit := _run_limit(value)) is not None:
+            self._by_kind[f"{kind} limit"][key] = limit
+        if type_key in _CONTROLLER_TYPES and (controller := _controller_of(kind, document)):
+            self._by_kind[kind][key] = controller
+        elif type_key in _PARSERS:
+            parse = _PARSERS[type_key]
+            self._by_kind[kind][key] = (
+                document if parse is None else parse_document(parse, document)
+            )
+        elif kind == names.POLICY_KIND and type_key[0].startswith(names.POLICY_GROUP):
+            # If two RotationPolicies have the same name, the later one wins. The user can therefore try out
+            # a change by passing an edited policy after a dump of the cluster.
+            if name in self._policies:
+                self._notes.append(
+                    f"RotationPolicy {name} appears more than once. The forecast uses the last definition,"
+                    f" from {document.source}."
+                )
+            self._policies[name] = document
+        else:
+            self._others.append(document)
+
+    def build(self) -> Snapshot:
+        """Return a snapshot of the objects. The order in which they were added does not matter."""
+        by_kind = defaultdict(dict, {k: dict(sorted(v.items())) for k, v in self._by_kind.items()})
+        inputs = inputs_of((*self._policies.values(), *self._others))
+        pools = tuple(_with_registration(pool, inputs.claims) for pool in inputs.pools)
+        inputs = replace(inputs, pools=pools)
+        notes = (*self._notes, *_missing_input_notes(inputs, by_kind), *inputs.notes)
+        times = (at for at in map(parse_timestamp, self._timestamps) if isinstance(at, datetime))
+        return Snapshot(
+            _build_fleet(inputs, by_kind), replace(inputs, notes=notes), max(times, default=None)
+        )
+
+
+def _has_graceful_drain(by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> bool:
+    """Return whether the input has any object of the graceful drain, because a dump may lack the others."""
+    kinds = ("DecoratorController", "ValidatingWebhookConfiguration")
+    return (
+        any(("", names.DRAIN_CONTROLLER) in by_kind[kind] for kind in kinds)
+        or any(
+            n == names.EVICTION_SERVER and d.wanted for (_, n), d in by_kind["Deployment"].items()
+        )
+        or any(
+            pod.controller_name.startswith(f"{names.EVICTION_SERVER}-")
+            for pod in by_kind["Pod"].values()
+        )
+    )
+
+
+def _run_limit(value: Json) -> datetime | None:
+    """Return when ``activeDeadlineSeconds`` stops a Job or a Pod that has started, or None."""
+    seconds = _mapping_at(value, "spec").get("activeDeadlineSeconds")
+    if not isinstance(seconds, int) or not 0 < seconds < _MAX_RUN_SECONDS:
+        return None
+    started = parse_timestamp(str(_mapping_at(value, "status").get("startTime")))
+    return (
+        add_clamped(started, timedelta(seconds=seconds)) if isinstance(started, datetime) else None
+    )
+
+
+def _controller_of(kind: str, document: Document) -> Controller | None:
+    """Return the parsed controller, or None if it is unusable and its Pods have to stand for it."""
+    with suppress(InputError):
+        controller = parse_document(partial(parse_controller, kind), document)
+        return None if controller.selector is None else controller
+    return None
+
+
+def _with_registration(pool: Pool, claims: Iterable[Claim]) -> Pool:
+    """Return the NodePool as the next sync records it, if its nodes have begun to register again."""
+    if not isinstance(pool.not_registering_since, datetime):
+        return pool
+    own = tuple(claim for claim in claims if claim.pool == pool.name)
+    since = registers_again_since(Observation(pool.not_registering_since, pool, claims=own))
+    if since is None:
+        return pool
+    lanes = tuple(replace(s, not_registering=None, registered_since=since) for s in pool.siblings)
+    return replace(pool, not_registering=None, registered_since=since, siblings=lanes)
+
+
+def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> Fleet:
+    pods: list[Pod] = list(by_kind["Pod"].values())
+    pods_by_node = defaultdict(list)
+    for pod in pods:
+        pods_by_node[pod.node_name].append(pod)
+    claims, nodes = inputs.claims, list(by_kind["Node"].values())
+    if _are_handwritten(claims):
+        claims = tuple(replace(c, ready=True, node_name=c.node_name or c.name) for c in claims)
+    if not nodes:
+        do_not_disrupt_by_pool = {
+            pool.name: names.TRUE for pool in inputs.pools if pool.nodes_opt_out
+        }
+        nodes = [
+            Node(c.node_name, ready=True, do_not_disrupt=do_not_disrupt_by_pool.get(c.pool))
+            for c in claims
+        ]
+    return Fleet(
+        policies=inputs.policies,
+        node_pools={pool.name: pool for pool in inputs.pools},
+        claims={claim.name: claim for claim in claims},
+        nodes={node.name: node for node in nodes},
+        pods={node: tuple(pods_by_node[node]) for node in sorted(pods_by_node)},
+        placeholders={pod.name: pod for pod in pods if pod.surge_for is not None},
+        disruption_budgets=tuple(by_kind["PodDisruptionBudget"].values()),
+        daemons=tuple(by_kind["DaemonSet"].values()),
+        volumes=dict(_resolve_volumes(pods, by_kind)),
+        graceful_drain=_has_graceful_drain(by_kind),
+        suspended=inputs.suspended,
+        run_limits={
+            (namespace, kind, name): limit
+            for kind in ("Job", "Pod")
+            for (namespace, name), limit in by_kind[f"{kind} limit"].items()
+        },
+        controllers={
+            (namespace, kind, name): controller
+            for _, kind in _CONTROLLER_TYPES
+            for (namespace, name), controller in by_kind[kind].items()
+        },
+    )
+
+
+def _resolve_volumes(
+    pods: Iterable[Pod], by_kind: Mapping[str, dict[tuple[str, str], Any]]
+) -> Iterator[tuple[tuple[str, Volume], Volume]]:
+    for pod in pods:
+        for volume in pod.volumes:
+            name = by_kind["PersistentVolumeClaim"].get((pod.namespace, volume.claim), "")
+            document = by_kind["PersistentVolume"].get(("", name))
+            if document is not None:
+                yield (
+                    (pod.namespace, volume),
+                    parse_document(partial(parse_volume, volume), document),
+                )
+
+
+def _are_handwritten(claims: tuple[Claim, ...]) -> bool:
+    """Return whether the NodeClaims appear to be written by hand, because none has status conditions.
+
+    Karpenter sets conditions on every NodeClaim as soon as the NodeClaim is created.
+    """
+    return not any(claim.conditions for claim in claims)
+
+
+def _missing_input_notes(
+    inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]
+) -> Iterator[str]:
+    if not inputs.claims:
+        yield "The input contains no NodeClaims, so there is nothing to plan."
+        return
+    if _are_handwritten(inputs.claims):
+        yield "The NodeClaims have no status conditions, so the forecast assumes that all are Ready."
+    if not by_kind["Node"]:
+        yield (
+            "The input contains no Nodes, so the forecast cannot tell which Nodes are not Ready or have"
+            " the do-not-disrupt annotation."
+        )
+    if not by_kind["Pod"]:
+        yield (
+            "The input contains no Pods, so the forecast cannot tell how much capacity a new node needs"
+            " or which Pods block a drain."
+        )
+    elif not by_kind["PodDisruptionBudget"]:
+        yield "The input contains no PodDisruptionBudgets, so the forecast assumes that none blocks a drain."
+
+
+def _past_timestamps(value: Json) -> Iterator[str]:
+    """Yield the timestamps in a Kubernetes object that record past events, such as the object's creation."""
+    meta, conditions = (
+        _mapping_at(value, "metadata"),
+        _mapping_at(value, "status").get("conditions"),
+    )
+    values = [
+        meta.get("creationTimestamp"),
+        *map(_mapping_at(meta, "annotations").get, _TIMESTAMP_ANNOTATIONS),
+    ]
+    for condition in conditions if isinstance(conditions, list) else ():
+        if isinstance(condition, dict):
+            values += [condition.get("lastTransitionTime"), condition.get("lastHeartbeatTime")]
+    return (text for text in values if isinstance(text, str))
+
+
+def _mapping_at(value: Json, key: str) -> Json:
+    part = value.get(key)
+    return part if isinstance(part, dict) else {}

@@ -1,0 +1,136 @@
+"""Answer what happens to one node, and why the node misses its deadline."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from forecast.model import causes
+from forecast.model.remedies import SHORT_OF_TIME
+from forecast.model.simulated_node import Cause, SimulatedNode
+from forecast.report import Report
+from forecast.selection import Selection
+from forecast.wording import counted
+from hooks.rotation.model.nodes import Claim
+from noderotation.output import words
+from noderotation.output.answers import parts
+from noderotation.output.layout import Block, Items
+
+
+def one_node(
+    report: Report, selection: Selection, claim: Claim, *, complete: bool
+) -> Iterator[Block]:
+    """Yield the answer to ``--node``."""
+    life = next(iter(parts.expected_lives(report)), None)
+    if life is None or (claim.deleting and life.rotation is None):
+        yield _absence(report, claim)
+        return
+    yield _headline(report, life)
+    if selection.windows is not None:
+        window = selection.windows.get(claim.pool)
+        is_next = window and life.rotation and life.rotation.start < window.end
+        yield f"The node is {'' if is_next else 'not '}rotated in the next maintenance window."
+    cause = life.cause or life.later_cause or life.skip_cause
+    if cause is not None:
+        yield from _explanation(report, life, cause)
+    elif life.rotation is not None:
+        reason = words.reason(life, report.zone_of(claim.pool))
+        yield f"The node is {reason}. {words.OUTCOME_EXPLANATIONS[words.fate(life)]}"
+    yield parts.fatal_findings(report)
+    if (policy := report.policy_of(claim.pool)) is not None:
+        yield f"The node belongs to NodePool {claim.pool}. {words.schedule_of(policy)}"
+    if life.turn is not None and report.comparison.replicas and not claim.deleting:
+        yield parts.outage_sentence(report.comparison.expected.outages)
+    if life.rotation is not None and not life.generation:
+        yield from _alone(report, life)
+    yield from parts.remarks(report, complete=complete)
+
+
+def _absence(report: Report, claim: Claim) -> str:
+    name = words.claim_and_node(claim.name, claim.node_name)
+    if claim.name not in report.fleet.claims:
+        return f"{name} does not exist yet, and is neither rotated nor expired within the plan."
+    if claim.pool not in report.fleet.node_pools:
+        return f"{name} is not in the plan, because the input lacks its NodePool {claim.pool}."
+    return f"{name} is not in the plan, because the node or its NodePool is already being removed."
+
+
+def _headline(report: Report, life: SimulatedNode) -> str:
+    name, pool = words.claim_and_node(life.claim.name, life.node_name), life.claim.pool
+    deadline = parts.when(report, life.deadline, pool)
+    if life.rotation is not None:
+        start = parts.when(report, life.rotation.start, pool)
+        verb = (
+            "has been rotating since" if life.rotation.start < report.plan.now else "is rotated on"
+        )
+        return f"{name} {verb} {start}." + (
+            f" Its deadline is {deadline}." if life.deadline else ""
+        )
+    if life.missed:
+        is_by_day = report.comparison.hours.include(
+            max(life.turn or report.plan.now, report.plan.now)
+        )
+        return f"{name} expires on {deadline}{', in working hours' if is_by_day else ''}."
+    if life.deadline is None:
+        return f"{name} never expires, and is not rotated {parts.period(report)}."
+    if life.later_cause is not None or report.policy_of(pool) is None:
+        return f"{name} will expire on {deadline}, after the plan ends."
+    return (
+        f"{name} is not rotated {parts.period(report)}. Its deadline is {deadline}. Use a longer"
+        " --for to see that far."
+    )
+
+
+def _explanation(report: Report, life: SimulatedNode, cause: Cause) -> Iterator[Block]:
+    yield f"Why: {causes.describe_cause(cause)}"
+    if cause.code in SHORT_OF_TIME and life.cause is not None:
+        yield from _windows_of(report, life)
+    tested = [
+        remedy
+        for pool in report.plan.pools
+        for remedy in pool.remedies
+        if life.cause is not None and cause.code in remedy.codes
+    ]
+    saving = [remedy for remedy in tested if remedy.saves(life)]
+    if saving:
+        subject = "each of these RotationPolicy changes" if saving[1:] else "this change"
+        yield f"What to do: In the forecast, {subject} saves the node."
+        changes = [
+            f"{remedy.change[0].upper()}{remedy.change[1:]}"
+            f" (late nodes in the NodePool: {remedy.after} instead of {remedy.before})."
+            for remedy in saving
+        ]
+        yield Items("tested change", changes, wanted=3, is_urgent=True)
+        return
+    advice = causes.advice(cause.code).replace("POOL", life.claim.pool)
+    if not life.generation:
+        name = life.node_name if cause.code == causes.OPTED_OUT else life.claim.name
+        advice = advice.replace("NAME", name)
+    preface = "The tested policy changes save other nodes, but not this one. " if tested else ""
+    yield f"What to do: {preface}{advice}"
+
+
+def _windows_of(report: Report, life: SimulatedNode) -> Iterator[str]:
+    """Yield a sentence about the windows in which the node waits for its rotation."""
+    if life.due is None or life.turn is None:
+        return
+    windows = [
+        window
+        for pool in report.plan.pools
+        for window in pool.windows
+        if window.end > life.due and window.start < life.turn
+    ]
+    if windows:
+        yield (
+            f"The node waits through {counted(len(windows), 'window')}, in which"
+            f" {counted(sum(window.started for window in windows), 'rotation')} start. Up to"
+            f" {counted(max(window.due for window in windows), 'node')} wait for the same window."
+        )
+
+
+def _alone(report: Report, life: SimulatedNode) -> Iterator[str]:
+    side = report.comparison.alone
+    if side.drains:
+        hours = "in" if side.in_working_hours else "outside"
+        deadline = parts.when(report, life.deadline, life.claim.pool)
+        down = f" {parts.outage_sentence(side.outages)}" if report.comparison.replicas else ""
+        yield f"With Karpenter alone, the node expires on {deadline}, {hours} working hours.{down}"

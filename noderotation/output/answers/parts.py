@@ -1,0 +1,141 @@
+"""Build the sentences, tables and lists that several short answers contain."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
+from typing import Final
+
+from forecast.model import causes
+from forecast.model.moves import Outage
+from forecast.model.simulated_node import SimulatedNode
+from forecast.report import JOB_NOTE, Report
+from forecast.wording import counted, local
+from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.records import Workload
+from noderotation.output import words
+from noderotation.output.layout import Block, Items, Table
+from noderotation.output.pod_risks import risk_blocks, risk_summaries
+
+SUGGEST: Final = "No RotationPolicy applies to these nodes. To get one, run `noderotation suggest`."
+_MAX_NAMED: Final = 3
+_DAYS_WITHOUT_YEAR: Final = 300
+
+
+def when(report: Report, at: datetime | None, pool: str = "") -> str:
+    """Format a time in the time zone of the NodePool, or of the working hours."""
+    is_near = at is not None and (at - report.plan.now).days < _DAYS_WITHOUT_YEAR
+    return local(at, report.zone_of(pool), f"%a %d %b {'' if is_near else '%Y '}%H:%M %Z")
+
+
+def period(report: Report) -> str:
+    """Return a phrase for the period of the plan, such as "in the next 30d"."""
+    return f"in the next {format_human_duration(report.alone.assumed.span)}"
+
+
+def some(names: Sequence[str]) -> str:
+    """Return the first few names, followed by the number of the others."""
+    rest = len(names) - _MAX_NAMED
+    return ", ".join(names[:_MAX_NAMED]) + (f" and {rest} more" if rest > 0 else "")
+
+
+def expected_lives(report: Report) -> list[SimulatedNode]:
+    """Return the plan's nodes, and the nodes that Karpenter expires in NodePools that no policy selects."""
+    planned = {each.pool.name for each in report.plan.pools}
+    others = (life for life in report.alone.lives if life.claim.pool not in planned)
+    return sorted((*report.plan.lives, *others), key=lambda life: life.turn or report.plan.until)
+
+
+def node_table(report: Report, lives: Iterable[SimulatedNode], wanted: int = 1) -> Table:
+    """Return a table that says when each node is rotated or expires."""
+    rows = [
+        (
+            life.claim.name,
+            life.node_name or "-",
+            when(report, life.turn, life.claim.pool),
+            words.fate(life),
+        )
+        for life in lives
+    ]
+    return Table("node", ("NODECLAIM", "NODE", "WHEN", "OUTCOME"), rows, wanted)
+
+
+def by_workload(outages: Iterable[Outage]) -> list[list[Outage]]:
+    """Return the outages of each workload. The workloads with the most replicas come first."""
+    groups: dict[Workload, list[Outage]] = {}
+    for outage in outages:
+        groups.setdefault(outage.workload, []).append(outage)
+    return sorted(groups.values(), key=lambda group: (-group[0].replicas, bool(group[0].end)))
+
+
+def outage_sentence(outages: Sequence[Outage]) -> str:
+    """Return a sentence that names the workloads that lose all their replicas."""
+    titles = [group[0].workload.title for group in by_workload(outages)]
+    if not titles:
+        return "No workload loses all its replicas."
+    return f"{counted(len(titles), 'workload')} will lose all replicas: {some(titles)}."
+
+
+def fatal_findings(report: Report) -> Items:
+    """Return the problems that prevent all rotations in the report's NodePools."""
+    return Items("fatal finding", list(_findings(report, "fatal")), wanted=2, is_urgent=True)
+
+
+def _findings(report: Report, severity: str) -> Iterator[str]:
+    for row in report.findings:
+        if row.finding.severity == severity:
+            place = f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
+            yield f"{severity} {row.finding.code} ({place}): {row.finding.message}"
+
+
+def late_nodes(report: Report) -> Items:
+    """Return why nodes are not rotated in time, each cause with the best change that was tested.
+
+    The causes with the most nodes come first, because the list may be cut.
+    """
+    late = [
+        (pool.pool.name, trouble)
+        for pool in report.plan.pools
+        for trouble in words.troubles(pool)
+        if trouble.fate
+    ]
+    rows = [
+        f"In NodePool {name}, {trouble.title}, because {trouble.meaning}."
+        f" {trouble.tried[0] if trouble.tried else trouble.advice}"
+        for name, trouble in sorted(late, key=lambda each: -len(each[1].nodes))
+    ]
+    return Items("cause", rows, wanted=3)
+
+
+def node_warnings(report: Report, pods: Sequence[str] | None = None) -> Iterator[str]:
+    """Yield the plan's warnings about nodes, one for each code. ``pods`` keeps those that name these Pods."""
+    details: dict[str, list[str]] = {}
+    for obstacle in (each for pool in report.plan.pools for each in pool.obstacles):
+        is_cause = obstacle.life.cause is not None and obstacle.life.cause.code == obstacle.code
+        named = set(obstacle.detail.replace(";", "").split())
+        if not (is_cause if pods is None else named.isdisjoint(pods)):
+            detail = causes.with_period(obstacle.detail) if obstacle.detail else ""
+            text = f"{causes.as_sentence(obstacle.meaning)} {detail}".rstrip()
+            details.setdefault(obstacle.code, []).append(text)
+    for code, (first, *rest) in details.items():
+        more = f" The same applies to {counted(len(rest), 'more node')}." if rest else ""
+        yield f"warning {code}: {first}{more}"
+
+
+def remarks(
+    report: Report, *, complete: bool, pods: Sequence[str] | None = None, settings: bool = False
+) -> list[Block]:
+    """Return the warnings and the notes. With ``settings``, warnings about the configuration are included."""
+    risks = (
+        [line for block in risk_blocks(report, complete=True) for line in block]
+        if complete
+        else list(risk_summaries(report))
+    )
+    warnings = [*risks, *node_warnings(report, pods)]
+    warnings += _findings(report, "warning") if settings else ()
+    notes = [f"note: {note}" for note in report.notes if note != JOB_NOTE]
+    return [
+        Items("warning", warnings),
+        Items("note", notes, is_urgent=True),
+        Items("note", [f"note: {JOB_NOTE}"] if JOB_NOTE in report.notes else [], wanted=0),
+    ]

@@ -1,0 +1,52 @@
+"""Choose the short answer that fits the user's question, and format it as text, Markdown or JSON."""
+
+from __future__ import annotations
+
+import json
+
+from forecast.report import Report
+from forecast.selection import Selection
+from hooks.rotation.model.durations import format_timestamp
+from noderotation.output.answers import node, overview, window, workload
+from noderotation.output.json_output import plan_json
+from noderotation.output.layout import Block, fit_to_screen, screen_lines
+from noderotation.output.markdown import markdown_text
+
+
+def render_answer(
+    whole: Report, report: Report, selection: Selection, output: str, *, complete: bool
+) -> str:
+    """Return the answer about ``report``, which is the selected part of ``whole``.
+
+    Unless ``complete`` is true, lists are cut so that text and Markdown fit on one screen.
+    """
+    blocks = _blocks(whole, report, selection, complete=complete)
+    if output == "json":
+        fields = {"answer": blocks[0], "selection": _selection_fields(report, selection)}
+        return json.dumps(fields | plan_json(report), indent=2)
+    blocks = blocks if complete else fit_to_screen(blocks)
+    return markdown_text(blocks) if output == "markdown" else "\n".join(screen_lines(blocks))
+
+
+def _blocks(whole: Report, report: Report, selection: Selection, *, complete: bool) -> list[Block]:
+    if selection.workload is not None:
+        return list(workload.one_workload(report, selection, selection.workload, complete=complete))
+    if selection.claim is not None:
+        return list(node.one_node(report, selection, selection.claim, complete=complete))
+    if selection.windows is not None:
+        return list(window.next_window(whole, report, selection, complete=complete))
+    is_planned = report.has_policy and (selection.pool is None or report.plan.pools)
+    summary = overview.planned if is_planned else overview.karpenter_alone
+    return list(summary(report, selection.pool, complete=complete))
+
+
+def _selection_fields(report: Report, selection: Selection) -> dict[str, object]:
+    claim = selection.claim
+    is_existing = claim is not None and claim.name in report.fleet.claims
+    return {
+        "nodePool": selection.pool,
+        "nodeClaim": claim and claim.name,
+        "node": (claim and is_existing and claim.node_name) or None,
+        "workload": selection.workload and workload.workload_fields(report, selection.workload),
+        "nextWindowEnd": selection.until and format_timestamp(selection.until),
+    }

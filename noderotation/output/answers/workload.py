@@ -1,0 +1,207 @@
+"""Answer what happens to one workload: when each Pod moves, and whether the workload is down."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+
+from forecast.model.comparison import Side, downtime_of
+from forecast.model.moves import POD_START, PodMove
+from forecast.model.pod_risks import JOB_INTERRUPTED, is_let_finish
+from forecast.model.replicas import Replica
+from forecast.report import Report
+from forecast.selection import Selection, pods_of
+from forecast.wording import counted, roughly
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.records import Workload
+from noderotation.output import words
+from noderotation.output.answers import parts
+from noderotation.output.answers.window import window_sentences
+from noderotation.output.comparison import hours_sentence
+from noderotation.output.layout import Block, Items, Table
+
+
+def one_workload(
+    report: Report, selection: Selection, workload: Workload, *, complete: bool
+) -> Iterator[Block]:
+    """Yield the answer to ``--workload``."""
+    comparison = report.comparison
+    replicas = comparison.replicas.get(workload, ())
+    if not any(replica.claim for replica in replicas):
+        yield _without_moves(report, workload, replicas)
+        return
+    scope, pools = _scope(report, selection), report.fleet.node_pools
+    unplanned = sum(
+        claim.deleting or claim.pool not in pools or pools[claim.pool].deleting
+        for claim in (replica.claim for replica in replicas)
+        if claim is not None
+    )
+    if unplanned:
+        yield (
+            f"{workload.title} has {counted(unplanned, 'Pod')} on a node that is being drained"
+            " now, or whose NodePool is not in the plan. The rest of this answer ignores that node."
+        )
+    if workload.finite:
+        yield _job_headline(report, workload, scope)
+        stops = [move.left for move in comparison.alone.moves[workload] if move.left]
+        if report.has_policy and stops:
+            yield (
+                "If no rotation comes first, Karpenter expires the node and stops a Pod that is still"
+                f" running on {parts.when(report, min(stops))}."
+            )
+    else:
+        yield f"{workload.title} {_fate(report, comparison.expected, workload, scope)}"
+        if report.has_policy:
+            alone = _fate(report, comparison.alone, workload, scope)
+            yield f"With Karpenter alone, the {workload.kind} {alone}"
+        yield _protection(replicas)
+    if selection.windows is not None:
+        yield Items("window", list(window_sentences(report, selection)))
+    if any(move.how == "rolled" for move in comparison.expected.moves[workload]):
+        yield "This assumes that the graceful drain applies to the Deployment, which needs a rolling update."
+    yield parts.fatal_findings(report)
+    yield _move_table(report, selection, workload)
+    yield parts.late_nodes(report)._replace(wanted=1)
+    yield from parts.remarks(report, complete=complete, pods=[each.pod.key for each in replicas])
+    if not workload.finite:
+        future = any(move.drain.life.generation for move in comparison.expected.moves[workload])
+        yield (
+            f"A new Pod is assumed to be Ready {roughly(POD_START)} after it has a node."
+            + (" NAME+1 is the replacement of NAME." if future else "")
+        )
+        yield hours_sentence(comparison)
+    if not report.has_policy:
+        yield parts.SUGGEST
+
+
+def _without_moves(report: Report, workload: Workload, replicas: Sequence[Replica]) -> str:
+    if replicas:
+        return (
+            f"{workload.title} is not affected, because none of its Pods is on a node of Karpenter."
+        )
+    if any(pod.is_daemon or pod.mirror for pod in pods_of(report, workload)):
+        return (
+            f"{workload.title} has its own Pod on each node, so its Pods do not move. Each Pod stops"
+            " with its node, and a new node gets a new Pod."
+        )
+    return f"{workload.title} is not affected, because the input contains no running Pod of it."
+
+
+def _scope(report: Report, selection: Selection) -> str:
+    if selection.claim is not None:
+        return f"during the drain of NodeClaim {selection.claim.name}"
+    place = "" if selection.pool is None else f" in NodePool {selection.pool}"
+    if selection.until is not None:
+        return f"until {parts.when(report, selection.until)}{place}"
+    return f"{parts.period(report)}{place}"
+
+
+def _fate(report: Report, side: Side, workload: Workload, scope: str) -> str:
+    """Return the rest of a sentence that says whether the workload is down, and how often its Pods move."""
+    moves, outages = side.moves[workload], side.outages
+    moved = [move for move in moves if move.left]
+    by_day = sum(report.comparison.hours.include(move.left) for move in moved if move.left)
+    count = f" There {'is' if len(moved) == 1 else 'are'} {counted(len(moved), 'Pod move')}"
+    count += f", {by_day} in working hours." if moved else "."
+    if not any(replica.pod.ready for replica in report.comparison.replicas[workload]):
+        return f"has no Ready Pod now.{count}"
+    if not outages:
+        return f"stays available {scope}.{count}"
+    first = parts.when(report, outages[0].start, outages[0].pool)
+    if outages[0].end is None:
+        return f"is deleted on {first}, and nothing creates the Pod again."
+    times = "once" if len(outages) == 1 else f"{len(outages)} times"
+    return (
+        f"is down {times} {scope}, for about {roughly(downtime_of(outages))} in total,"
+        f" {'on' if len(outages) == 1 else 'first on'} {first}.{count}"
+    )
+
+
+def _job_headline(report: Report, workload: Workload, scope: str) -> str:
+    risks = [risk for risk in report.risks if risk.code == JOB_INTERRUPTED]
+    if not risks:
+        return f"{workload.title} is not interrupted {scope}."
+    first = parts.when(report, risks[0].at, risks[0].claim.pool)
+    return f"{workload.title} is interrupted if it is still running on {first}."
+
+
+def _protection(replicas: Sequence[Replica]) -> str:
+    ready, nodes = sum(r.pod.ready for r in replicas), {r.pod.node_name for r in replicas} - {""}
+    budgets = sorted({budget.name for replica in replicas for budget in replica.budgets})
+    if budgets:
+        guard = f"PodDisruptionBudget {parts.some(budgets)} limits the evictions."
+    else:
+        guard = "No PodDisruptionBudget delays an eviction."
+    return (
+        f"The workload has {counted(len(replicas), 'Pod')} ({ready} Ready) on"
+        f" {counted(len(nodes), 'node')}. {guard}"
+    )
+
+
+def _move_table(report: Report, selection: Selection, workload: Workload) -> Table:
+    """Return a row for each move, beside the same move under Karpenter alone. Existing Pods come first."""
+    comparison = report.comparison
+    alone = {
+        (move.replica.pod.name, move.drain.life.generation): move
+        for move in comparison.alone.moves[workload]
+    }
+    moves = sorted(comparison.expected.moves[workload], key=lambda m: m.drain.life.generation > 0)
+    rows = []
+    for move in moves:
+        life, name = move.drain.life, move.replica.pod.name
+        other = alone.get((name, life.generation))
+        rows.append(
+            (
+                f"{name}+{life.generation}" if life.generation else name,
+                life.node_name or life.claim.name,
+                parts.when(report, _stop(report, move) or move.drain.start, life.claim.pool),
+                _how(report, move),
+                parts.when(report, other and other.left, life.claim.pool).rsplit(" ", 1)[0],
+            )
+        )
+    if selection == Selection(workload=workload):
+        moved = {move.replica.pod.name for move in moves}
+        resting = (each.pod for each in comparison.replicas[workload] if each.pod.name not in moved)
+        rows += [(pod.name, pod.node_name or "-", "-", "stays", "-") for pod in resting]
+    header = ("POD", "NODE", "MOVES", "HOW", "KARPENTER ALONE")
+    columns = len(header) - (not report.has_policy)
+    cells = [row[:columns] for row in rows]
+    return Table("Pod move", header[:columns], cells, wanted=8, spare=("NODE", "KARPENTER ALONE"))
+
+
+def _how(report: Report, move: PodMove) -> str:
+    policy = report.policy_of(move.drain.life.claim.pool)
+    if move.replica.pod.runs_to_completion and is_let_finish(policy, move):
+        return "finishes"
+    return words.fate(move.drain.life) if move.how == "evicted" else move.how
+
+
+def _stop(report: Report, move: PodMove) -> datetime | None:
+    """Return when the drain stops the Pod, or None if the Pod finishes first or blocks the drain."""
+    return None if _how(report, move) == "finishes" else move.left
+
+
+def workload_fields(report: Report, workload: Workload) -> dict[str, object]:
+    """Return the JSON object that describes the workload and the moves of its Pods."""
+
+    def moves(side: Side) -> list[dict[str, object]]:
+        return [
+            {
+                "pod": move.replica.pod.name,
+                "nodeClaim": move.drain.life.claim.name,
+                "node": move.drain.life.node_name or None,
+                "generation": move.drain.life.generation,
+                "how": _how(report, move),
+                "stops": (stop := _stop(report, move)) and format_timestamp(stop),
+                "readyAgain": stop and move.back and format_timestamp(move.back),
+            }
+            for move in side.moves.get(workload, ())
+        ]
+
+    return {
+        "namespace": workload.namespace,
+        "kind": workload.kind,
+        "name": workload.name,
+        "moves": moves(report.comparison.expected),
+        "movesWithKarpenterAlone": moves(report.comparison.alone),
+    }

@@ -1,0 +1,217 @@
+"""This module formats the report of ``noderotation check`` as JSON or as human-readable text."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from datetime import timedelta
+from itertools import groupby
+from typing import Final
+
+from forecast.check_report import PoolSchedule, Report, Row
+from hooks.rotation.model.codes import Code, ObjectCode
+from hooks.rotation.model.durations import ZERO, format_human_duration
+from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.policy.windows import HORIZON, occurrences
+from noderotation.output.consolidation_advice import Advice
+
+_SECOND: Final = timedelta(seconds=1)
+_CLOCK_CHANGES: Final = 4
+"""The most windows in a year whose length changes in the same way because of daylight saving time."""
+_SEVERITY_LABELS: Final = {"fatal": "FATAL  ", "warning": "warning"}
+_TOO_FEW_WINDOWS: Final = frozenset({Code.A_NON_POSITIVE, Code.OVERRIDE_G_BELOW_ONE})
+"""The fatal findings that mean that a node is not guaranteed its maintenance windows."""
+_NODES_AT_RISK: Final = frozenset(
+    {
+        Code.THROUGHPUT_BELOW_ARRIVAL,
+        Code.THROUGHPUT_BURST_SHORTFALL,
+        Code.OVERRIDE_G_BELOW_K,
+        Code.EXCLUSION_SHORTENS_LEAD,
+        Code.SHORT_LEAD,
+    }
+)
+"""The warnings that mean that some nodes may not be rotated in time."""
+_NO_ROTATION: Final = frozenset(
+    {
+        ObjectCode.STATIC_NODEPOOL,
+        ObjectCode.BUILT_IN_NODEPOOL,
+        ObjectCode.NODES_OPT_OUT,
+        ObjectCode.MIN_VALUES_CONFLICT,
+    }
+)
+"""The warnings that mean that the NodePool's nodes are not rotated in any window."""
+
+
+def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
+    """Return the report of ``noderotation check`` in its stable JSON format, with durations in seconds.
+
+    Durations are rounded down to whole seconds.
+    """
+    return {
+        "findings": [
+            {
+                "severity": row.finding.severity,
+                "code": row.finding.code,
+                "policy": row.policy,
+                "nodePool": row.pool,
+                "field": row.finding.field or None,
+                "message": row.finding.message,
+            }
+            for row in report.rows
+        ],
+        "pools": [
+            {
+                "nodePool": entry.pool,
+                "policy": entry.policy,
+                "periodSeconds": entry.schedule.period // _SECOND,
+                "tRotSeconds": entry.schedule.max_rotation_time // _SECOND,
+                "ageThresholdSeconds": _seconds(entry.schedule.age_threshold),
+                "chances": entry.schedule.chances,
+                "capacity": entry.schedule.capacity,
+            }
+            for entry in report.figures
+        ],
+        "notes": report.notes,
+        "consolidationBudgets": [one.as_json() for one in advice],
+    }
+
+
+def as_text(report: Report, advice: Sequence[Advice]) -> str:
+    """Return the report of ``noderotation check`` as human-readable text.
+
+    The text starts with the rotation schedule and the problems of each NodePool that has a RotationPolicy.
+    All other problems follow, then informational notes, the advice on consolidation, and a summary line.
+    """
+    blocks = [_nodepool_lines(entry, report.rows) for entry in report.figures]
+    governed_pools = {entry.pool for entry in report.figures}
+    other_rows = [row for row in report.rows if row.pool not in governed_pools or not row.pool]
+    blocks += [
+        [subject, *map(_format_finding, rows)] for subject, rows in groupby(other_rows, _subject_of)
+    ]
+    blocks += [[f"note: {note}"] for note in report.notes]
+    blocks += [one.as_lines() for one in advice]
+    blocks.append([_summary_line(report)])
+    return "\n".join(line for block in blocks for line in block)
+
+
+def _nodepool_lines(entry: PoolSchedule, rows: list[Row]) -> list[str]:
+    own_rows = [row for row in rows if row.pool == entry.pool]
+    codes = {row.finding.code for row in own_rows}
+    sentences = (
+        _describe_obstacle(entry, codes) or _describe_sufficiency(entry, codes),
+        *_describe_age(entry),
+        _describe_capacity(entry),
+    )
+    return [
+        f'NodePool "{entry.pool}" uses RotationPolicy "{entry.policy}".',
+        *(f"  {sentence}" for sentence in sentences),
+        *map(_format_finding, own_rows),
+    ]
+
+
+def _describe_obstacle(entry: PoolSchedule, codes: set[str]) -> str | None:
+    """Return a sentence about what keeps rotations from starting at all, or None if nothing does."""
+    if not entry.expire_after_valid:
+        return "The maintenance windows cannot be checked, because the NodePool's expireAfter is invalid."
+    if codes & _TOO_FEW_WINDOWS:
+        return "The maintenance windows are not sufficient. See the fatal finding below."
+    if codes & _NO_ROTATION:
+        return "The nodes will not be rotated, whatever the windows are. See the warnings below."
+    if entry.lacks_room:
+        return (
+            "The NodePool's spec.limits leave no room for one more node of its average size, so "
+            "rotations may not start in any window. Raise the limits, or run `noderotation suggest`."
+        )
+    return None
+
+
+def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
+    """Return a sentence that says whether the windows are sufficient, given the NodePool's finding codes."""
+    if codes & _NODES_AT_RISK:
+        return (
+            "The maintenance windows may not leave enough time to rotate every node before it "
+            "expires. See the warnings below."
+        )
+    if entry.schedule.expire_after is None:
+        return "New nodes of this NodePool never expire, so any maintenance windows are sufficient."
+    return "The maintenance windows leave enough time to rotate the nodes before they expire."
+
+
+def _describe_age(entry: PoolSchedule) -> Iterator[str]:
+    """Yield a sentence about the age at which a node becomes due, unless a finding explains why it cannot."""
+    schedule = entry.schedule
+    age, lifetime = schedule.age_threshold, schedule.expire_after
+    if not entry.expire_after_valid or (age is not None and age <= ZERO):
+        return
+    if age is None:
+        yield "To rotate these nodes, set ageThreshold in the policy or run `noderotation rotate`."
+        return
+    sentence = f"A node becomes due for rotation when its age reaches {format_human_duration(age)}"
+    if lifetime is not None:
+        if not schedule.continuous and schedule.chances is not None and schedule.chances > 0:
+            windows = _pluralize(schedule.chances, "window")
+            sentence += f". The node then has at least {windows} for its rotation,"
+        sentence += f" and expires when its age reaches {format_human_duration(lifetime)}"
+    yield f"{sentence}."
+
+
+def _describe_capacity(entry: PoolSchedule) -> str:
+    """Return sentences about how many rotations fit in a window, and how often a window opens."""
+    schedule = entry.schedule
+    rotations = _pluralize(schedule.capacity, "rotation")
+    longest = f"One rotation can take up to {format_human_duration(schedule.max_rotation_time)}."
+    if schedule.continuous:
+        return f"The windows never close, and {rotations} can start each day. {longest}"
+    period = format_human_duration(schedule.period)
+    return f"{_describe_starts(entry)} Windows open at most {period} apart. {longest}"
+
+
+def _describe_starts(entry: PoolSchedule) -> str:
+    """Return how many rotations can start in a window, with the range if the windows differ in length."""
+    schedule, now = entry.schedule, entry.computed_at
+    lengths = Counter(w.end - w.start for w in occurrences(entry.windows, now, now + HORIZON))
+    usual = [_starts_in(length, schedule) for length, n in lengths.items() if n > _CLOCK_CHANGES]
+    fewest, most = min(usual, default=schedule.capacity), max(usual, default=schedule.capacity)
+    text = (
+        f"{_pluralize(most, 'rotation')} can start in each window"
+        if fewest == most
+        else f"{fewest} to {most} rotations can start in a window, depending on its length"
+    )
+    if schedule.capacity < fewest:
+        shortest = format_human_duration(schedule.shortest)
+        text += (
+            f", but only {schedule.capacity} when daylight saving time shortens one to {shortest}"
+        )
+    return f"{text}."
+
+
+def _starts_in(length: timedelta, schedule: Schedule) -> int:
+    return -(-length // schedule.start_interval) * schedule.lanes
+
+
+def _subject_of(row: Row) -> str:
+    return f"NodePool {row.pool}" if row.pool else f"policy {row.policy}"
+
+
+def _format_finding(row: Row) -> str:
+    return f"  {_SEVERITY_LABELS[row.finding.severity]} {row.finding.code}: {row.finding.message}"
+
+
+def _seconds(span: timedelta | None) -> int | None:
+    return None if span is None else span // _SECOND
+
+
+def _summary_line(report: Report) -> str:
+    fatal = sum(row.finding.severity == "fatal" for row in report.rows)
+    warnings = len(report.rows) - fatal
+    if report.is_clean:
+        return "No problems found."
+    counts = f"{_pluralize(fatal, 'fatal finding')}, {_pluralize(warnings, 'warning')}"
+    if report.notes:
+        counts += f", {_pluralize(len(report.notes), 'note')}"
+    consequence = " NodePools with a fatal finding are not rotated." if fatal else ""
+    return f"Found {counts}.{consequence}"
+
+
+def _pluralize(number: int, noun: str) -> str:
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

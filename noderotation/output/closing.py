@@ -1,0 +1,105 @@
+"""Build the sentences and JSON fields about nodes that are closed to new Pods for ``spec.jobs``.
+
+A NodePool without that setting and without closed nodes gets neither.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING
+
+from forecast.model.plan import Plan, PoolPlan
+from forecast.model.simulated_node import Attempt, SimulatedNode
+from forecast.wording import counted, roughly
+from hooks.rotation.checks.drain_blockers import join_first
+from hooks.rotation.model.durations import format_human_duration, format_timestamp
+
+if TYPE_CHECKING:
+    from forecast.model.pool_status import PoolStatusReport
+
+
+def closed_hours(lives: Iterable[SimulatedNode], plan: Plan) -> float:
+    """Return the hours within the plan for which the nodes are closed, summed over all nodes."""
+    spans = (
+        min(attempt.end or plan.until, plan.until) - max(attempt.closed, plan.now)
+        for life in lives
+        for attempt in life.attempts
+        if attempt.closed is not None
+    )
+    return round(sum(spans, timedelta()) / timedelta(hours=1), 1)
+
+
+def plan_lines(pool: PoolPlan, plan: Plan) -> Iterator[str]:
+    """Yield what closing nodes costs in a NodePool, and what the plan assumes about its Jobs."""
+    if pool.policy is None or pool.policy.jobs is None:
+        return
+    count = sum(any(attempt.closed for attempt in life.attempts) for life in pool.lives)
+    if not count:
+        yield "The plan closes no node to new Pods."
+        return
+    yield (
+        f"The plan closes {counted(count, 'node')} to new Pods, for"
+        f" {closed_hours(pool.lives, plan):,.1f} hours in total. It assumes that nodes that run Jobs"
+        " now keep getting new Jobs, and that the last Job finishes"
+        f" {format_human_duration(pool.policy.jobs.close_before)} (jobs.closeBefore) after a node"
+        " is closed."
+    )
+
+
+def summary_fields(plan: Plan) -> dict[str, object]:
+    """Return the member of the plan's ``summary`` that sums the hours for which nodes are closed."""
+    has_jobs = any(pool.policy is not None and pool.policy.jobs for pool in plan.pools)
+    return {"closedHours": closed_hours(plan.lives, plan)} if has_jobs else {}
+
+
+def attempt_fields(attempt: Attempt) -> dict[str, object]:
+    """Return the member of a planned rotation that says when its node is closed, if the node is."""
+    return {} if attempt.closed is None else {"closedAt": format_timestamp(attempt.closed)}
+
+
+def status_lines(status: PoolStatusReport, now: datetime) -> list[str]:
+    """Return a line for each closed Node of a NodePool, with the Pods that its rotation waits for."""
+    lines = []
+    for each in status.closed:
+        state = "is closed" if each.since is None else "has been closed"
+        span = "" if each.since is None else f" for {roughly(max(now - each.since, timedelta()))}"
+        pods = join_first([f"Pod {pod}" for pod in each.pods])
+        wait = f"Its rotation waits for {pods}." if pods else "Its Jobs have finished."
+        lines.append(f"Node {each.node} (NodeClaim {each.claim}) {state} to new Pods{span}. {wait}")
+    return lines
+
+
+def planned_lines(status: PoolStatusReport, now: datetime) -> Iterator[str]:
+    """Yield a line about the next Node of a NodePool that will be closed, if any will."""
+    if not status.planned_closings:
+        return
+    first, *later = status.planned_closings
+    when = f"in {roughly(first.at - now)}" if first.at > now else "now"
+    others = (
+        f" Later closings are planned for {counted(len(later), 'other node')}, which"
+        " `noderotation plan` lists."
+    )
+    yield (
+        f"Node {first.node} (NodeClaim {first.claim}) will be closed to new Pods {when}, so that its"
+        f" Jobs can finish.{others if later else ''}"
+    )
+
+
+def status_fields(status: PoolStatusReport) -> dict[str, object]:
+    """Return the members of a NodePool's status that list the Nodes that are closed or will be."""
+    closed = [
+        {
+            "node": each.node,
+            "nodeClaim": each.claim,
+            "since": each.since and format_timestamp(each.since),
+            "awaitedPods": list(each.pods),
+        }
+        for each in status.closed
+    ]
+    planned = [
+        {"node": each.node, "nodeClaim": each.claim, "at": format_timestamp(each.at)}
+        for each in status.planned_closings
+    ]
+    has_jobs = status.policy is not None and status.policy.jobs is not None
+    return {"closed": closed, "plannedClosings": planned} if closed or has_jobs else {}

@@ -1,0 +1,167 @@
+"""Show a plan beside what Karpenter does alone, as text and as JSON members."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import timedelta
+from typing import Final
+
+from forecast.model.comparison import Comparison, Measures, Side
+from forecast.model.moves import Outage
+from forecast.report import Report
+from forecast.wording import roughly
+from hooks.rotation.model.durations import format_human_duration, format_timestamp
+from hooks.rotation.policy.windows import WEEKDAY_NAMES
+from noderotation.output.layout import Table, table_lines
+
+MEASURES: Final = (
+    ("expired", "expired", "Nodes that expire"),
+    ("in_working_hours", "drainsInWorkingHours", "Drains in working hours"),
+    ("without_new_node", "drainsWithoutNewNode", "Drains before a new node is Ready"),
+    ("most_at_once", "mostDrainsAtOnce", "Most drains at once"),
+    ("blocked", "blockedDrains", "Drains that force-delete Pods or never end"),
+    ("jobs_killed", "jobsKilled", "Pods of running Jobs that are killed"),
+    (
+        "several_replicas_down",
+        "replicatedWorkloadsDown",
+        "Workloads that lose all of several replicas",
+    ),
+    (
+        "single_replicas_down",
+        "singleReplicaWorkloadsDown",
+        "Workloads that lose their only replica",
+    ),
+    ("down_in_working_hours", "workloadsDownInWorkingHours", "Workloads down in working hours"),
+    ("downtime", "downtimeSeconds", "Downtime of all workloads together"),
+    ("drained", "drains", "Nodes replaced"),
+)
+"""The attribute of :class:`Measures`, the JSON member and the label of each measure."""
+_NODE_MEASURES: Final = frozenset(
+    {"expired", "in_working_hours", "without_new_node", "most_at_once", "drained"}
+)
+_POOL_COLUMNS: Final = {
+    "expired": "EXPIRE",
+    "in_working_hours": "IN WORKING HOURS",
+    "most_at_once": "MOST AT ONCE",
+    "workloads_down": "WORKLOADS DOWN",
+    "drained": "REPLACED",
+}
+
+
+def hours_sentence(comparison: Comparison) -> str:
+    """Return a sentence that states the working hours, and names the flags that change them."""
+    return f"Working hours are {comparison.hours.title} (see --working-hours and --timezone)."
+
+
+def measures_table(comparison: Comparison) -> Table:
+    """Return a table with both sides of each measure, which also says where the plan is worse."""
+    rows = []
+    for attribute, _, label in MEASURES:
+        if _is_known(comparison, attribute):
+            before, after = (
+                getattr(s.total, attribute) for s in (comparison.alone, comparison.expected)
+            )
+            verdict = "same" if after == before else "better" if after < before else "worse"
+            rows.append((label, _amount(before), _amount(after), verdict))
+    return Table("measure", ("", "KARPENTER ALONE", "WITH NODEROTATION", ""), rows)
+
+
+def _is_known(comparison: Comparison, attribute: str) -> bool:
+    """Return whether the input has the Pods that the measure is about."""
+    if attribute == "jobs_killed":
+        return bool(comparison.job_ends)
+    return attribute in _NODE_MEASURES or bool(comparison.replicas)
+
+
+def _amount(value: int | timedelta) -> str:
+    return roughly(value) if isinstance(value, timedelta) else f"{value:,}"
+
+
+def comparison_lines(report: Report) -> list[str]:
+    """Return the section of the plan that compares it with Karpenter alone, or no lines without drains."""
+    alone, planned = report.comparison.alone, report.comparison.planned
+    if planned is None or not (alone.drains or planned.drains):
+        return []
+    table = measures_table(report.comparison)
+    columns = {k: v for k, v in _POOL_COLUMNS.items() if _is_known(report.comparison, k)}
+    by_pool = [
+        (
+            name,
+            *(
+                f"{getattr(before, column):,} -> {getattr(planned.pools[name], column):,}"
+                for column in columns
+            ),
+            "" if report.policy_of(name) else "no policy applies",
+        )
+        for name, before in alone.pools.items()
+    ]
+    span = format_human_duration(report.alone.assumed.span)
+    lines = [
+        f"This compares the next {span} with what Karpenter would do alone.",
+        hours_sentence(report.comparison),
+        *table_lines(table.header, table.rows),
+    ]
+    if len(by_pool) > 1:
+        lines += ["", "For each NodePool, Karpenter alone -> with noderotation:"]
+        lines += table_lines(("POOL", *columns.values(), ""), by_pool)
+    return lines
+
+
+def comparison_fields(report: Report) -> dict[str, object]:
+    """Return the members ``karpenterAlone``, ``outages`` and ``comparison`` of the plan's JSON object."""
+    hours, alone, planned, *_ = report.comparison
+    return {
+        "karpenterAlone": {
+            "expiries": [
+                {
+                    "nodePool": drain.life.claim.pool,
+                    "nodeClaim": drain.life.claim.name,
+                    "node": drain.life.node_name or None,
+                    "generation": drain.life.generation,
+                    "at": format_timestamp(drain.start),
+                    "inWorkingHours": drain.life in alone.in_working_hours,
+                }
+                for drain in alone.drains
+            ],
+            "outages": _outage_fields(alone.outages),
+        },
+        "outages": _outage_fields(report.comparison.expected.outages),
+        "comparison": {
+            "until": format_timestamp(report.alone.until),
+            "workingHours": {
+                "days": [WEEKDAY_NAMES[day] for day in sorted(hours.days)],
+                "start": f"{hours.start // 60:02}:{hours.start % 60:02}",
+                "end": f"{hours.end // 60:02}:{hours.end % 60:02}",
+                "timezone": hours.timezone,
+            },
+            "total": _both_sides(alone, planned, None),
+            "pools": [{"nodePool": n, **_both_sides(alone, planned, n)} for n in alone.pools],
+        },
+    }
+
+
+def _both_sides(alone: Side, planned: Side | None, pool: str | None) -> dict[str, object]:
+    return {
+        key: side and _measure_fields(side.total if pool is None else side.pools[pool])
+        for key, side in (("karpenterAlone", alone), ("planned", planned))
+    }
+
+
+def _measure_fields(measures: Measures) -> dict[str, object]:
+    values = ((member, getattr(measures, attribute)) for attribute, member, _ in MEASURES)
+    return {k: int(v.total_seconds()) if isinstance(v, timedelta) else v for k, v in values}
+
+
+def _outage_fields(outages: Sequence[Outage]) -> list[dict[str, object]]:
+    return [
+        {
+            "namespace": outage.workload.namespace,
+            "kind": outage.workload.kind,
+            "name": outage.workload.name,
+            "replicas": outage.replicas,
+            "nodePool": outage.pool,
+            "start": format_timestamp(outage.start),
+            "end": outage.end and format_timestamp(outage.end),
+        }
+        for outage in outages
+    ]

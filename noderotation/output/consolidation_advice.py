@@ -1,0 +1,162 @@
+"""Builds the advice of ``noderotation check`` on pausing consolidation during the maintenance windows.
+
+Consolidation can evict the Pods of a workload while a rotation drains another node of the same workload.
+The advice is not a finding, so it does not affect the exit status.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from forecast.inputs import Inputs
+from forecast.nodepool_budgets import (
+    MAX_BUDGETS,
+    Disruption,
+    budget_for,
+    parse_disruption,
+    pauses_of,
+)
+from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.consolidation import (
+    ALWAYS,
+    missing_pauses,
+    paused_time,
+    time_after_window,
+)
+from hooks.rotation.policy.governance import resolve_governance
+
+_KNOWN_WORDS: Final = (
+    "nodes",
+    "reasons",
+    "schedule",
+    "duration",
+    "Underutilized",
+    "Empty",
+    "Drifted",
+)
+"""The strings that are printed without quotes. YAML could take any other string for a number or a boolean."""
+
+
+@dataclass(frozen=True, slots=True)
+class Advice:
+    """The disruption budgets to give one NodePool, or any NodePool of a policy if ``pool`` is None."""
+
+    policy: str
+    pool: str | None
+    sentences: tuple[str, ...]
+    budgets: tuple[object, ...]
+    """The whole list to write, including the existing budgets. It is empty if no budget can be added."""
+
+    def as_json(self) -> dict[str, object]:
+        """Return one entry of ``consolidationBudgets`` in the JSON output."""
+        return {
+            "nodePool": self.pool,
+            "policy": self.policy,
+            "message": " ".join(self.sentences),
+            "budgets": self.budgets,
+        }
+
+    def as_lines(self) -> list[str]:
+        """Return the explanation, followed by the YAML to put into the NodePool."""
+        subject = (
+            f'the NodePools of policy "{self.policy}"'
+            if self.pool is None
+            else f'NodePool "{self.pool}"'
+        )
+        manifest = ["spec:", "  disruption:", "    budgets:"] if self.budgets else []
+        manifest += [f"      - {_to_yaml(budget)}" for budget in self.budgets]
+        return [f"Advice for {subject}:", *(f"  {line}" for line in (*self.sentences, *manifest))]
+
+
+def consolidation_advice(inputs: Inputs, now: datetime) -> list[Advice]:
+    """Return advice for each governed NodePool whose consolidation can run during a rotation.
+
+    If the input has no NodePool, return advice for each valid RotationPolicy instead.
+    """
+    if not inputs.pools:
+        policies = (policy for policy in inputs.policies if isinstance(policy, Policy))
+        return [
+            one for policy in policies for one in _advise(policy, None, parse_disruption(None), now)
+        ]
+    advice: list[Advice] = []
+    for pool, disruption in zip(inputs.pools, inputs.disruptions, strict=True):
+        policy = resolve_governance(inputs.policies, pool.labels).policy
+        # Karpenter does not consolidate a static NodePool, and nobody can edit a built-in one.
+        if policy is not None and disruption.consolidates and not pool.static and not pool.built_in:
+            advice += _advise(policy, pool, disruption, now)
+    return advice
+
+
+def _advise(
+    policy: Policy, pool: Pool | None, disruption: Disruption, now: datetime
+) -> Iterator[Advice]:
+    after = time_after_window(policy, None if pool is None else pool.termination_grace_period)
+    room = MAX_BUDGETS - len(disruption.budgets)
+    existing = tuple(pauses_of(disruption.budgets))
+    pauses = missing_pauses(policy.windows, after, existing, now, limit=room)
+    if not pauses:
+        return
+    name = None if pool is None else pool.name
+    risk = (
+        "Karpenter may consolidate one node while noderotation drains another, so Pods on both "
+        "nodes could be evicted at once."
+    )
+    if room < 1:
+        full = (
+            f"A NodePool can have only {MAX_BUDGETS} disruption budgets, so none can be added to "
+            "pause consolidation. Remove a budget, and run the check again."
+        )
+        yield Advice(policy.name, name, (risk, full), ())
+        return
+    if pauses == (ALWAYS,):
+        effect = (
+            "A rotation can run at any time, so the last budget below pauses consolidation "
+            "permanently."
+        )
+        cost = (
+            "The pause costs money, because underutilized nodes keep running until they are empty "
+            "or rotated."
+        )
+    else:
+        effect = (
+            "The disruption budgets below pause consolidation during each maintenance window and for "
+            f"{format_human_duration(after)} afterwards, so that a rotation "
+            "that starts late in the window can finish."
+        )
+        weekly = format_human_duration(paused_time((*existing, *pauses)))
+        cost = (
+            f"With these budgets, consolidation is paused for {weekly} a week, but empty nodes "
+            "are still removed. "
+            "The budgets' schedules are in UTC, and need no change for daylight saving time."
+        )
+    replaces = (
+        "Add the budgets below to the budgets that your NodePool already has. To get the "
+        "combined list, pass the NodePool manifest too."
+        if pool is None
+        else (
+            "Replace the NodePool's spec.disruption.budgets with the list below, which already "
+            "includes the NodePool's existing budgets."
+        )
+    )
+    budgets = (*disruption.budgets, *map(budget_for, pauses))
+    outdated = (
+        "If you have changed the maintenance windows, remove the budgets that you added for the old windows.",
+    )
+    sentences = (risk, effect, cost, replaces, *(outdated if existing else ()))
+    yield Advice(policy.name, name, sentences, budgets)
+
+
+def _to_yaml(value: object) -> str:
+    """Return a JSON value as YAML on one line."""
+    if isinstance(value, dict):
+        members = (f"{_to_yaml(key)}: {_to_yaml(part)}" for key, part in value.items())
+        return f"{{{', '.join(members)}}}"
+    if isinstance(value, list):
+        return f"[{', '.join(map(_to_yaml, value))}]"
+    return str(value) if value in _KNOWN_WORDS else json.dumps(value)

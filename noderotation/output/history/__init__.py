@@ -1,0 +1,1 @@
+"""This package formats the results of ``history`` and ``report`` as text, JSON, CSV and HTML."""

@@ -1,0 +1,160 @@
+"""Format the records of a period for a terminal: a summary, what went wrong, and the other records."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from datetime import timedelta
+from statistics import median_low
+from typing import Final
+
+from forecast.history.age_causes import cause_in, describe_blocker
+from forecast.history.outcomes import describe_counts
+from forecast.history.period import format_age
+from forecast.history.selection import History
+from forecast.wording import counted, short_node_name
+from hooks.history.model import Outcome, RotationRecord
+from noderotation.output.history.screen import Entry, Screen
+
+_PROBLEMS: Final = {
+    Outcome.EXPIRED: "expired node",
+    Outcome.FAILED: "failed attempt",
+    Outcome.UNKNOWN: "unobserved end",
+}
+_PROBLEM_HEADER: Final = ("ENDED", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "AFTERWARDS")
+_HEADER: Final = ("ENDED", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "OUTCOME", "TOOK", "REASON")
+_ROOM_FOR_OTHERS: Final = 4
+"""The lines that the problems leave for the other records, including the table's header."""
+_ROOM_FOR_GAPS: Final = 3
+
+
+def history_text(history: History, screen: Screen) -> str:
+    """Return the text of ``noderotation history``."""
+    head = [line for text in _summary(history) for line in screen.wrap(text, most=2)]
+    tail = _gap_lines(history, screen, _ROOM_FOR_GAPS)
+    newest_first = history.records[::-1]
+    others = [record for record in newest_first if record.outcome not in _PROBLEMS]
+    entries = [
+        _problem(record, history)
+        for outcome in _PROBLEMS
+        for record in newest_first
+        if record.outcome is outcome
+    ]
+    # The last two lines say how to see more.
+    room = screen.room_after(head, tail, ["", ""])
+    body, shown = list[str](), 0
+    if entries:
+        free = room and room - 1 - (_ROOM_FOR_OTHERS if others else 0)
+        lines, shown = screen.explained_table(_PROBLEM_HEADER, entries, ("NODEPOOL", "NODE"), free)
+        body += ["", *lines]
+    rows = (_cells(record, history) for record in others[:room])
+    lines = screen.table(_HEADER, rows, ("NODEPOOL", "TOOK", "NODE"))
+    while room is not None and lines and screen.height([*body, "", *lines]) > room:
+        lines.pop()
+    if lines[1:]:
+        body, shown = [*body, "", *lines], shown + len(lines) - 1
+    if left := len(history.records) - shown:
+        body.append(f"... and {counted(left, 'more record')}. Add --all to see them.")
+    if history.records and not screen.unlimited:
+        body.append("Add --node NAME for the details of a node, or --since 7d for a longer period.")
+    # The gaps get the lines that the records have left.
+    spare = screen.room_after(head, body, tail) or 0
+    return "\n".join([*head, *body, *_gap_lines(history, screen, _ROOM_FOR_GAPS + spare)])
+
+
+def _summary(history: History) -> Iterator[str]:
+    period, records, filters = history.period, history.records, history.filters
+    scope = ", ".join(filter(None, (*filters.pools, filters.workload, *filters.outcomes)))
+    scope = f"{str(period).replace('from', 'From', 1)}{scope and f' ({scope})'}"
+    if not records:
+        is_filtered = filters.workload or filters.outcomes
+        yield f"{scope}: {'no record matches' if is_filtered else 'nothing is recorded'}."
+        if history.earlier:
+            last = history.earlier[-1].times.ended_at
+            days = (period.until - last).days + 1
+            yield f"The latest record is from {period.moment(last)}. Add --since {days}d to see it."
+        return
+    yield f"{scope}: {describe_counts(Counter(record.outcome.value for record in records))}."
+    rotated = [record for record in records if record.outcome is Outcome.ROTATED]
+    if durations := [took for record in rotated if (took := _duration(record)) is not None]:
+        first = min(record.times.started_at or record.times.ended_at for record in rotated)
+        yield (
+            f"Rotations ran from {period.briefly(first)} to {period.briefly(rotated[-1].times.ended_at)}."
+            f" The median took {format_age(median_low(durations))}, and the longest"
+            f" {format_age(max(durations))}."
+        )
+    pools = Counter(record.node_pool for record in rotated)
+    if len(pools) > 1:
+        yield f"Rotated by NodePool: {', '.join(f'{name} {n:,}' for name, n in pools.most_common())}."
+    unusual = {
+        "started outside a maintenance window": sum(r.in_window is False for r in rotated),
+        "drained without a new node (forceful fallback)": sum(
+            r.mode == "Fallback" for r in rotated
+        ),
+        "rotated on the last chance, despite a risk to Pods": sum(r.last_chance for r in rotated),
+    }
+    if any(unusual.values()):
+        yield f"Of the rotated nodes: {', '.join(f'{n:,} {text}' for text, n in unusual.items() if n)}."
+
+
+def _gap_lines(history: History, screen: Screen, room: int) -> list[str]:
+    """Return the lines about the gaps in the period, followed by the notes."""
+    # If nothing was recorded, the reader needs to know that noderotation may have been down.
+    is_empty = not any(
+        record.times.ended_at in history.period for record in history.archive.records
+    )
+    everything = screen.unlimited or is_empty
+    gaps = [each.message for each in history.unknowns if everything or not each.routine]
+    lines = screen.bullets(gaps, None if screen.unlimited else room)
+    notes = [line for note in history.notes for line in screen.wrap(f"note: {note}", most=2)]
+    return [*(["Gaps in the history:", *lines] if gaps else []), *notes]
+
+
+def _problem(record: RotationRecord, history: History) -> Entry:
+    blocker, own = (
+        record.blocked_by,
+        history.archive.records_of(record.node.node_claim, record.node.uid),
+    )
+    summary, detail = "", cause_in(record.message)
+    if blocker is not None:
+        summary, detail = describe_blocker(blocker.reason), blocker.message
+    elif record.outcome.ends_node and any(each.outcome is Outcome.FAILED for each in own):
+        summary = "noderotation had failed to rotate the node."
+    afterwards = ""
+    if not record.outcome.ends_node:
+        last = own[-1]
+        is_over = last.outcome.ends_node and last.times.ended_at in history.period
+        afterwards = (
+            f"{last.outcome} {history.period.briefly(last.times.ended_at)}"
+            if is_over
+            else "not replaced"
+        )
+    return Entry(
+        _PROBLEMS[record.outcome], summary, detail, [*_cells(record, history)[:5], afterwards]
+    )
+
+
+def _cells(record: RotationRecord, history: History) -> Sequence[str]:
+    node, times, took = record.node, record.times, _duration(record)
+    age = format_age(times.ended_at - node.created_at) if node.created_at else ""
+    remarks = (
+        record.reason,
+        "" if record.mode == "Surge" else record.mode,
+        "last chance" * record.last_chance,
+        "canary" * record.canary,
+    )
+    return (
+        history.period.briefly(times.ended_at),
+        node.node_claim,
+        short_node_name(node.name),
+        record.node_pool,
+        f"<{age}" if age and times.last_seen_at else age,
+        record.outcome.value,
+        "" if took is None else format_age(took),
+        ", ".join(filter(None, remarks)),
+    )
+
+
+def _duration(record: RotationRecord) -> timedelta | None:
+    times = record.times
+    return None if times.last_seen_at or not times.started_at else times.ended_at - times.started_at

@@ -1,0 +1,137 @@
+"""Format everything that the history knows about one node, for ``noderotation history --node``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime
+from typing import Final
+
+from forecast.history.age_causes import describe_blocker
+from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
+from forecast.history.period import Period
+from forecast.history.selection import History
+from forecast.history.unknowns import ATTEMPT_NOT_RECORDED
+from forecast.wording import counted, local
+from hooks.history.model import RotationRecord
+from noderotation.output.history.screen import Screen
+
+_LABEL_WIDTH: Final = 13
+
+
+def node_text(history: History, screen: Screen) -> str:
+    """Return the facts and the records of each node that has the name that the user asked for."""
+    notes = [line for note in history.notes for line in screen.wrap(f"note: {note}")]
+    blocks = ["\n".join(_node_lines(age, history, screen, notes)) for age in history.nodes]
+    return "\n".join(["\n\n".join(blocks), *notes])
+
+
+def _node_lines(age: NodeAge, history: History, screen: Screen, notes: list[str]) -> list[str]:
+    node, period = age.node, history.period
+    states = {
+        RUNNING: f"is running, and is {age.age_text} old",
+        NOT_RECORDED: f"existed at {period.moment(age.seen_at)}, and its end is not recorded",
+    }
+    state = states.get(age.state, f"ended at the age of {age.age_text}: {age.state}")
+    head = screen.wrap(f"NodeClaim {node.node_claim} of NodePool {age.pool} {state}.")
+    head += _labelled(_facts(age, history), screen)
+    own = history.archive.records_of(node.node_claim, node.uid)
+    records = [record for record in history.records if record in own]
+    blocks = [
+        _record_lines(record, period, screen, with_workloads=record.workloads != later)
+        for record, later in zip(records, [*(r.workloads for r in records[1:]), ()], strict=False)
+    ]
+    if not blocks:
+        why = "" if age.governed else " No RotationPolicy governs the NodePool."
+        return [*head, "", f"The node has no {'matching ' * bool(own)}records.{why}"]
+    if any(
+        each.code == ATTEMPT_NOT_RECORDED and node.node_claim in each.objects
+        for each in history.unknowns
+    ):
+        head.append("An earlier attempt has no record.")
+    cut: list[str] = []
+    while len(blocks) > 1 and (screen.room_after(head, cut, notes, *blocks) or 0) < 0:
+        blocks.pop(0)
+        cut = [f"Add --all to see {counted(len(records) - len(blocks), 'earlier record')}."]
+    return [*head, *cut, *(line for block in blocks for line in block)]
+
+
+def _facts(age: NodeAge, history: History) -> Iterator[tuple[str, str]]:
+    node, period = age.node, history.period
+    yield "Node", node.name
+    yield "Machine", _join(node.instance_type, node.zone, node.capacity_type)
+    yield "Image", node.image_id
+    expiry = f", with expiry at {period.moment(node.expires_at)}" if node.expires_at else ""
+    yield "Created", period.moment(node.created_at) + expiry if node.created_at else ""
+    predecessors = (
+        f"{record.node.node_claim} at {period.moment(record.times.ended_at)}"
+        for record in history.archive.records
+        if record.outcome.ends_node and record.successor
+        if record.successor.node_claim == node.node_claim
+    )
+    yield "Replaced", _join(*predecessors)
+    if age.state == RUNNING and age.blocked_by is not None:
+        yield "Blocked", f"{describe_blocker(age.blocked_by.reason)} {age.blocked_by.message}"
+
+
+def _record_lines(
+    record: RotationRecord, period: Period, screen: Screen, *, with_workloads: bool
+) -> list[str]:
+    window = {True: "inside a window", False: "outside a window", None: ""}[record.in_window]
+    remarks = _join(
+        record.reason and f"reason {record.reason}",
+        record.mode,
+        window,
+        "last chance" * record.last_chance,
+        "canary" * record.canary,
+        record.policy and f"policy {record.policy}",
+    )
+    title = f"Attempt {record.attempt}: {record.outcome}" if record.attempt else record.outcome
+    new, blocker = record.successor, record.blocked_by
+    more = f" and {record.more_workloads:,} more" if record.more_workloads else ""
+    details = (
+        ("Message", record.message),
+        ("Blocked", f"{describe_blocker(blocker.reason)} {blocker.message}" if blocker else ""),
+        ("Phases", _join(*_phases(record, period))),
+        (
+            "Successor",
+            _join(
+                new.node_claim,
+                new.name and f"Node {new.name}",
+                new.image_id and f"image {new.image_id}",
+            )
+            if new
+            else "",
+        ),
+        ("Workloads", _join(*record.workloads) + more if with_workloads else ""),
+    )
+    heading = screen.wrap(f"{title} ({remarks})" if remarks else title)
+    return ["", *heading, *_labelled(iter(details), screen)]
+
+
+def _phases(record: RotationRecord, period: Period) -> Iterator[str]:
+    """Yield each phase with its time. The date is shown only when it changes."""
+    times = record.times
+    phases: tuple[tuple[str, datetime | None], ...] = (
+        ("started", times.started_at),
+        ("successor ready", times.successor_ready_at),
+        ("drain started", times.drain_started_at),
+        ("last seen", times.last_seen_at),
+        ("ended by" if times.last_seen_at else "ended", times.ended_at),
+    )
+    day = ""
+    for name, at in phases:
+        if at is not None:
+            previous, day = day, local(at, period.zone, "%Y-%m-%d")
+            yield f"{name} {'' if day == previous else f'{day} '}{local(at, period.zone, '%H:%M:%S')}"
+
+
+def _labelled(details: Iterator[tuple[str, str]], screen: Screen) -> list[str]:
+    return [
+        line
+        for label, text in details
+        for line in screen.wrap(text, f"  {label}".ljust(_LABEL_WIDTH))
+    ]
+
+
+def _join(*parts: str) -> str:
+    return ", ".join(filter(None, parts))

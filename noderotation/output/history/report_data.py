@@ -1,0 +1,90 @@
+"""Format the output of ``noderotation report`` as JSON and CSV."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from datetime import datetime, timedelta
+from typing import Final
+
+from forecast.history.age_report import AgeReport, Row
+from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
+from forecast.history.unknowns import Unknown
+from hooks.rotation.model.durations import format_timestamp
+from noderotation.output.history.spreadsheet import Cell, to_csv
+
+NODE_FIELDS: Final[Mapping[str, Callable[[Row], Cell]]] = {
+    "nodeClaim": lambda row: row.age.node.node_claim,
+    "node": lambda row: row.age.node.name,
+    "nodePool": lambda row: row.age.pool,
+    "governed": lambda row: row.age.governed,
+    "imageID": lambda row: row.age.node.image_id,
+    "state": lambda row: row.age.state,
+    "createdAt": lambda row: row.age.node.created_at,
+    "endedAt": lambda row: None if row.age.state in {RUNNING, NOT_RECORDED} else row.age.ended_by,
+    "ageSeconds": lambda row: _seconds(row.age.most),
+    "minAgeSeconds": lambda row: _seconds(row.age.least),
+    "inWindow": lambda row: row.age.in_window,
+    "verdict": lambda row: row.verdict,
+    "cause": lambda row: row.cause.code if row.cause else None,
+    "causeMessage": lambda row: row.cause.message if row.cause else None,
+}
+"""The members of a node in JSON, which are also the columns of the CSV."""
+
+
+def report_csv(report: AgeReport) -> str:
+    """Return one row for each node."""
+    rows = ([value(row) for value in NODE_FIELDS.values()] for row in report.rows)
+    return to_csv(list(NODE_FIELDS), rows)
+
+
+def report_json(report: AgeReport) -> dict[str, object]:
+    """Return the whole report as a JSON object."""
+    ended = report.ended.total()
+    return {
+        "verdict": report.verdict,
+        "answer": report.answer,
+        "since": format_timestamp(report.period.since),
+        "until": format_timestamp(report.period.until),
+        "maxAgeSeconds": _seconds(report.limit),
+        "nodePools": list(report.pools),
+        "summary": {
+            "nodes": len(report.rows),
+            "running": report.running,
+            "ended": ended,
+            "outcomes": dict(sorted(report.ended.items())),
+            "rotatedInWindow": report.in_window,
+            "shareInWindow": report.in_window / ended if ended else None,
+            "overLimit": report.verdicts[Verdict.OVER],
+            "maybeOverLimit": report.verdicts[Verdict.UNKNOWN],
+        },
+        "gaps": [
+            {**unknown_json(each), "couldHideNodeOverLimit": each.can_hide(report.limit)}
+            for each in report.unknowns
+        ],
+        "notes": list(report.notes),
+        "nodes": [
+            {name: _json_value(value(row)) for name, value in NODE_FIELDS.items()}
+            for row in report.rows
+        ],
+    }
+
+
+def unknown_json(unknown: Unknown) -> dict[str, object]:
+    """Return a gap of the history as a JSON object."""
+    return {
+        "code": unknown.code,
+        "message": unknown.message,
+        "periods": [
+            {"nodePool": pool, "from": format_timestamp(since), "until": format_timestamp(until)}
+            for pool, since, until in unknown.gaps
+        ],
+        "names": list(unknown.objects),
+    }
+
+
+def _json_value(cell: Cell) -> object:
+    return format_timestamp(cell) if isinstance(cell, datetime) else None if cell == "" else cell
+
+
+def _seconds(span: timedelta | None) -> int | None:
+    return None if span is None else int(span.total_seconds())

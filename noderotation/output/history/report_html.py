@@ -1,0 +1,28 @@
+"""Render the output of ``noderotation report`` as one HTML document without scripts, for print or archive."""
+
+from __future__ import annotations
+
+from jinja2 import Environment, PackageLoader, StrictUndefined
+
+from forecast.history.age_report import AgeReport
+from forecast.history.node_ages import NOT_RECORDED, RUNNING
+from noderotation.output.history.report_text import unknown_sections
+from noderotation.output.words import printable
+
+
+def report_html(report: AgeReport) -> str:
+    """Return the document. All text is escaped, and control characters are shown as escape sequences."""
+    templates = Environment(
+        loader=PackageLoader("noderotation.output.history"),
+        autoescape=True,
+        finalize=lambda value: printable(value) if type(value) is str else value,
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+    )
+    return templates.get_template("report.html").render(
+        report=report,
+        period=report.period,
+        sections=unknown_sections(report, everything=True),
+        without_end={RUNNING, NOT_RECORDED},
+    )

@@ -1,0 +1,109 @@
+"""Format the output of ``noderotation report`` for a terminal."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from forecast.history.age_report import AgeReport, Row
+from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
+from forecast.history.unknowns import Unknown
+from forecast.wording import counted, short_node_name
+from noderotation.output.history.screen import Entry, Screen
+
+_HEADER: Final = ("NODECLAIM", "NODE", "NODEPOOL", "AGE", "STATE", "ENDED")
+_OPTIONAL: Final = ("NODEPOOL", "ENDED", "NODE")
+_OLDEST_SHOWN: Final = 5
+
+
+def report_text(report: AgeReport, screen: Screen) -> str:
+    """Return the answer, a summary, the nodes over the limit, and what the report cannot know."""
+    is_clean = report.limit is not None and not report.findings
+    sentences = [
+        f"{report.answer} {report.oldest}" if is_clean else report.answer,
+        *report.summary(),
+    ]
+    head = [line for text in sentences for line in screen.wrap(text, most=2)]
+    tail = [line for note in report.notes for line in screen.wrap(f"note: {note}", most=2)]
+    room = screen.room_after(head, tail)
+    # The nodes over the limit get most of the screen, and the gaps get back what those nodes leave free.
+    unknowns = _unknown_lines(report, screen, room and (room // 3 if report.findings else room - 4))
+    room = screen.room_after(head, unknowns, tail)
+    findings = _finding_lines(report, screen, room)
+    if report.findings:
+        unknowns = _unknown_lines(report, screen, screen.room_after(head, findings, tail))
+    others = _other_lines(report, screen, screen.room_after(head, findings, unknowns, tail))
+    return "\n".join([*head, *findings, *unknowns, *others, *tail])
+
+
+def unknown_sections(
+    report: AgeReport, *, everything: bool
+) -> Iterator[tuple[str, Sequence[Unknown]]]:
+    """Yield the headings of what is not known, each with its items. Routine gaps need ``everything``."""
+    serious = [each for each in report.unknowns if each.can_hide(report.limit)]
+    harmless = [
+        each for each in report.unknowns if each not in serious and (everything or not each.routine)
+    ]
+    if serious:
+        yield "Gaps that could hide a node over the limit", serious
+    if harmless:
+        is_open = report.limit is None
+        yield (
+            "Gaps in the history" + ("" if is_open else " that hide no node over the limit"),
+            harmless,
+        )
+
+
+def _unknown_lines(report: AgeReport, screen: Screen, room: int | None) -> list[str]:
+    lines: list[str] = []
+    sections = list(unknown_sections(report, everything=screen.unlimited))
+    for heading, unknowns in sections:
+        free = None if room is None else room - len(lines) - 2
+        if lines and free is not None and free < 3:  # noqa: PLR2004 - one item, and the count of the rest
+            lines.append(f"Add --all to see {counted(len(unknowns), 'harmless gap')}.")
+        else:
+            lines += ["", f"{heading}:", *screen.bullets([each.message for each in unknowns], free)]
+    return lines
+
+
+def _finding_lines(report: AgeReport, screen: Screen, room: int | None) -> list[str]:
+    entries = [
+        Entry("node", row.cause.summary, row.cause.detail, _cells(row, report))
+        for row in report.findings
+        if row.cause is not None
+    ]
+    if not entries:
+        return []
+    lines, shown = screen.explained_table(_HEADER, entries, _OPTIONAL, room and room - 2)
+    if shown < len(entries):
+        lines.append(
+            f"... and {counted(len(entries) - shown, 'more node')}. Add --all to see them."
+        )
+    return ["", *lines]
+
+
+def _other_lines(report: AgeReport, screen: Screen, room: int | None) -> list[str]:
+    """Return the nodes within the limit if all were asked for, or the oldest nodes if there is no limit."""
+    rows = [row for row in report.rows if row.verdict in {None, Verdict.WITHIN}]
+    if not rows or (room is not None and report.findings):
+        return []
+    if room is not None:
+        rows = rows[: max(min(_OLDEST_SHOWN, room - 3), 0) if report.limit is None else 0]
+    lines = screen.table(_HEADER, (_cells(row, report) for row in rows), _OPTIONAL) if rows else []
+    if room is not None and len(rows) < len(report.rows):
+        lines.append(
+            f"Add --all to list all {counted(len(report.rows), 'node')}, or -o csv or -o html."
+        )
+    return ["", *(["Within the limit:"] if report.findings else []), *lines]
+
+
+def _cells(row: Row, report: AgeReport) -> Sequence[str]:
+    age = row.age
+    return (
+        age.node.node_claim,
+        short_node_name(age.node.name),
+        age.pool,
+        age.age_text,
+        age.state + ("" if age.governed else ", no policy"),
+        "" if age.state in {RUNNING, NOT_RECORDED} else report.period.minute(age.ended_by),
+    )

@@ -1,0 +1,290 @@
+"""Build the JSON output of ``noderotation plan`` and ``noderotation status``.
+
+Other programs rely on the names and the structure of the JSON fields.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+from forecast.model import causes
+from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
+from forecast.report import Report
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.state.halt import describe_halt
+from noderotation.output import closing, words
+from noderotation.output.comparison import comparison_fields
+from noderotation.output.pod_risks import risk_findings
+
+if TYPE_CHECKING:
+    from forecast.model.pool_status import PoolStatusReport, RotationProgress
+    from forecast.model.pre_pull_status import PrePullStatus
+
+JsonObject: TypeAlias = dict[str, object]
+_NO_POLICY: Final = (
+    "The input contains no RotationPolicy, so no node is rotated. The member karpenterAlone lists the"
+    " nodes that expire."
+)
+
+
+def plan_json(report: Report) -> JsonObject:
+    """Return the JSON object that ``noderotation plan --output json`` prints."""
+    plan = report.plan
+    rotations = [
+        _attempt_fields(life, life.rotation) | _reason_fields(life) | _cost_fields([life])
+        for life in plan.lives
+        if life.rotation
+    ]
+    missed = [_node_fields(life) | _reason_fields(life) for life in plan.lives if life.missed]
+    early = [life for life in plan.lives if life.is_rotated_early]
+    failed = [_attempt_fields(life, attempt) for life in plan.lives for attempt in life.failures]
+    return {
+        "at": _format_timestamp(plan.now),
+        "until": _format_timestamp(plan.until),
+        "summary": {
+            "rotations": len(rotations),
+            "missed": len(missed),
+            "fallbacks": sum(words.fate(life) == words.FALLBACK for life in plan.lives),
+            **({"rotatedAhead": len(early)} if early else {}),
+            **_cost_fields(early),
+            **closing.summary_fields(plan),
+        },
+        "rotations": rotations,
+        "missed": missed,
+        "staying": [
+            _node_fields(life) | _reason_fields(life) | {"expiresLater": _later_fields(life)}
+            for life in plan.lives
+            if life.turn is None
+        ],
+        "failedAttempts": sorted(failed, key=lambda entry: str(entry["start"])),
+        "windows": [
+            {
+                "nodePool": pool.pool.name,
+                "start": _format_timestamp(window.start),
+                "end": _format_timestamp(window.end),
+                "demand": window.due,
+                "capacity": window.capacity,
+                "rotations": window.started,
+            }
+            for pool in plan.pools
+            for window in pool.windows
+        ],
+        "findings": [*_findings(report), *risk_findings(report)],
+        "remedies": [
+            {
+                "nodePool": pool.pool.name,
+                "change": remedy.change,
+                "lateBefore": remedy.before,
+                "lateAfter": remedy.after,
+            }
+            for pool in plan.pools
+            for remedy in pool.remedies
+        ],
+        "notes": [*([] if report.has_policy else [_NO_POLICY]), *report.notes],
+        **comparison_fields(report),
+    }
+
+
+def _cost_fields(lives: Sequence[SimulatedNode]) -> JsonObject:
+    spans = [life.given_up // timedelta(seconds=1) for life in lives if life.is_rotated_early]
+    return {"lifetimeGivenUpSeconds": sum(spans)} if spans else {}
+
+
+def _node_fields(life: SimulatedNode) -> JsonObject:
+    return {
+        "nodePool": life.claim.pool,
+        "nodeClaim": life.claim.name,
+        "node": life.node_name or None,
+        "generation": life.generation,
+        "created": _format_timestamp(life.claim.created),
+        "deadline": _format_timestamp(life.deadline),
+    }
+
+
+def _attempt_fields(life: SimulatedNode, attempt: Attempt) -> JsonObject:
+    return _node_fields(life) | {
+        "mode": attempt.mode.value,
+        "start": _format_timestamp(attempt.start),
+        "drainStart": _format_timestamp(attempt.deleted),
+        "end": _format_timestamp(attempt.end),
+        "canary": attempt.canary,
+        "lastChance": attempt.last_chance,
+        **closing.attempt_fields(attempt),
+    }
+
+
+def _reason_fields(life: SimulatedNode) -> JsonObject:
+    cause = life.cause or life.skip_cause
+    if cause is None:
+        code = life.trigger if life.due else "NotDue"
+        return {"reason": code, "message": words.reason(life), "advice": None}
+    return _cause_fields(cause)
+
+
+def _cause_fields(cause: Cause) -> JsonObject:
+    return {
+        "reason": cause.code,
+        "message": causes.describe_cause(cause),
+        "advice": causes.advice_for(cause),
+    }
+
+
+def _later_fields(life: SimulatedNode) -> JsonObject | None:
+    return None if life.later_cause is None else _cause_fields(life.later_cause)
+
+
+def _findings(report: Report) -> Iterator[JsonObject]:
+    for row in report.findings:
+        yield {
+            "severity": row.finding.severity,
+            "code": row.finding.code,
+            "policy": row.policy,
+            "nodePool": row.pool,
+            "nodeClaim": None,
+            "node": None,
+            "message": row.finding.message,
+        }
+    for pool in report.plan.pools:
+        for obstacle in pool.obstacles:
+            yield {
+                "severity": "warning",
+                "code": obstacle.code,
+                "policy": None if pool.policy is None else pool.policy.name,
+                "nodePool": pool.pool.name,
+                "nodeClaim": obstacle.life.claim.name,
+                "node": obstacle.life.node_name or None,
+                "message": " ".join(
+                    map(
+                        causes.with_period,
+                        filter(
+                            None,
+                            (
+                                causes.as_sentence(obstacle.meaning),
+                                obstacle.detail,
+                                obstacle.advice,
+                            ),
+                        ),
+                    )
+                ),
+            }
+
+
+def status_json(
+    pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[str]
+) -> JsonObject:
+    """Return the JSON object that ``noderotation status --output json`` prints."""
+    return {
+        "at": _format_timestamp(now),
+        "pools": [
+            {
+                "nodePool": status.pool,
+                "policy": None if status.policy is None else status.policy.name,
+                "windowOpen": status.window_open,
+                # If several rotations are in progress, "phase" and "nodeClaim" describe the first one.
+                "phase": status.phase.value,
+                "nodeClaim": status.rotations[0].rotation.claim.name if status.rotations else None,
+                "rotations": list(map(_rotation_fields, status.rotations)),
+                "reason": status.reason.value,
+                "detail": status.detail or None,
+                "candidates": status.candidates,
+                "blockers": list(status.blockers),
+                "nextEdge": _format_timestamp(status.next_edge),
+                "left": status.left,
+                "willExpire": status.missing,
+                "doneAt": _format_timestamp(status.done),
+                **_safety_fields(status),
+                **_ahead_fields(status),
+                **closing.status_fields(status),
+            }
+            for status in pools
+        ],
+        "notes": list(notes),
+    }
+
+
+def _rotation_fields(rotation: RotationProgress) -> JsonObject:
+    flight, second = rotation.rotation, timedelta(seconds=1)
+    return {
+        "nodeClaim": flight.claim.name,
+        "mode": flight.lane.mode.value,
+        "phase": rotation.phase.value,
+        "start": _format_timestamp(flight.start),
+        "elapsedSeconds": rotation.elapsed // second,
+        "boundSeconds": None if rotation.bound is None else rotation.bound // second,
+        "successor": None if flight.successor is None else flight.successor.name,
+        "canary": flight.is_canary,
+        **({} if rotation.pre_pull is None else {"prePull": _pre_pull_fields(rotation.pre_pull)}),
+    }
+
+
+def _pre_pull_fields(status: PrePullStatus) -> JsonObject:
+    return {
+        "state": status.state,
+        "node": status.node,
+        "pulled": status.pulled,
+        "missing": status.missing,
+        "timeoutAt": _format_timestamp(status.timeout_at),
+        "message": status.detail or None,
+    }
+
+
+def _ahead_fields(status: PoolStatusReport) -> JsonObject:
+    if status.policy is None or not status.policy.rotate_ahead:
+        return {}
+    starts = {
+        each.rotation.claim.name: each.rotation.start for each in status.rotations if each.early
+    }
+    return {
+        "ahead": [
+            {"nodeClaim": name, "start": _format_timestamp(start)}
+            for name, start in {**starts, **status.ahead}.items()
+        ]
+    }
+
+
+def _safety_fields(status: PoolStatusReport) -> JsonObject:
+    safety, loop = status.safety, status.safety.drift_loop
+    return {
+        "halt": _halt_fields(status),
+        "verifications": [
+            {
+                "nodeClaim": each.move.claim,
+                "canary": each.move.canary,
+                "awaitedWorkloads": [workload.title for workload in each.awaited],
+                "recoveryDeadline": _format_timestamp(each.recovered_by if each.awaited else None),
+                "soakEnd": _format_timestamp(each.until if each.soaking else None),
+            }
+            for each in safety.verifications
+        ],
+        "skipped": [
+            {
+                "nodeClaim": each.claim,
+                "reason": each.cause.code,
+                "message": each.cause.detail,
+                "lastChanceAt": _format_timestamp(each.last_chance),
+            }
+            for each in safety.skipped
+        ],
+        "driftLoop": loop and {"nodeClaim": loop.probe.looping, "message": loop.message},
+    }
+
+
+def _halt_fields(status: PoolStatusReport) -> JsonObject | None:
+    halt = status.safety.halt
+    if halt is None:
+        return None
+    return {
+        "since": _format_timestamp(halt.at),
+        "nodeClaim": halt.move.claim,
+        "workloads": [workload.title for workload in halt.move.workloads],
+        "newImage": (halt.move.new and halt.move.new.image) or None,
+        "lastGoodImage": halt.move.old.image or None,
+        "firstMissedDeadline": _format_timestamp(halt.deadline),
+        "message": describe_halt(status.pool, halt),
+    }
+
+
+def _format_timestamp(at: datetime | None) -> str | None:
+    return None if at is None else format_timestamp(at)

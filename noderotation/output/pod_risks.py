@@ -1,0 +1,66 @@
+"""Describe the Pods that a drain harms, grouped by the kind of harm."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import UTC, tzinfo
+from itertools import groupby
+from typing import Final
+
+from forecast.model.causes import as_sentence
+from forecast.model.pod_risks import EXPLANATIONS, PodRisk
+from forecast.report import Report
+from forecast.wording import counted, local
+from noderotation.output import words
+
+_MAX_LISTED: Final = 5
+
+
+def describe_risk(risk: PodRisk, time_zone: tzinfo) -> str:
+    """Return a sentence that names the Pod and says what is special about it."""
+    time = "" if risk.at is None else f" {local(risk.at, time_zone)}"
+    return f"Pod {risk.pod.key} {risk.detail}{time}."
+
+
+def _by_code(report: Report) -> Iterator[tuple[str, list[PodRisk]]]:
+    return ((code, list(risks)) for code, risks in groupby(report.risks, lambda risk: risk.code))
+
+
+def risk_blocks(report: Report, *, complete: bool) -> Iterator[list[str]]:
+    """Yield the lines of one warning for each kind of harm. ``complete`` lists every Pod."""
+    for code, risks in _by_code(report):
+        meaning, advice = EXPLANATIONS[code]
+        listed = risks if complete else risks[:_MAX_LISTED]
+        lines = [f"Warning for {counted(len(risks), 'Pod')} ({code}): {as_sentence(meaning)}"]
+        lines += [
+            f"  {words.claim_and_node(risk.claim.name, risk.claim.node_name)}:"
+            f" {describe_risk(risk, report.zone_of(risk.claim.pool))}"
+            for risk in listed
+        ]
+        if omitted := len(risks) - len(listed):
+            lines.append(f"  This list omits {counted(omitted, 'Pod')}. Add --all to see them.")
+        yield [*lines, f"  What to do: {advice}"]
+
+
+def risk_summaries(report: Report) -> Iterator[str]:
+    """Yield one warning for each kind of harm, which names only the first Pod."""
+    for code, (first, *rest) in _by_code(report):
+        more = f" The same applies to {counted(len(rest), 'more Pod')}." if rest else ""
+        yield f"warning {code}: {describe_risk(first, report.zone_of(first.claim.pool))}{more}"
+
+
+def risk_findings(report: Report) -> Iterator[dict[str, object]]:
+    """Yield an entry of the JSON member ``findings`` for each Pod and kind of harm."""
+    for risk in report.risks:
+        meaning, advice = EXPLANATIONS[risk.code]
+        policy = report.policy_of(risk.claim.pool)
+        yield {
+            "severity": "warning",
+            "code": risk.code,
+            "policy": policy and policy.name,
+            "nodePool": risk.claim.pool,
+            "nodeClaim": risk.claim.name,
+            "node": risk.claim.node_name,
+            "pod": risk.pod.key,
+            "message": f"{as_sentence(meaning)} {describe_risk(risk, UTC)} {advice}",
+        }

@@ -1,0 +1,1 @@
+"""This package formats the result of ``noderotation suggest`` as YAML and as JSON."""

@@ -1,0 +1,239 @@
+"""Format the result of ``noderotation suggest`` as YAML with a summary, or as JSON."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from datetime import timedelta
+from textwrap import wrap
+from typing import Final
+
+from forecast.model import causes
+from forecast.model.simulated_node import SimulatedNode
+from forecast.suggest.drafts import Draft
+from forecast.suggest.needs import DEFAULT_WINDOW
+from forecast.suggest.problems import MORE_HOURS, Problem
+from forecast.suggest.suggestion import Suggestion
+from forecast.suggest.tuning import SLOWDOWN
+from forecast.wording import counted, local
+from hooks.rotation.model.codes import Code
+from hooks.rotation.model.durations import ZERO, format_human_duration, format_timestamp
+from hooks.rotation.policy.feasibility import format_name_list
+from hooks.rotation.policy.windows import next_opening, open_occurrence
+from noderotation.output.suggest.compact_yaml import WIDTH, yaml_lines
+from noderotation.output.suggest.manifest import manifest_of
+from noderotation.output.words import printable, zone_of
+
+_HEADINGS: Final = {
+    "notRotated": "Not rotated",
+    "expires": "Will expire",
+    "atRisk": "May expire",
+    "forced": "Forced drain",
+}
+_SECOND: Final = timedelta(seconds=1)
+
+
+def policies_yaml(suggestion: Suggestion) -> str:
+    """Return the policies as YAML documents."""
+    return "\n---\n".join("\n".join(_document(suggestion, draft)) for draft in suggestion.drafts)
+
+
+def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
+    hours = "the hours of your current policy"
+    if draft.policy.windows == (DEFAULT_WINDOW,):
+        hours = "the default hours"
+    comments = {"spec:": f"for {format_name_list([e.pool.name for e in draft.members], limit=8)}"}
+    comments["  jobs:"] = _jobs_caveat(draft)
+    if suggestion.request.window is None:
+        comments["  maintenanceWindows:"] = f"{hours}; see --days, --start, --end, --timezone"
+    for line in yaml_lines(manifest_of(draft.policy)):
+        comment = comments.get(line.partition(":")[0] + ":")
+        yield f"{line} # {printable(comment)}" if comment else line
+
+
+def _jobs_caveat(draft: Draft) -> str:
+    pools = [each.pool.name for each in draft.members if each.job_time]
+    if not pools or draft.policy.jobs is None:
+        return ""
+    limit = format_human_duration(draft.policy.jobs.close_before)
+    return f"Nodes of {', '.join(pools)} can expire if a Job runs over {limit}."
+
+
+def summary_text(suggestion: Suggestion) -> str:
+    """Return the verdict, the NodePool changes and the unsolved problems, as YAML comments."""
+    lines = _comment(_verdict(suggestion))
+    for change in suggestion.changes:
+        need = "Required" if change.required else "Optional"
+        effect = " (drifts the nodes, so Karpenter replaces them)" if change.drifts else ""
+        heading = f"# {need}, {change.purpose}{effect}:"
+        lines += [] if lines[-2:-1] == [heading] else [heading]
+        lines.append(f"#   {printable(change.command)}")
+    alike = defaultdict(list)
+    for problem in suggestion.problems:
+        alike[problem.outcome, problem.code].append(problem)
+    texts = [_describe_problems(suggestion, problems) for problems in alike.values()]
+    texts += _describe_findings(suggestion)
+    if any(each.advice == MORE_HOURS and each.outcome != "forced" for each in suggestion.problems):
+        texts.append(MORE_HOURS)
+    return "\n".join(
+        lines + [line for text in (*texts, *suggestion.notes) for line in _comment(text)]
+    )
+
+
+def _comment(text: str) -> list[str]:
+    return wrap(
+        printable(text),
+        WIDTH,
+        initial_indent="# ",
+        subsequent_indent="#   ",
+        break_on_hyphens=False,
+    )
+
+
+def _verdict(suggestion: Suggestion) -> str:
+    if not suggestion.drafts:
+        return "No policy can rotate these NodePools."
+    count, slow = suggestion.expiring, suggestion.slow
+    skips_pools = any(problem.outcome == "notRotated" for problem in suggestion.problems)
+    nodes = counted(count, "node") if count else "No node"
+    outcome = f"{nodes}{' under these policies' if skips_pools else ''} will expire"
+    text = (
+        f"{outcome} in the next {_period(suggestion)}. Also tested with rotations"
+        f" {SLOWDOWN - 1:.0%} slower and {slow.failure_rate:.0%} failing."
+    )
+    pools = _dependent_pools(suggestion)
+    if pools:
+        text += f" This assumes the required changes. Without them, nodes of {', '.join(pools)} can expire."
+    return text
+
+
+def _period(suggestion: Suggestion) -> str:
+    text, longest = (
+        format_human_duration(suggestion.span),
+        max(suggestion.spans.values(), default=ZERO),
+    )
+    if longest <= suggestion.span:
+        return text
+    return f"{text} (up to {format_human_duration(longest)} where nodes live longer)"
+
+
+def _dependent_pools(suggestion: Suggestion) -> list[str]:
+    return sorted(
+        {pool for change in suggestion.changes if change.required for pool in change.pools}
+    )
+
+
+def _describe_problems(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
+    places = ", ".join(
+        f"{counted(len(each.nodes), 'node')} in {each.pool}" if each.nodes else each.pool
+        for each in problems
+    )
+    nodes = [node for each in problems for node in each.nodes]
+    if len(nodes) == 1 and not nodes[0].generation:
+        places = f"{nodes[0].claim.name} in {problems[0].pool}"
+    cause = _late_start(suggestion, problems) or causes.as_sentence(problems[0].meaning)
+    return f"{_HEADINGS[problems[0].outcome]}: {places}. {cause}"
+
+
+def _late_start(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
+    """Return a sentence if all the nodes expire before their first window, which happens only once."""
+    policies = {each.pool.name: d.policy for d in suggestion.drafts for each in d.members}
+    times = set()
+    for problem in problems:
+        if problem.code != causes.NO_WINDOW:
+            return ""
+        policy = policies[problem.pool]
+        first = next_opening(policy.windows, suggestion.now)
+        if first is None or open_occurrence(policy.windows, suggestion.now):
+            return ""
+        if any(node.deadline is None or node.deadline > first for node in problem.nodes):
+            return ""
+        times.add(local(first, zone_of(policy), "%a %d %b %H:%M %Z"))
+    opening = f" ({times.pop()})" if len(times) == 1 else ""
+    return f"The first window{opening} opens too late. This happens only once."
+
+
+def _describe_findings(suggestion: Suggestion) -> Iterator[str]:
+    """Yield one sentence with the findings of ``check`` that no other line covers."""
+    late = {each.pool for each in suggestion.problems if each.outcome == "expires"}
+    places = defaultdict(list)
+    for row in suggestion.findings:
+        code = row.finding.code
+        if code != Code.TGP_UNSET and not (code.startswith("Throughput") and row.pool in late):
+            title = f"fatal {code}" if row.finding.severity == "fatal" else code
+            places[title].append(row.pool or row.policy or "")
+    if places:
+        listed = (f"{code} ({', '.join(dict.fromkeys(names))})" for code, names in places.items())
+        yield f"`noderotation check` will report {', '.join(listed)}."
+
+
+def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
+    """Return the JSON object that ``noderotation suggest --output json`` prints."""
+    slow = suggestion.slow
+    return {
+        "at": format_timestamp(suggestion.now),
+        "until": format_timestamp(suggestion.now + suggestion.span),
+        "summary": {
+            "missed": suggestion.expiring,
+            "dependsOnChangesTo": _dependent_pools(suggestion),
+        },
+        "policies": [manifest_of(draft.policy) for draft in suggestion.drafts],
+        "nodePools": [
+            {
+                "nodePool": each.pool.name,
+                "policy": draft.policy.name,
+                "until": format_timestamp(
+                    suggestion.now + suggestion.spans.get(each.pool.name, ZERO)
+                ),
+            }
+            for draft in suggestion.drafts
+            for each in draft.members
+        ],
+        "nodePoolChanges": [
+            {
+                "nodePools": list(change.pools),
+                "required": change.required,
+                "driftsNodes": change.drifts,
+                "message": f"Make this change {change.purpose}.",
+                "patch": change.patch,
+                "command": change.command,
+            }
+            for change in suggestion.changes
+        ],
+        "unsolved": [
+            {
+                "nodePool": problem.pool,
+                "outcome": problem.outcome,
+                "reason": problem.code,
+                "message": causes.as_sentence(problem.meaning),
+                "advice": problem.advice,
+                "nodes": list(map(_node_fields, problem.nodes)),
+            }
+            for problem in suggestion.problems
+        ],
+        "findings": [
+            {
+                "severity": row.finding.severity,
+                "code": row.finding.code,
+                "policy": row.policy,
+                "nodePool": row.pool,
+                "message": row.finding.message,
+            }
+            for row in suggestion.findings
+        ],
+        "margin": {
+            "provisioningSeconds": (slow.provisioning or timedelta()) // _SECOND,
+            "drainSeconds": (slow.drain or timedelta()) // _SECOND,
+            "failureRate": slow.failure_rate,
+        },
+        "notes": [*filter(None, map(_jobs_caveat, suggestion.drafts)), *suggestion.notes],
+    }
+
+
+def _node_fields(node: SimulatedNode) -> dict[str, object]:
+    return {
+        "nodeClaim": node.claim.name,
+        "node": node.node_name or None,
+        "generation": node.generation,
+        "deadline": node.deadline and format_timestamp(node.deadline),
+    }

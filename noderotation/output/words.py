@@ -1,0 +1,442 @@
+"""Build the phrases about a rotation forecast that both the terminal output and the HTML page display."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta, tzinfo
+from typing import TYPE_CHECKING, Final
+
+from forecast.model import causes
+from forecast.model.plan import Plan, PoolPlan
+from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
+from forecast.wording import counted, local, roughly
+from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.ahead import AHEAD_EXPLANATION
+from hooks.rotation.policy.schedule import expected_pre_pull_time, max_pre_pull_time
+from hooks.rotation.policy.windows import WEEKDAY_NAMES
+from hooks.rotation.policy.zones import load_zone
+from hooks.rotation.state.halt import name_workloads
+
+if TYPE_CHECKING:
+    from forecast.model.pool_status import PoolStatusReport, RotationProgress
+    from forecast.model.pre_pull_status import PrePullStatus
+    from forecast.model.safety_status import SkippedNode
+    from forecast.model.verification import PendingVerification
+
+EXPIRED, FALLBACK, STAYS = "expired", "fallback", "stays"
+_OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
+OUTCOME_EXPLANATIONS: Final = {
+    EXPIRED: "The node is not rotated in time, so Karpenter drains the node when its expireAfter runs out.",
+    FALLBACK: "The node expires too soon to wait for a new node, so the old node is drained first.",
+    Mode.SURGE.value: "A new node is provisioned first, and the old node is drained when"
+    " the new node is Ready.",
+    Mode.RECREATE.value: "The old node is drained first, because the RotationPolicy has"
+    " the strategy Recreate.",
+    STAYS: "The node is not rotated and does not expire before the plan ends.",
+}
+"""The explanation of each word that :func:`fate` returns."""
+_TRIGGER_PHRASES: Final = {
+    "Due": "rotated",
+    "Requested": "rotated on request",
+    "Drifted": "rotated because of drift",
+    "Ahead": "rotated",
+}
+_IDLE_DESCRIPTIONS: Final = {
+    Reason.OUTSIDE_WINDOW: "the maintenance window is closed",
+    Reason.COOLING_DOWN: "the NodePool is pausing after its last rotation (surge.cooldownAfter)",
+    Reason.FAILURE_PAUSE: "a rotation attempt has failed, so rotations are paused",
+    Reason.EXCLUDED: "the RotationPolicy's spec.exclusions blocks rotations",
+    Reason.NO_CANDIDATE: "the maintenance window is open, but there is no node to rotate",
+    Reason.ROTATION_STARTED: "a rotation is about to start",
+    Reason.FORCEFUL_FALLBACK: "a node that expires soon is about to be drained without"
+    " waiting for a new node",
+    Reason.ROTATION_COMPLETED: "a rotation has just ended",
+    Reason.AWAITING_REPLACEMENT: "the NodePool is waiting for the new node and the Pods of"
+    " the last rotation to become Ready",
+    Reason.AWAITING_CANARY: "the NodePool is testing a new image or template on a single node first",
+    Reason.DRIFT_LOOP: "drifted nodes are no longer rotated, because their replacements drift too",
+}
+_REASONS_WITH_END_TIME: Final = frozenset(
+    {
+        Reason.OUTSIDE_WINDOW,
+        Reason.COOLING_DOWN,
+        Reason.FAILURE_PAUSE,
+        Reason.EXCLUDED,
+        Reason.FROZEN,
+    }
+)
+
+
+@dataclass(slots=True)
+class Trouble:
+    """A problem that the forecast found in one NodePool, with the affected nodes and advice for the user."""
+
+    # The code of the cause, such as "WindowsFull".
+    code: str
+    # "expired" if the nodes expire before they are rotated, "fallback" if time runs short and the nodes are
+    # drained before a new node exists, or empty if the problem is only a warning.
+    fate: str
+    # A description of the problem.
+    meaning: str
+    # What the user should change.
+    advice: str
+    # The simulated policy changes that would help.
+    tried: Sequence[str] = ()
+    nodes: list[tuple[SimulatedNode, str]] = field(default_factory=list)
+
+    @property
+    def title(self) -> str:
+        """The heading for this group of nodes, such as "3 nodes will expire"."""
+        nodes = counted(len(self.nodes), "node")
+        titles = {
+            EXPIRED: f"{nodes} will expire",
+            FALLBACK: f"{nodes} will be drained without waiting for a new node",
+        }
+        return titles.get(self.fate, f"warning for {nodes}")
+
+    @property
+    def explanation(self) -> str:
+        """The description of the problem as a full sentence."""
+        return causes.as_sentence(self.meaning)
+
+
+def troubles(pool: PoolPlan) -> list[Trouble]:
+    """Return the problems in a NodePool's forecast, such as nodes that will expire, most serious first."""
+    groups: dict[tuple[str, str], Trouble] = {}
+    # Nodes that will expire come first, then nodes that will be drained before a new node exists.
+    for life in worst_first(pool.lives):
+        if life.cause is not None:
+            code = life.cause.code
+            key = (fate(life), causes.meaning(code))
+            group = Trouble(code, *key, causes.advice_for(life.cause))
+            groups.setdefault(key, group).nodes.append((life, life.cause.detail))
+    for group in groups.values():
+        group.tried = [
+            f"If you {remedy.change}, the number of nodes that miss their rotation will be"
+            f" {remedy.after} instead of {remedy.before}"
+            f"{'' if remedy.before == len(group.nodes) else ' in the whole NodePool'}."
+            for remedy in pool.remedies
+            if any(remedy.saves(life) for life, _ in group.nodes)
+        ]
+    # Other warnings come last.
+    for obstacle in pool.obstacles:
+        if obstacle.life.cause is None or obstacle.life.cause.code != obstacle.code:
+            group = Trouble(obstacle.code, "", obstacle.meaning, obstacle.advice)
+            groups.setdefault(("", obstacle.meaning), group).nodes.append(
+                (obstacle.life, obstacle.detail)
+            )
+    return list(groups.values())
+
+
+def fate(life: SimulatedNode) -> str:
+    """Return one word for what happens to a node in the forecast, such as "expired" or "stays"."""
+    if life.rotation is None:
+        # "stays" means that the node is neither rotated nor expires within the forecast.
+        return EXPIRED if life.missed else STAYS
+    # A rotated node gets the mode of its rotation: "surge" (the new node comes first), "recreate" (the old
+    # node is deleted first) or "fallback" (the old node is deleted first because it is about to expire).
+    return FALLBACK if life.rotation.mode is Mode.FALLBACK else life.rotation.mode.value
+
+
+def worst_first(lives: Iterable[SimulatedNode]) -> list[SimulatedNode]:
+    """Return the nodes sorted from the worst forecast outcome (the node expires) to the most harmless."""
+    # Nodes that expire come first, then nodes that are drained without a new node because they are about to
+    # expire. Other rotated nodes follow, and nodes that keep running come last. The sort is stable.
+    return sorted(lives, key=lambda life: _OUTCOME_ORDER.get(fate(life), 0))
+
+
+def reason(life: SimulatedNode, time_zone: tzinfo = UTC) -> str:
+    """Return a phrase that explains why the forecast rotates a node, lets it expire, or leaves it running."""
+    cause, rotation = life.cause or life.skip_cause, life.rotation
+    if life.later_cause is not None:
+        return f"will expire after the plan ends, because {causes.meaning(life.later_cause.code)}"
+    if cause is not None:
+        return causes.meaning(cause.code)
+    if rotation is None:
+        if life.due is not None:
+            hazards = life.load.hazards
+            if hazards and hazards[0].until is None:
+                return f"not rotated, because {causes.meaning(hazards[0].hazard.reason)}"
+            return "due for rotation, but not rotated before the plan ends"
+        return "not yet due for rotation" if life.deadline else "the node never expires"
+    return _describe_rotation(life, rotation, time_zone)
+
+
+def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo) -> str:
+    parts = [_TRIGGER_PHRASES[life.trigger], *_closing_phrase(rotation.closed, time_zone)]
+    if life.deadline is not None and life.deadline > rotation.start:
+        parts[0] += f" {roughly(life.deadline - rotation.start)} before its expiry"
+    if life.is_rotated_early:
+        parts.append(
+            f"{roughly(life.given_up)} before it is due, so that other nodes do not expire"
+        )
+    if life.failures:
+        parts.append(f"after {counted(len(life.failures), 'failed attempt')}")
+    if rotation.canary:
+        parts.append("as the first test of a new image or template")
+    if rotation.last_chance:
+        parts.append("despite a risk to its Pods")
+    if life.load.held:
+        parts.append("with Pods force-deleted")
+    return ", ".join(parts)
+
+
+def _closing_phrase(closed: datetime | None, time_zone: tzinfo) -> Iterator[str]:
+    if closed is not None:
+        yield f"closed to new Pods from {local(closed, time_zone, '%a %d %b %H:%M %Z')}"
+
+
+def claim_and_node(claim: str, node: str) -> str:
+    """Return "NodeClaim a (Node b)", or only the NodeClaim if it has no Node with another name."""
+    return f"NodeClaim {claim}" + (f" (Node {node})" if node and node != claim else "")
+
+
+def later_expiries(plan: Plan) -> Iterator[str]:
+    """Yield a sentence about the nodes that will expire after the plan ends, if there are any."""
+    deadlines = [life.deadline for life in plan.lives if life.later_cause and life.deadline]
+    if deadlines:
+        yield (
+            f"After the plan ends, {counted(len(deadlines), 'node')} will expire before being"
+            f" rotated, the first on {local(min(deadlines), UTC)}."
+        )
+
+
+def verdict(plan: Plan) -> str:
+    """Return a summary that names the halted NodePools, and says whether any node will expire."""
+    halted = [pool.pool.name for pool in plan.pools if pool.halt is not None]
+    if not halted:
+        return _deadline_verdict(plan)
+    subject = f"NodePool {halted[0]} is" if len(halted) == 1 else f"{len(halted)} NodePools are"
+    return f"{subject} halted. {_deadline_verdict(plan)}"
+
+
+def _deadline_verdict(plan: Plan) -> str:
+    """Return one sentence that says whether any node in the forecast will expire before it is rotated."""
+    if not plan.lives:
+        return "There are no nodes to plan for"
+    fates = Counter(map(fate, plan.lives))
+    span = format_human_duration(plan.assumed.span)
+    if any(life.cause and life.cause.code == causes.KARPENTER_ALONE for life in plan.lives):
+        return f"Karpenter alone expires {counted(fates[EXPIRED], 'node')} in the next {span}"
+    if fates[EXPIRED]:
+        future_count = sum(life.missed and life.generation > 0 for life in plan.lives)
+        future_note = (
+            f", including {counted(future_count, 'node')} not yet created" if future_count else ""
+        )
+        return f"{counted(fates[EXPIRED], 'node')} will expire before being rotated{future_note}"
+    fallback_note = (
+        f", but {counted(fates[FALLBACK], 'node')} will be drained without waiting for a new node"
+        if fates[FALLBACK]
+        else ""
+    )
+    return f"No node will expire in the next {span}{fallback_note}"
+
+
+def sums(plan: Plan) -> str:
+    """Return one line with the forecast's period and its numbers of nodes, NodePools and rotations."""
+    fates = Counter(map(fate, plan.lives))
+    existing_count = sum(not life.generation for life in plan.lives)
+    fallback_note = (
+        f", including {fates[FALLBACK]:,} that cannot wait for a new node"
+        if fates[FALLBACK]
+        else ""
+    )
+    return (
+        f"The plan covers {counted(existing_count, 'node')} in {counted(len(plan.pools), 'NodePool')}"
+        f" for {format_human_duration(plan.assumed.span)} from {plan.now:%a %Y-%m-%d %H:%M} UTC, and"
+        f" contains {counted(len(plan.lives) - fates[EXPIRED] - fates[STAYS], 'rotation')}{fallback_note}"
+    )
+
+
+def cost_of_rotating_ahead(plan: Plan) -> str:
+    """Return a sentence with the node lifetime that early rotations give up, or "" if there are none."""
+    spans = [life.given_up for life in plan.lives if life.is_rotated_early]
+    if not spans:
+        return ""
+    return (
+        f"Because of rotateAhead, the plan has {counted(len(spans), 'early rotation')}, up to"
+        f" {roughly(max(spans))} before a node is due. In total, this gives up"
+        f" {roughly(sum(spans, timedelta()))} of node lifetime."
+    )
+
+
+def ahead_lines(pool: PoolStatusReport) -> Iterator[str]:
+    """Yield a line for each early rotation in progress, and one line for those that are planned."""
+    for rotation in pool.rotations:
+        if rotation.early:
+            yield f"NodeClaim {rotation.rotation.claim.name} is rotated early. {AHEAD_EXPLANATION}"
+    if pool.ahead:
+        name, start = min(pool.ahead.items(), key=lambda item: item[1])
+        yield (
+            f"{counted(len(pool.ahead), 'node')} will be rotated early, because the later maintenance"
+            " windows cannot fit all nodes before they expire (rotateAhead). The first is NodeClaim"
+            f" {name}, at {local(start, UTC)}."
+        )
+
+
+def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
+    """Return sentences that state the parallelism, durations and failure rate assumed for a NodePool."""
+    policy = pool.policy
+    if policy is None:
+        return "No RotationPolicy applies to this NodePool."
+    drain = assumed.drain_time(policy, pool.pool.termination_grace_period)
+    failure_note = (
+        f" It also assumes that {assumed.failure_rate * 100:g} % of the rotation attempts fail"
+        f" (seed {assumed.seed})."
+    )
+    return (
+        f"The NodePool rotates {counted(policy.parallelism, 'node')} at a time, and pauses for "
+        f"{format_human_duration(policy.cooldown_after)} after each rotation. The plan assumes"
+        f" {format_human_duration(assumed.surge_time(policy))} to provision a node and"
+        f" {format_human_duration(drain)} to drain a node."
+        + _pre_pull_assumption(policy)
+        + (failure_note if assumed.failure_rate else "")
+    )
+
+
+def _pre_pull_assumption(policy: Policy) -> str:
+    usual, longest = expected_pre_pull_time(policy), max_pre_pull_time(policy)
+    if not longest:
+        return ""
+    return (
+        f" Before each drain, the pre-pull is assumed to take {format_human_duration(usual)}, and may"
+        f" take up to {format_human_duration(longest)}."
+    )
+
+
+def pre_pull(claim: str, status: PrePullStatus, now: datetime) -> str:
+    """Describe the pre-pull of the rotation of the NodeClaim ``claim``."""
+    subject = f"The pre-pull for NodeClaim {claim}"
+    if status.detail:
+        return f"{subject} has ended early. {causes.with_period(status.detail)}"
+    if not status.missing:
+        return f"{subject} has pulled {counted(status.pulled, 'image')} onto Node {status.node}."
+    left = roughly(max(status.timeout_at - now, timedelta(0)))
+    return (
+        f"{subject} is pulling {counted(status.missing, 'image')} onto Node {status.node}, and times"
+        f" out in {left}."
+    )
+
+
+def schedule_of(policy: Policy) -> str:
+    """Return a sentence that names a RotationPolicy and its maintenance windows."""
+    windows = "; ".join(windows_of(policy))
+    return f'RotationPolicy "{policy.name}" has these maintenance windows: {windows}.'
+
+
+def windows_of(policy: Policy) -> Iterator[str]:
+    """Yield each maintenance window of a RotationPolicy as text, such as "daily 02:00-06:00 UTC".
+
+    Each window is shown in the time zone that the policy specifies for that window.
+    """
+    for window in policy.windows:
+        days = ", ".join(WEEKDAY_NAMES[day] for day in sorted(window.days))
+        hours = "-".join(f"{at // 60:02}:{at % 60:02}" for at in (window.start, window.end))
+        yield f"{'daily' if len(window.days) == len(WEEKDAY_NAMES) else days} {hours} {window.timezone}"
+
+
+def doing(pool: PoolStatusReport, time_zone: tzinfo) -> str:
+    """Describe how many rotations a NodePool has in progress, or what the NodePool is waiting for."""
+    if pool.rotations:
+        text = f"the NodePool has {counted(len(pool.rotations), 'rotation')} in progress"
+    else:
+        text = _IDLE_DESCRIPTIONS.get(pool.reason) or causes.meaning(pool.reason)
+    if pool.reason in _REASONS_WITH_END_TIME and pool.next_edge is not None and not pool.rotations:
+        text += f" until {local(pool.next_edge, time_zone, '%a %d %b %H:%M')}"
+    # The page describes a halt in a finding of its own.
+    has_detail = pool.detail and pool.reason is not Reason.HALTED
+    return causes.as_sentence(text) + (f" {causes.with_period(pool.detail)}" if has_detail else "")
+
+
+def underway(rotation: RotationProgress) -> str:
+    """Describe a rotation in progress: the old NodeClaim, the phase, the elapsed time and the successor."""
+    flight, elapsed = rotation.rotation, roughly(rotation.elapsed)
+    limit = (
+        "with no time limit"
+        if rotation.bound is None
+        else f"with a limit of {format_human_duration(rotation.bound)}"
+    )
+    if flight.deleted is not None:
+        activity = "has been draining"
+    elif rotation.pre_pull is not None:
+        activity = "has been waiting for its replacement node and its images"
+    elif flight.lane.mode is Mode.SURGE:
+        activity = "has been waiting for its replacement node"
+    else:
+        activity = "has been waiting for its drain to start"
+    if flight.lane.mode is not Mode.SURGE:
+        successor = f"This rotation does not wait for a new node (mode {flight.lane.mode})."
+    elif flight.successor is not None:
+        successor = f"The new node is NodeClaim {flight.successor.name}."
+    elif flight.deleted is None:
+        successor = "No replacement node has been found yet."
+    else:
+        successor = "No new node is known for this rotation."
+    if flight.is_canary:
+        successor += (
+            " This rotation tests a new node image or NodePool template, so no other rotation "
+            "starts."
+        )
+    return f"NodeClaim {flight.claim.name} {activity} for {elapsed}, {limit}. {successor}"
+
+
+def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
+    """Yield a line for each pending verification of a NodePool, and for its drift loop."""
+    for verification in pool.safety.verifications:
+        yield _describe_verification(verification, now)
+    if pool.safety.drift_loop is not None:
+        yield f"Drift loop: {pool.safety.drift_loop.message}"
+
+
+def _describe_verification(verification: PendingVerification, now: datetime) -> str:
+    kind = "canary rotation" if verification.move.canary else "rotation"
+    subject = f"The {kind} of NodeClaim {verification.move.claim} is being verified."
+    if verification.soaking:
+        rest = roughly(verification.until - now)
+        return (
+            f"{subject} The workloads have recovered, and must stay Ready for another {rest}"
+            " (canarySoak)."
+        )
+    if not verification.awaited:
+        return f"{subject} The workloads have recovered."
+    left = verification.recovered_by - now
+    limit = f"ends in {roughly(left)}" if left else "has passed"
+    awaited = name_workloads(verification.awaited)
+    return (
+        f"{subject} noderotation is waiting for {awaited} to recover. The recoveryTimeout {limit}."
+    )
+
+
+def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
+    """Describe a skipped node: the reason, the Pods, and the time of the node's last chance."""
+    if node.last_chance is None and node.cause.code == Reason.JOB_PROTECTED:
+        outlook = "The rotation waits until the Job has finished."
+    elif node.last_chance is None:
+        outlook = "The node is not rotated until this problem is resolved."
+    elif node.last_chance <= now:
+        outlook = "The node will be rotated anyway, so that no node expires while it waits."
+    else:
+        begins = local(node.last_chance, time_zone)
+        outlook = f"From {begins}, the node cannot wait any longer and will be rotated anyway."
+    detail = causes.with_period(node.cause.detail)
+    return f"NodeClaim {node.claim} is skipped ({node.cause.code}). {detail} {outlook}"
+
+
+def zone_of(policy: Policy | None) -> tzinfo:
+    """Return the time zone of the policy's first maintenance window, or UTC if there is none."""
+    return load_zone(policy.windows[0].timezone) if policy is not None and policy.windows else UTC
+
+
+def printable(text: str) -> str:
+    """Return the text with each unprintable character replaced by its escape sequence.
+
+    This stops text from the cluster from sending control codes to the terminal or starting a new line.
+    """
+    if text.isprintable():
+        return text
+    return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)

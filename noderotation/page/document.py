@@ -1,0 +1,98 @@
+"""Render a rotation forecast as an HTML page or an SVG image.
+
+Jinja escapes all text that comes from the cluster, and the page's Content-Security-Policy allows only the
+page's own script to run.
+"""
+
+from __future__ import annotations
+
+from base64 import b64encode
+from collections.abc import Sequence
+from hashlib import sha256
+from typing import Final
+
+from jinja2 import Environment, PackageLoader, StrictUndefined
+
+from forecast.model.causes import with_period
+from forecast.model.plan import Plan
+from forecast.model.pool_status import pool_status_of
+from forecast.model.simulated_node import SimulatedNode
+from forecast.report import Report
+from forecast.wording import counted, local, roughly
+from noderotation.output import words
+from noderotation.output.comparison import measures_table
+from noderotation.page import overview
+from noderotation.page.findings import first_few, group_by_cause
+from noderotation.page.fleet_chart import FleetChart
+from noderotation.page.timeline import Timeline
+
+MAX_FUTURE_NODE_ROWS: Final = 500
+"""The maximum number of table rows for future nodes. Every node that already exists always gets a row."""
+_TEMPLATES: Final = Environment(
+    loader=PackageLoader("noderotation.page"),
+    autoescape=True,
+    undefined=StrictUndefined,
+    trim_blocks=True,
+    lstrip_blocks=True,
+)
+_TEMPLATES.globals.update(
+    words=words,
+    counted=counted,
+    local=local,
+    roughly=roughly,
+    Timeline=Timeline,
+    with_period=with_period,
+    first_few=first_few,
+)
+
+
+def render_html(report: Report, *, live: bool = False) -> str:
+    """Return the forecast report as one self-contained HTML document.
+
+    If ``live`` is true, the page's script polls the server of ``noderotation page`` for updates.
+    """
+    plan, script = report.plan, _TEMPLATES.get_template("page.js").render()
+    pools = overview.pool_rows(report)
+    level, verdict = overview.verdict(report, pools)
+    page = _TEMPLATES.get_template("page.html").render(
+        report=report,
+        plan=plan,
+        live=live,
+        script_hash=b64encode(sha256(script.encode()).digest()).decode(),
+        level=level,
+        verdict=verdict,
+        pools=pools,
+        fleet_chart=FleetChart(plan, pools, report.zone_of()),
+        windows=overview.coming_windows(pools),
+        measures=measures_table(report.comparison).rows,
+        groups=group_by_cause(report, pools),
+        id_of=_id_of,
+        rows=_row_ids(pools),
+        standings={
+            p.pool.name: pool_status_of(report.fleet, p.pool, plan.now, p.lives) for p in plan.pools
+        },
+    )
+    # JSON input can contain unpaired surrogates, which UTF-8 cannot encode, so replace them.
+    return page.encode(errors="replace").decode()
+
+
+def render_svg(plan: Plan) -> str:
+    """Return an SVG image with a timeline for each existing node. Future nodes are not drawn."""
+    return _TEMPLATES.get_template("picture.svg").render(plan=plan)
+
+
+def _row_ids(pools: Sequence[overview.PoolRow]) -> dict[SimulatedNode, str]:
+    """Return the nodes that get a table row on the page, each mapped to the HTML id of its row."""
+    existing = [life for pool in pools for life in pool.plan.lives if not life.generation]
+    # In a NodePool without a RotationPolicy, every future node expires, so a row would add nothing.
+    future = [
+        life for pool in pools if pool.is_selected for life in pool.plan.lives if life.generation
+    ]
+    future.sort(key=lambda life: (life.turn is None, life.turn))
+    shown = (*existing, *words.worst_first(future)[:MAX_FUTURE_NODE_ROWS])
+    return {life: _id_of("node", life.claim.name) for life in shown}
+
+
+def _id_of(kind: str, name: object) -> str:
+    """Return an HTML id that depends only on ``name``, so that it survives an update of the live page."""
+    return f"{kind}-{sha256(ascii(name).encode()).hexdigest()[:12]}"

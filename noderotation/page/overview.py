@@ -1,0 +1,161 @@
+"""Summarize a forecast for the first screen of the page: the verdict, the NodePools and the next windows."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime, tzinfo
+
+from forecast.model.comparison import Measures
+from forecast.model.demand import WindowDemand
+from forecast.model.plan import PoolPlan
+from forecast.model.simulated_node import SimulatedNode
+from forecast.report import Report
+from forecast.wording import counted
+from hooks.rotation.model.durations import format_human_duration
+from noderotation.output import words
+from noderotation.page.levels import ALONE, FATAL, GOOD, LEVELS, WARNING
+
+
+@dataclass(frozen=True, slots=True)
+class PoolRow:
+    """One NodePool in the overview."""
+
+    # The NodePool's plan, or what Karpenter does alone if no RotationPolicy selects the NodePool.
+    plan: PoolPlan
+    is_selected: bool
+    zone: tzinfo
+    # One of `LEVELS`, and the same in words.
+    level: str
+    outlook: str
+    # The measures of the NodePool without noderotation.
+    alone: Measures
+
+    @property
+    def name(self) -> str:
+        """The name of the NodePool."""
+        return self.plan.pool.name
+
+    @property
+    def size(self) -> int:
+        """The number of nodes that exist now."""
+        return sum(not life.generation for life in self.plan.lives)
+
+    @property
+    def busy_windows(self) -> list[WindowDemand]:
+        """The maintenance windows in which a node is due or is rotated."""
+        return [window for window in self.plan.windows if window.due or window.started]
+
+    @property
+    def rotations(self) -> list[datetime]:
+        """The times at which rotations start, in order."""
+        return sorted(life.rotation.start for life in self.plan.lives if life.rotation)
+
+    @property
+    def expiries(self) -> list[datetime]:
+        """The times at which nodes expire, in order."""
+        return sorted(life.deadline for life in self.plan.lives if life.missed and life.deadline)
+
+
+@dataclass(frozen=True, slots=True)
+class ComingWindow:
+    """One maintenance window, with all the NodePools whose windows have the same start and end."""
+
+    start: datetime
+    end: datetime
+    pools: Sequence[tuple[PoolRow, WindowDemand]]
+
+    @property
+    def zone(self) -> tzinfo:
+        """The time zone in which the window is shown."""
+        return self.pools[0][0].zone
+
+    @property
+    def lives(self) -> list[SimulatedNode]:
+        """The nodes whose rotations start in the window, in the order of their rotations."""
+        lives = (
+            life
+            for row, _ in self.pools
+            for life in row.plan.lives
+            if life.rotation and self.start <= life.rotation.start < self.end
+        )
+        return sorted(lives, key=lambda life: life.turn or self.start)
+
+    @property
+    def load(self) -> str:
+        """A phrase that counts the rotations in the window, and the due nodes that have to wait."""
+        started = len(self.lives)
+        waiting = sum(max(demand.due - demand.started, 0) for _, demand in self.pools)
+        text = counted(started, "rotation") if started else "no rotations"
+        return f"{text}, {waiting:,} waiting" if waiting else text
+
+    @property
+    def names(self) -> list[str]:
+        """The names of the NodePools that rotate nodes in the window, or of all if none does."""
+        busy = [row.name for row, demand in self.pools if demand.started]
+        return busy or [row.name for row, _ in self.pools]
+
+
+def pool_rows(report: Report) -> list[PoolRow]:
+    """Return a row for each NodePool, with the most serious outlook first."""
+    planned = {each.pool.name: each for each in report.plan.pools}
+    fatal = {row.pool for row in report.findings if row.finding.severity == FATAL}
+    rows = []
+    for alone in report.alone.pools:
+        name = alone.pool.name
+        plan, is_selected = planned.get(name, alone), name in planned
+        level, outlook = _outlook(plan, is_selected=is_selected, is_fatal=name in fatal)
+        measures = report.comparison.alone.pools[name]
+        rows.append(PoolRow(plan, is_selected, report.zone_of(name), level, outlook, measures))
+    return sorted(rows, key=lambda row: (LEVELS.index(row.level), -len(row.expiries), row.name))
+
+
+def _outlook(plan: PoolPlan, *, is_selected: bool, is_fatal: bool) -> tuple[str, str]:
+    fates = Counter(map(words.fate, plan.lives))
+    expiring = f"{fates[words.EXPIRED]:,} will expire"
+    later = sum(life.later_cause is not None for life in plan.lives)
+    if not is_selected:
+        return ALONE, expiring if fates[words.EXPIRED] else "None will expire"
+    if is_fatal or plan.policy is None:
+        state = "Halted" if plan.halt is not None else "Blocked"
+        return FATAL, f"{state}, {expiring}" if fates[words.EXPIRED] else state
+    if fates[words.EXPIRED]:
+        return words.EXPIRED, expiring
+    if fates[words.FALLBACK]:
+        return words.FALLBACK, f"{fates[words.FALLBACK]:,} will be drained first"
+    if later:
+        return WARNING, f"{later:,} will expire later"
+    return GOOD, "None will expire" if plan.lives else "No nodes"
+
+
+def verdict(report: Report, rows: Sequence[PoolRow]) -> tuple[str, str]:
+    """Return how serious the forecast is, as one of ``LEVELS``, and the sentence that sums it up."""
+    unselected = [row for row in rows if not row.is_selected and row.expiries]
+    if report.is_bad:
+        level = words.EXPIRED
+    else:
+        is_calm = not unselected and all(row.level in {GOOD, ALONE} for row in rows)
+        level = GOOD if is_calm else WARNING
+    if not report.plan.pools and report.alone.lives:
+        total = report.comparison.alone.total
+        nodes = counted(total.expired, "node") if total.expired else "no node"
+        span = format_human_duration(report.alone.assumed.span)
+        share = f"{total.in_working_hours:,}" if total.in_working_hours else "none"
+        by_day = f", {share} of them in working hours" if total.expired else ""
+        return level, f"With Karpenter alone, {nodes} will expire in the next {span}{by_day}"
+    sentence = words.verdict(report.plan)
+    if unselected:
+        nodes = counted(sum(len(row.expiries) for row in unselected), "node")
+        pools = counted(len(unselected), "NodePool")
+        sentence += f", not counting {nodes} in {pools} without a policy"
+    return level, sentence
+
+
+def coming_windows(rows: Sequence[PoolRow]) -> list[ComingWindow]:
+    """Return the maintenance windows of all NodePools, in the order in which they open."""
+    by_time: dict[tuple[datetime, datetime], list[tuple[PoolRow, WindowDemand]]] = {}
+    for row in sorted(rows, key=lambda row: row.name):
+        for window in row.plan.windows:
+            by_time.setdefault((window.start, window.end), []).append((row, window))
+    return [ComingWindow(*times, by_time[times]) for times in sorted(by_time)]
