@@ -12,6 +12,7 @@ import json
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -30,8 +31,9 @@ class Cluster:
     objects: Objects
 
 
+@cache
 def read(path: Path) -> dict[str, Cluster]:
-    """The clusters of a file by their names."""
+    """Return the clusters of a file by their names. Callers share them, and must not change them."""
     held = json.loads(path.read_text(encoding="utf-8"))
     kinds, objects = held["kinds"], held["objects"]
 

@@ -14,6 +14,7 @@ from tests.support.live import CLAIM, NODE, POD, POOL
 
 PREFIX: Final = "noderotation.io/"
 PLACEHOLDER: Final = "node-rotation-system/noderotation-surge-"
+PRE_PULL: Final = "node-rotation-system/noderotation-prepull-"
 SYNCED_POOL: Final = "api"
 """Only this NodePool is synced. Other NodePools keep their annotations."""
 ON_POOLS: Final = (
@@ -24,8 +25,12 @@ ON_POOLS: Final = (
     "surge-wait",
     "rotation-mode",
     "abort",
+    "moving",
+    "verifying",
+    "last-chance",
+    "for-drift",
 )
-ON_NODES: Final = ("surge-for", "do-not-disrupt-owned", "cordoned")
+ON_NODES: Final = ("surge-for", "do-not-disrupt-owned", "cordoned", "closed-at")
 IN_FLIGHT: Final = frozenset({"pending", "draining"})
 
 
@@ -54,9 +59,10 @@ def _left(objects: Mapping[str, Mapping[str, Json]]) -> Iterator[str]:
             for lane in lane_prefixes(thing):
                 yield from (f"{name}: {lane}{m}" for m in marks if note(thing, m, lane) is not None)
     for name, node in objects[NODE].items():
-        if PREFIX + "surge-for" in node["metadata"].get("labels", {}):
-            yield f"{name}: label surge-for"
-    yield from (name for name in objects[POD] if name.startswith(PLACEHOLDER))
+        labels, taints = node["metadata"].get("labels", {}), node["spec"].get("taints", ())
+        yield from (f"{name}: label {m}" for m in ("surge-for", "closed") if PREFIX + m in labels)
+        yield from (f"{name}: taint {t['key']}" for t in taints if t["key"].startswith(PREFIX))
+    yield from (name for name in objects[POD] if name.startswith((PLACEHOLDER, PRE_PULL)))
     for name, claim in objects[CLAIM].items():
         # Claims go with their pool, whatever is on them.
         if objects[POOL] and note(claim, "state") in IN_FLIGHT:

@@ -18,10 +18,12 @@ from structlog.testing import capture_logs
 from tests.compatibility import stored
 from tests.compatibility.clusters import Cluster, read, text_of
 from tests.compatibility.drains import Drain
+from tests.compatibility.histories import answers, continued, endings, histories
 from tests.compatibility.overlays import documented
 from tests.compatibility.policies import meaning
 from tests.compatibility.releases import RELEASED
 from tests.compatibility.rotations import Continuation, idle
+from tests.compatibility.safeguards import Guarded, safeguards
 from tests.compatibility.surface.everything import PARTS
 from tests.compatibility.surface.outputs import shape
 from tests.compatibility.surface.telling import TOLD, telling
@@ -36,8 +38,16 @@ def main(version: str) -> None:
     with capture_logs():
         rotations = _clusters(folder / "rotations.json", stored.rotations())
         deployments = _clusters(folder / "deployments.json", stored.deployments())
+        guarded = _clusters(folder / "safeguards.json", safeguards())
+        history = _clusters(folder / "histories.json", histories())
+        records = {
+            "endings": {title: endings(continued(one)) for title, one in history.items()},
+            # In the last but one, the inventory still lists a node that already has its record.
+            "answers": {title: answers(history[title]) for title in [*history][-2:]},
+        }
         courses = {
             "rotations": by_course(rotations, lambda one: Continuation(one).to_rest()),
+            "safeguards": by_course(guarded, lambda one: Guarded(one).to_rest()),
             "deployments": by_course(deployments, lambda one: Drain(one).to_rest()),
         }
         policies = {
@@ -45,8 +55,9 @@ def main(version: str) -> None:
             for name, policy in good().items()
         }
     _write(folder / "courses.json", courses)
+    _write(folder / "records.json", records)
     _write(folder / "policies.json", policies)
-    clusters = {"rotations": rotations, "deployments": deployments}
+    clusters = {"rotations": rotations, "safeguards": guarded, "deployments": deployments}
     told = {kind: telling(clusters[kind], tell) for kind, tell in TOLD.items()}
     _write(folder / "told.json", told)
     overlays = "\n---\n".join(documented())

@@ -13,6 +13,7 @@ from hooks.sync.nodepool import NodePoolSync
 from tests.compatibility.clusters import Cluster, Json
 from tests.compatibility.deletions import faults
 from tests.compatibility.marks import left
+from tests.support.live import CLAIM
 from tests.support.stage import Stage
 from tests.support.surroundings import Surroundings, later
 
@@ -23,10 +24,23 @@ MOST: Final = 150
 """Passes until a pool is at rest; a rotation that has to fail first takes about 60."""
 SOON: Final = 60
 """Who wants to look again within so many seconds isn't at rest."""
+TURNS: Final = frozenset(
+    {
+        "RotationStarted",
+        "ForcefulFallback",
+        "RotationCompleted",
+        "RotationFailed",
+        "RotationExpired",
+        "GovernanceLost",
+    }
+)
+"""Events that tell of a rotation's course; the others are about settings, or hints."""
 
 
 class Continuation:
     """One stored cluster under the hook of today; ``faults`` are broken promises, in words."""
+
+    turns: frozenset[str] = TURNS
 
     def __init__(self, stored: Cluster) -> None:
         objects = copy.deepcopy(stored.objects)
@@ -34,6 +48,9 @@ class Continuation:
         self.cluster.now = stored.now
         self.cluster.watch = self._watch
         self.around = Surroundings(self.cluster)
+        # A new node must not get the name of a stored one.
+        numbers = (name.removeprefix("new-") for name in objects[CLAIM])
+        self.around.born = max((int(number) for number in numbers if number.isdigit()), default=0)
         settings = read_settings({"NODEROTATION_TOKEN_FILE": "token"})
         self.hook = NodePoolSync(settings, self.cluster.within, self._clock)
         self.faults: list[str] = []
@@ -52,7 +69,8 @@ class Continuation:
 
     def told(self) -> list[str]:
         """The turns that rotations have taken, by the Events that tell of them."""
-        return [e["reason"] for e in self.cluster.events.values() if e["reason"] in TURNS]
+        reasons = (event["reason"] for event in self.cluster.events.values())
+        return [reason for reason in reasons if reason in self.turns]
 
     def turn(self) -> bool:
         """One pass and what goes on around it; whether nothing moved, nor will soon."""
@@ -78,19 +96,6 @@ class Continuation:
     def _watch(self, event: str, thing: Json) -> None:
         if event == "delete":
             self.faults += faults(self.cluster.objects, thing)
-
-
-TURNS: Final = frozenset(
-    {
-        "RotationStarted",
-        "ForcefulFallback",
-        "RotationCompleted",
-        "RotationFailed",
-        "RotationExpired",
-        "GovernanceLost",
-    }
-)
-"""Events that tell of a rotation's course; the others are about settings, or hints."""
 
 
 def idle(clusters: Mapping[str, Cluster]) -> Cluster:

@@ -13,13 +13,14 @@ from tests.compatibility.corrected import COURSES
 from tests.compatibility.drains import Drain
 from tests.compatibility.releases import RELEASED
 from tests.compatibility.rotations import OVER, Continuation
+from tests.compatibility.safeguards import Guarded
 
 
 def _stored(kind: str) -> Iterator[object]:
     """The clusters of all releases, each with the course that the release itself took from there."""
     for path in sorted(RELEASED.glob("*/courses.json")):
-        clusters = read(path.with_name(f"{kind}.json"))
-        for course, titles in json.loads(path.read_text(encoding="utf-8"))[kind].items():
+        for course, titles in json.loads(path.read_text(encoding="utf-8")).get(kind, {}).items():
+            clusters = read(path.with_name(f"{kind}.json"))
             for title in titles:
                 name = f"{path.parent.name}: {title}"
                 yield pytest.param(clusters[title], COURSES.get(name, course), id=name)
@@ -29,6 +30,13 @@ def _stored(kind: str) -> Iterator[object]:
 def test_a_rotation_that_a_release_began(stored: Cluster, course: str) -> None:
     with capture_logs():
         assert Continuation(stored).to_rest() == course
+    assert course.endswith(OVER)
+
+
+@pytest.mark.parametrize(("stored", "course"), [*_stored("safeguards")])
+def test_a_safeguard_that_a_release_began(stored: Cluster, course: str) -> None:
+    with capture_logs():
+        assert Guarded(stored).to_rest() == course
     assert course.endswith(OVER)
 
 

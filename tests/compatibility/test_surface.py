@@ -41,9 +41,9 @@ def test_all_that_could_be_named_is_still_there(folder: Path, part: str) -> None
 
 
 def _telling(folder: Path) -> Iterator[object]:
-    for kind, tell in TOLD.items():
-        clusters = read(folder / f"{kind}.json")
-        for title, told in _json(folder / "told.json")[kind].items():
+    for kind, tellings in _json(folder / "told.json").items():
+        clusters, tell = read(folder / f"{kind}.json"), TOLD[kind]
+        for title, told in tellings.items():
             name, stored = f"{folder.name}: {title}", clusters[title]
             cluster = Cluster(stored.now, merged(stored.objects, CAUSES.get(name, {})))
             yield pytest.param(cluster, tell, merged(told, TELLINGS.get(name, {})), id=name)

@@ -48,6 +48,7 @@ def outputs(idle: Cluster) -> Json:
                 says("rotate", "api", "--created-before", "2026-11-10T00:00:00Z", *config)
             ),
             "rotate a claim": shape(says("rotate", "--claim", "api-1", *config)),
+            "resume": shape(says("resume", "api", *config)),
             "sweep": shape(says("sweep", *config)),
             "exit status": {
                 "a warning": status("check", "-f", "-", given=given),

@@ -6,6 +6,7 @@ import io
 import json
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from types import MappingProxyType
 from typing import Any, Final
 
@@ -16,6 +17,7 @@ from hooks.telemetry.log import configure
 from tests.compatibility.clusters import Cluster
 from tests.compatibility.drains import Drain
 from tests.compatibility.rotations import Continuation
+from tests.compatibility.safeguards import Guarded
 
 Json = dict[str, Any]
 
@@ -39,9 +41,9 @@ def listening() -> Iterator[Callable[[], Json]]:
         structlog.configure(**before)
 
 
-def of_rotation(stored: Cluster) -> Json:
+def of_rotation(stored: Cluster, kind: type[Continuation] = Continuation) -> Json:
     """From a stored cluster until it is at rest."""
-    course = Continuation(stored)
+    course = kind(stored)
     with listening() as lines:
         course.turn()
         reasons = _reasons(course)
@@ -62,7 +64,11 @@ def of_drain(stored: Cluster) -> Json:
 
 
 TOLD: Final[Mapping[str, Callable[[Cluster], Json]]] = MappingProxyType(
-    {"rotations": of_rotation, "deployments": of_drain}
+    {
+        "rotations": of_rotation,
+        "safeguards": partial(of_rotation, kind=Guarded),
+        "deployments": of_drain,
+    }
 )
 """By the kind of clusters that a release has stored."""
 
