@@ -5,9 +5,11 @@ from __future__ import annotations
 import copy
 import json
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks.protocol.policy import parse_policy
 from tests.compatibility.clusters import Cluster, Json, merged
 from tests.compatibility.marks import PLACEHOLDER, PREFIX
 from tests.compatibility.program import says
@@ -37,6 +39,7 @@ OTHERS: Final[dict[str, Json]] = {
 ROTATIONS: Final = 3
 LONG: Final = 240
 """Minutes, in which these have gone by."""
+_DOINGS: Final[dict[object, Json]] = {}
 
 
 def meaning(policy: Json, idle: Cluster) -> Json:
@@ -50,11 +53,15 @@ def meaning(policy: Json, idle: Cluster) -> Json:
     windows["occurrences"] = windows["occurrences"][:8]
     start = max(windows["occurrences"][0]["start"], TODAY)
     awake = merged(policy, {"spec": {"suspend": None, "dryRun": None}})
+    # The hook sees only the parsed policy, so policies that are parsed alike share the slow part.
+    key = (replace(parse_policy(awake), name=""), start, json.dumps(idle.objects, sort_keys=True))
+    if key not in _DOINGS:
+        _DOINGS[key] = _doings(awake, idle, start)
     return {
         "governs": says("check", "-f", "-", "--at", TODAY, given=given)["pools"],
         "windows": windows,
         "begins": bool(_story(_under(policy, idle, start, {"old": DAY}))),
-        "awake": _doings(awake, idle, start),
+        "awake": _DOINGS[key],
     }
 
 

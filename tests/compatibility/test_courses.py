@@ -15,6 +15,8 @@ from tests.compatibility.releases import RELEASED
 from tests.compatibility.rotations import OVER, Continuation
 from tests.compatibility.safeguards import Guarded
 
+_COURSES_TAKEN: dict[str, str] = {}
+
 
 def _stored(kind: str) -> Iterator[object]:
     """The clusters of all releases, each with the course that the release itself took from there."""
@@ -28,8 +30,12 @@ def _stored(kind: str) -> Iterator[object]:
 
 @pytest.mark.parametrize(("stored", "course"), [*_stored("rotations")])
 def test_a_rotation_that_a_release_began(stored: Cluster, course: str) -> None:
-    with capture_logs():
-        assert Continuation(stored).to_rest() == course
+    # Releases often store the same cluster, which needs to be continued only once.
+    key = json.dumps([stored.now, stored.objects], sort_keys=True)
+    if key not in _COURSES_TAKEN:
+        with capture_logs():
+            _COURSES_TAKEN[key] = Continuation(stored).to_rest()
+    assert _COURSES_TAKEN[key] == course
     assert course.endswith(OVER)
 
 

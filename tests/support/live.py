@@ -7,7 +7,6 @@ object with finalizers stays, marked, until somebody takes them off.
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -16,6 +15,7 @@ import jsonpatch
 from hooks.cluster.errors import ClusterError, Conflict, NotFound
 from hooks.cluster.resources import Resource
 from simulator.cluster.store.eventconversion import NEW_EVENTS
+from simulator.cluster.store.identity import copied
 from simulator.cluster.store.kinds import PODS
 from simulator.cluster.store.queryselectors import matcher_from
 
@@ -47,9 +47,8 @@ class Live:
     """
 
     def __init__(self, objects: dict[str, dict[str, Json]], now: str = EVENING) -> None:
-        self.objects = {
-            kind: copy.deepcopy(objects.get(kind, {}))
-            for kind in (CLAIM, POOL, NODE, POD, *ONLY_READ)
+        self.objects: dict[str, dict[str, Json]] = {
+            kind: copied(objects.get(kind, {})) for kind in (CLAIM, POOL, NODE, POD, *ONLY_READ)
         }
         self.now = now
         self.events: dict[str, Json] = {}
@@ -70,7 +69,7 @@ class Live:
         self.reads.append(f"get {kind} {name}")
         self.fault(f"get {kind}", name)
         found = self.objects[kind].get(name)
-        return copy.deepcopy(found) if found is not None else None
+        return copied(found) if found is not None else None
 
     def get_nodepool(self, name: str) -> Json | None:
         return self._get(POOL, name)
@@ -88,9 +87,7 @@ class Live:
         self.reads.append(f"list pods {node}")
         self.fault("list pods", node)
         return [
-            copy.deepcopy(pod)
-            for pod in self.objects[POD].values()
-            if pod["spec"].get("nodeName") == node
+            copied(pod) for pod in self.objects[POD].values() if pod["spec"].get("nodeName") == node
         ]
 
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
@@ -109,7 +106,7 @@ class Live:
         self.fault(f"list {kind.plural}", "")
         selected = matcher_from(NEW_EVENTS if kind.plural == "events" else PODS, labels, fields)
         return [
-            copy.deepcopy(one)
+            copied(one)
             for one in self.objects[kind.plural].values()
             if namespace in {None, one["metadata"].get("namespace")} and selected.matches(one)
         ][:most]
@@ -135,7 +132,7 @@ class Live:
         self.writes.append({"patch": f"{kind}/{name}", "ops": list(ops)})
         if after == "after":
             raise ClusterError("the answer was lost")
-        return copy.deepcopy(changed)
+        return copied(changed)
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
         return self._patch(CLAIM, name, ops)
@@ -166,7 +163,7 @@ class Live:
         after = self.fault("create events", name)
         if name in self.events:
             return False
-        self.events[name] = copy.deepcopy(body)
+        self.events[name] = copied(body)
         told = {key: body[key] for key in ("reason", "type", "note")} | {"name": name}
         kind, regarding = body["regarding"]["kind"], body["regarding"]["name"]
         self.writes.append({"event": f"{namespace}/{kind}", "regarding": regarding, **told})

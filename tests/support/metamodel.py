@@ -7,7 +7,6 @@ those newly listed created, existing ones never changed.
 
 from __future__ import annotations
 
-import copy
 import json
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -17,6 +16,7 @@ from typing import Any
 from typing_extensions import override
 
 from hooks import names
+from simulator.cluster.store.identity import copied
 from tests.support.live import CLAIM, NODE, POD, POOL, Json, Live
 from tests.support.world import template
 
@@ -55,7 +55,7 @@ class Cluster(Live):
         for group, things in self._groups().items():
             marks = {name: t["metadata"]["resourceVersion"] for name, t in things.items()}
             if marks != self._marks.get(group):
-                self._history[group].append(copy.deepcopy(things))
+                self._history[group].append(copied(things))
                 self._marks[group] = marks
 
     def _groups(self) -> dict[str, Json]:
@@ -84,7 +84,7 @@ class Cluster(Live):
         pool = view[POOL].get("api")
         if pool is None:
             return None
-        return copy.deepcopy(
+        return copied(
             {
                 "controller": CONTROLLER,
                 "object": pool,
@@ -154,7 +154,7 @@ class Cluster(Live):
             del self.objects[POD][name]
 
     def _create(self, name: str, manifest: Json) -> None:
-        pod = copy.deepcopy(manifest)
+        pod = copied(manifest)
         pod["status"] = {"phase": "Pending", "conditions": []}
         self.touch(pod)
         uid = f"pod-{pod['metadata']['resourceVersion']}"
