@@ -24,7 +24,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DELETE_ON_ERROR:
 # Targets run one at a time, because parallel benchmarks would distort each other's results.
 .NOTPARALLEL:
-.PHONY: help demo test test-rest check fix coverage search soak e2e e2e-long e2e-node rules bench web picture lock clean
+.PHONY: help demo test test-rest check fix coverage search soak e2e e2e-long e2e-node rules bench web picture reasons lock clean
 
 help: ## show this list of targets
 	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 15
@@ -123,6 +123,9 @@ soak-safety: $(VENV)/.wheel ## simulate 10,000 rotations with bad images, degrad
 
 web: $(VENV)/.wheel ## test the plan's web page in a browser (needs Chromium on PATH, or CHROMIUM=file)
 	$(RUN) pytest tests/web $(ARGS)
+
+reasons: $(VENV)/.pins ## regenerate the reference in docs/reasons.md from the table of reasons
+	PYTHONPATH=. $(RUN) tests.docs.reasons_page
 
 picture: $(VENV)/.wheel ## regenerate docs/plan.svg from examples/fleet
 # The command exits with status 1, because some nodes of the example miss their deadline.

@@ -372,7 +372,6 @@ PRE_PULL_FAILED: Final = "PrePullFailed"
 PRE_PULL_SKIPPED: Final = "PrePullSkipped"
 PRE_PULL_UNAVAILABLE: Final = "PrePullUnavailable"
 HISTORY_UNAVAILABLE: Final = "HistoryUnavailable"
-JOB_RUNNING: Final = "JobRunning"
 NODE_CLOSED: Final = "NodeClosed"
 NODE_REOPENED: Final = "NodeReopened"
 SURGE_CLAMPED: Final = "SurgeClamped"
@@ -381,34 +380,23 @@ SURGE_CLAMP_BAND_EXCEEDED: Final = "SurgeClampBandExceeded"
 
 NORMAL_EVENTS: Final = frozenset(
     {
-        ROTATION_STARTED,
-        ROTATION_COMPLETED,
         RENEWAL_COMPLETED,
         ROTATION_POSTPONED,
         ROTATION_RESUMED,
-        JOB_RUNNING,
         NODE_CLOSED,
         NODE_REOPENED,
         SURGE_CLAMPED,
         PRE_PULL_COMPLETED,
     }
 )
-"""The reasons of the rotation Events that have type Normal. All other rotation Events are Warnings."""
+"""Those of ``EVENTS`` that have type Normal. The others are Warnings."""
 
 NODEPOOL_KIND: Final = "NodePool"
 NODECLAIM_KIND: Final = "NodeClaim"
 EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
     dict.fromkeys(
         (
-            ROTATION_STARTED,
-            ROTATION_COMPLETED,
             RENEWAL_COMPLETED,
-            "ForcefulFallback",
-            "GovernanceLost",
-            "PolicyConflict",
-            "StaticNodePool",
-            "NodePoolNotReady",
-            "AwaitingReplacement",
             "KBelowTwo",
             "AVeryAggressive",
             "TGPUnset",
@@ -428,8 +416,6 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
             WORKLOAD_NOT_RECOVERED,
             ROTATION_HALTED,
             ROTATION_RESUMED,
-            "DriftLoop",
-            "WriteRefused",
             PRE_PULL_UNAVAILABLE,
             HISTORY_UNAVAILABLE,
         ),
@@ -438,37 +424,21 @@ EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
     | dict.fromkeys(
         (
             "ShortLead",
-            "NoSuccessorPossible",
-            "DrainCannotEnd",
-            "PodDoesNotFit",
             PODS_MAY_WAIT,
             ROTATION_POSTPONED,
-            "RotationFailed",
-            "RotationExpired",
-            "SurgeUnschedulable",
-            "SurgeNotCreated",
             SURGE_CLAMPED,
             SURGE_CLAMP_REFUSED,
             SURGE_CLAMP_BAND_EXCEEDED,
             PRE_PULL_COMPLETED,
-            PRE_PULL_FAILED,
             PRE_PULL_SKIPPED,
-            "DrainStuck",
-            "JobProtected",
-            "DisruptionNotAllowed",
-            "PodProtected",
-            "WorkloadDegraded",
-            JOB_RUNNING,
             NODE_CLOSED,
             NODE_REOPENED,
-            "DaemonSetNotReady",
             LAST_CHANCE_TAKEN,
         ),
         (NODECLAIM_KIND,),
     )
-    | dict.fromkeys(("MalformedState", "HealthUnknown"), (NODEPOOL_KIND, NODECLAIM_KIND))
 )
-"""Maps the reason of each rotation Event to the kinds of object that the Event can refer to."""
+"""Maps each rotation Event that the table of reasons does not declare to the kinds of its objects."""
 
 DRAIN_TRIGGERED: Final = "GracefulDrainTriggered"
 DRAIN_COMPLETED: Final = "GracefulDrainCompleted"

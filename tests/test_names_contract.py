@@ -34,6 +34,7 @@ from tests.monitoring_files import (
     series_of,
 )
 from tests.promql import grouped_by, selectors
+from tests.support.event_kinds import EVENT_KINDS
 from tests.telemetry.halts import HALT
 
 KNOWN = (*definitions.HOOK_SERVER_METRICS, *definitions.EVICTION_SERVER_METRICS)
@@ -213,9 +214,9 @@ def test_the_runbook_and_the_docs_look_for_events_that_there_are() -> None:
         if (kind, reason) == ("DecoratorController", ""):
             continue  # Metacontroller emits Events on this object when it cannot start the controller.
         assert kind in {names.NODEPOOL_KIND, names.NODECLAIM_KIND}
-        assert not reason or kind in names.EVENTS[reason]
+        assert not reason or kind in EVENT_KINDS[reason]
     named = set(re.findall(r"reason=(\w+)", RUNBOOK + REASONS_PAGE))
-    assert named <= names.EVENTS.keys() | of_others
+    assert named <= EVENT_KINDS.keys() | of_others
 
 
 def test_annotations_that_the_runbook_names_are_ours() -> None:

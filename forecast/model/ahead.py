@@ -21,7 +21,7 @@ from hooks.rotation.policy.capacity import Demand
 from hooks.rotation.policy.due import OrderKey, active_exclusion, order_key
 from hooks.rotation.policy.schedule import Schedule
 
-_NEVER_ROTATED: Final = frozenset({causes.OPTED_OUT, causes.NOT_READY, Reason.MALFORMED_STATE})
+_NEVER_ROTATED: Final = frozenset({Reason.OPTED_OUT, causes.NOT_READY, Reason.MALFORMED_STATE})
 """The causes for which the controller knows that a node needs no time in a window."""
 _LARGE_POOL: Final = 50
 _MAX_PLAN_AGE: Final = timedelta(hours=6)

@@ -20,7 +20,7 @@ from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Mode
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.policy.schedule import (
     duration_or_none,
     expected_pre_pull_time,
@@ -32,8 +32,6 @@ TICK: Final = timedelta(seconds=1)
 
 An age threshold or a timeout takes effect only strictly after its exact time, so the simulation adds this.
 """
-_REFUSALS: Final = frozenset({Reason.DISRUPTION_NOT_ALLOWED, Reason.POD_PROTECTED})
-"""The hazards under which an eviction is refused, so that the drain lasts until the Pod is force-deleted."""
 
 
 class AttemptPredictor:
@@ -129,7 +127,9 @@ class AttemptPredictor:
         # the NodeClaim has none.
         # A drain that has already begun exhausts PodDisruptionBudgets by itself, which is no hazard.
         hazards = node.load.hazards_at(deleted) if deleted >= self._forecast_start else ()
-        refused = grace is not None and any(hazard.reason in _REFUSALS for hazard in hazards)
+        refused = grace is not None and any(
+            hazard.reason.traits.harm is Harm.REFUSED for hazard in hazards
+        )
         drain_time = (
             duration_or_none(grace)
             if node.load.held or refused

@@ -15,7 +15,7 @@ from typing import Final
 
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import ExpectedHazard, SimulatedNode
-from hooks.rotation.checks.hazards import EVICTABLE_REASONS, Hazard, find_hazards
+from hooks.rotation.checks.hazards import Hazard, find_hazards
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy, Safety
@@ -120,9 +120,7 @@ class LastChances:
         # leave the front of the queue.
         if skipped and known[-len(skipped) :] != list(skipped):
             queue = (
-                Queued(
-                    node.claim, workloads=node.load.workloads, evictable=why in EVICTABLE_REASONS
-                )
+                Queued(node.claim, workloads=node.load.workloads, evictable=why.traits.evictable)
                 for node, why in skipped
             )
             begins = last_chances(self._policy, queue, now, rival)

@@ -200,7 +200,7 @@ def _skip_cause(
     skip = None if blocker is None else blocker.skip
     if skip is SkipReason.OPTED_OUT:
         return _template_opt_out_cause(obs.pool) or Cause(
-            causes.OPTED_OUT,
+            Reason.OPTED_OUT,
             f"The do-not-disrupt annotation prevents the rotation of Node {claim.node_name}.",
         )
     failed_at = claim.failed_at if claim.state is ClaimState.FAILED else None
@@ -223,7 +223,7 @@ def _skip_cause(
 def _template_opt_out_cause(pool: Pool) -> Cause | None:
     """Return a reason to skip rotation if the NodePool's template sets do-not-disrupt, or else None."""
     detail = "The NodePool's template sets the do-not-disrupt annotation on every new node."
-    return Cause(causes.OPTED_OUT, detail) if pool.nodes_opt_out else None
+    return Cause(Reason.OPTED_OUT, detail) if pool.nodes_opt_out else None
 
 
 def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:

@@ -41,7 +41,7 @@ from forecast.model.start_checks import (
 )
 from forecast.model.verification import CanaryPredictor, Evidence
 from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.hazards import FORCIBLE_REASONS, HAZARD_REASONS, blocking_hazard
+from hooks.rotation.checks.hazards import HAZARD_REASONS, blocking_hazard
 from hooks.rotation.checks.start import claim_blocker, pool_blocker
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodepool import Mode, Pool
@@ -71,22 +71,6 @@ The function that computes the due time looks only a limited time ahead.
 _AFTER_ALL_NAMES: Final = "~"
 """A prefix that makes the rank of an event sort after every NodePool's name."""
 _WINDOWS_FULL: Final = Cause(causes.WINDOWS_FULL)
-_ATTEMPTS_FAILED: Final = Cause(causes.ATTEMPTS_FAILED)
-_CAUSE_BY_REASON: Final = {
-    Reason.DRAINING: _WINDOWS_FULL,
-    Reason.COOLING_DOWN: _WINDOWS_FULL,
-    Reason.AWAITING_REPLACEMENT: _WINDOWS_FULL,
-    Reason.AWAITING_CANARY: _WINDOWS_FULL,
-    Reason.HALTED: Cause(Reason.HALTED),
-    Reason.OTHER_SURGES_FIRST: Cause(
-        Reason.NO_HEADROOM,
-        "The NodePool's spec.limits do not allow a new node for every parallel rotation.",
-    ),
-    Reason.FAILURE_PAUSE: _ATTEMPTS_FAILED,
-    Reason.BACKING_OFF: _ATTEMPTS_FAILED,
-    Reason.FATAL_FINDING: Cause(Reason.FATAL_FINDING),
-    Reason.DRY_RUN: Cause(Reason.DRY_RUN),
-}
 
 
 class PoolSimulator:
@@ -406,7 +390,7 @@ class PoolSimulator:
         forcible = [
             (node, why.reason)
             for node, why in skipped
-            if why.reason in FORCIBLE_REASONS and node.trigger != "Ahead"
+            if why.reason.traits.forcible and node.trigger != "Ahead"
         ]
         is_last_lane = len(self.lanes.in_progress) + 1 >= self._policy.parallelism
         rival = selected.claim if isinstance(selected, SimulatedNode) and is_last_lane else None
@@ -541,7 +525,7 @@ def _cause_of_blocker(blocker: StartBlocker) -> Cause:
     """
     if blocker.detail in {OTHER_SIZE_FIRST, AFTER_EXPIRY}:
         return _WINDOWS_FULL
-    return _CAUSE_BY_REASON.get(blocker.reason) or Cause(blocker.reason, blocker.detail)
+    return causes.cause_of_blocker(blocker)
 
 
 class RotationQueue:

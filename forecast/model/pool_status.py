@@ -109,7 +109,7 @@ def pool_status_of(
     safety, ahead, next_due = SafetyStatus(), NOTHING_AHEAD, None
     if governed is not None:
         opted_out = {
-            n.claim.name for n in nodes if n.skip_cause and n.skip_cause.code == causes.OPTED_OUT
+            n.claim.name for n in nodes if n.skip_cause and n.skip_cause.code == Reason.OPTED_OUT
         }
         claims = tuple(claim for claim in obs.claims if claim.name not in opted_out)
         situation = replace(governed.situation, claims=claims)

@@ -16,6 +16,7 @@ from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reason_traits import Delay
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import is_due
 from hooks.rotation.policy.schedule import compute_schedule
@@ -23,7 +24,6 @@ from hooks.rotation.policy.windows import open_occurrence
 
 MAX_MESSAGE: Final = 300
 QUEUED: Final = BlockedBy("Queued", "Other nodes of the NodePool were being rotated first.")
-_NO_BLOCKERS: Final = frozenset({Reason.NO_CANDIDATE, Reason.OUTSIDE_WINDOW})
 _PAUSES: Final = frozenset({QUEUED.reason, Reason.FAILURE_PAUSE})
 
 
@@ -46,9 +46,10 @@ class Blockers:
         # An idle sync also reports the reason of the first skipped node, which says nothing about the others.
         of_nodes = {blocked.reason for _, blocked in self._nodes.values()}
         for decision in decisions:
+            blocks = decision.reason.traits.delay is not Delay.NONE
             if decision.step is Step.START or decision.reason is Reason.COOLING_DOWN:
                 self._pool = (obs.now, QUEUED)
-            elif decision.step is Step.IDLE and decision.reason not in _NO_BLOCKERS | of_nodes:
+            elif decision.step is Step.IDLE and blocks and decision.reason not in of_nodes:
                 self._pool = (obs.now, _blocked(decision.reason, decision.detail))
             elif decision.reason is Reason.DRAIN_STUCK:
                 self._pool = (obs.now, _blocked(decision.reason, f"NodeClaim {decision.claim}"))

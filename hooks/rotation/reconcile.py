@@ -15,7 +15,7 @@ from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
 from hooks import names
-from hooks.rotation.checks.guards import STEP_BACK_REASONS, may_delete_without_successor
+from hooks.rotation.checks.guards import may_delete_without_successor
 from hooks.rotation.checks.start import backoff_is_over
 from hooks.rotation.context import GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import Decision, Step, Upkeep
@@ -23,6 +23,7 @@ from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import CachingReader, Reader
+from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.gauges import claims_with_short_lead, compute_gauges
 from hooks.rotation.reports.invalid_state import report_invalid_annotations
@@ -204,9 +205,10 @@ def _may_cancel_delete(rotation: GovernedRotation) -> bool:
 
     Once the NodeClaim is annotated as ``draining``, this requires a failed safety check of the deletion.
     """
-    # Once the NodeClaim is marked `draining`, the deletion can be cancelled only if delete_guard refuses it
-    # for one of the STEP_BACK_REASONS.
-    return not _is_marked_draining(rotation) or rotation.delete_refusal in STEP_BACK_REASONS
+    if not _is_marked_draining(rotation):
+        return True
+    refusal = rotation.delete_refusal
+    return refusal is not None and refusal.traits.on_delete is not OnDelete.STOP
 
 
 # The table maps the state of a rotation to a step. The state consists of:

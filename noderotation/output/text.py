@@ -17,7 +17,7 @@ from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan, PoolPlan
 from forecast.report import Report
 from forecast.wording import counted, local, roughly
-from hooks.rotation.checks.hazards import HAZARD_REASONS
+from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state.halt import describe_halt
 from noderotation.output import closing, words
@@ -29,15 +29,6 @@ if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport
 
 WIDTH: Final = 80
-_REASON_EXPLANATIONS: Final = {
-    Reason.FAILURE_PAUSE: "A rotation attempt failed or was aborted, so no rotation starts until"
-    " surge.failurePause has passed.",
-    Reason.ROTATION_STARTED: "A rotation is about to start. If this message stays, check that"
-    " the Pods of noderotation and Metacontroller are running.",
-    Reason.SURGE_UNSCHEDULABLE: "No existing node has capacity for the old node's Pods, so the rotation"
-    " is waiting for Karpenter to provision a node. This is normal for a few minutes.",
-}
-"""The explanations that ``status`` prints for reason codes whose names are unclear or misleading alone."""
 _UNKNOWN: Final = "unknown"
 _STATUS_LEGEND: Final = (
     "NEXT is the time until the NodePool's wait ends, such as for the next window.",
@@ -245,12 +236,6 @@ def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
             yield ""
 
 
-_DETAIL_IS_A_NAME: Final = frozenset(
-    {Reason.POLICY_CONFLICT, Reason.POLICY_INVALID, Reason.EXCLUDED}
-)
-"""The reasons whose detail only names policies or an exclusion, and needs a sentence around it."""
-
-
 def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> Iterator[str]:
     if is_only_pool and pool.policy is not None:
         state = "A window is open now." if pool.window_open else "No window is open now."
@@ -259,14 +244,15 @@ def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> It
         yield words.underway(each)
         if each.pre_pull is not None:
             yield words.pre_pull(each.rotation.claim.name, each.pre_pull, now)
-    if pool.reason in _REASON_EXPLANATIONS:
-        yield _REASON_EXPLANATIONS[pool.reason]
+    traits = pool.reason.traits
+    if traits.note:
+        yield traits.note
     yield from words.ahead_lines(pool)
     yield from words.safety_lines(pool, now)
     skipped = pool.safety.skipped
-    is_repeated = pool.reason is Reason.HALTED or (skipped and pool.reason in HAZARD_REASONS)
-    if pool.detail and pool.reason in _DETAIL_IS_A_NAME:
-        cause = causes.as_sentence(f"{causes.meaning(pool.reason)}: {pool.detail}")
+    is_repeated = pool.reason is Reason.HALTED or (skipped and traits.harm)
+    if pool.detail and traits.detail is Detail.NAME:
+        cause = causes.as_sentence(f"{traits.meaning}: {pool.detail}")
         yield f"{cause} {causes.advice(pool.reason)}"
     elif pool.detail and not is_repeated:
         yield with_period(pool.detail)

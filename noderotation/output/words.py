@@ -46,30 +46,6 @@ _TRIGGER_PHRASES: Final = {
     "Drifted": "rotated because of drift",
     "Ahead": "rotated",
 }
-_IDLE_DESCRIPTIONS: Final = {
-    Reason.OUTSIDE_WINDOW: "the maintenance window is closed",
-    Reason.COOLING_DOWN: "the NodePool is pausing after its last rotation (surge.cooldownAfter)",
-    Reason.FAILURE_PAUSE: "a rotation attempt has failed, so rotations are paused",
-    Reason.EXCLUDED: "the RotationPolicy's spec.exclusions blocks rotations",
-    Reason.NO_CANDIDATE: "the maintenance window is open, but there is no node to rotate",
-    Reason.ROTATION_STARTED: "a rotation is about to start",
-    Reason.FORCEFUL_FALLBACK: "a node that expires soon is about to be drained without"
-    " waiting for a new node",
-    Reason.ROTATION_COMPLETED: "a rotation has just ended",
-    Reason.AWAITING_REPLACEMENT: "the NodePool is waiting for the new node and the Pods of"
-    " the last rotation to become Ready",
-    Reason.AWAITING_CANARY: "the NodePool is testing a new image or template on a single node first",
-    Reason.DRIFT_LOOP: "drifted nodes are no longer rotated, because their replacements drift too",
-}
-_REASONS_WITH_END_TIME: Final = frozenset(
-    {
-        Reason.OUTSIDE_WINDOW,
-        Reason.COOLING_DOWN,
-        Reason.FAILURE_PAUSE,
-        Reason.EXCLUDED,
-        Reason.FROZEN,
-    }
-)
 
 
 @dataclass(slots=True)
@@ -345,8 +321,8 @@ def doing(pool: PoolStatusReport, time_zone: tzinfo) -> str:
     if pool.rotations:
         text = f"the NodePool has {counted(len(pool.rotations), 'rotation')} in progress"
     else:
-        text = _IDLE_DESCRIPTIONS.get(pool.reason) or causes.meaning(pool.reason)
-    if pool.reason in _REASONS_WITH_END_TIME and pool.next_edge is not None and not pool.rotations:
+        text = pool.reason.traits.meaning
+    if pool.reason.traits.timed and pool.next_edge is not None and not pool.rotations:
         text += f" until {local(pool.next_edge, time_zone, '%a %d %b %H:%M')}"
     # The page describes a halt in a finding of its own.
     has_detail = pool.detail and pool.reason is not Reason.HALTED

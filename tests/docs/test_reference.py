@@ -16,9 +16,12 @@ from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.reports.events import NORMAL_EVENTS
 from hooks.rotation.reports.ready_condition import ReadyReason
 from hooks.telemetry import drainlog
 from tests.docs.pages import ROOT, section
+from tests.docs.reasons_page import generate
+from tests.support.event_kinds import EVENTS_OF_REASONS
 
 REASONS = (ROOT / "docs" / "reasons.md").read_text()
 
@@ -36,6 +39,21 @@ def rows(text: str) -> list[list[str]]:
 
 def first_cells(text: str) -> list[str]:
     return [row[0] for row in rows(text)]
+
+
+def test_the_page_is_what_the_table_of_reasons_generates() -> None:
+    assert generate(REASONS) == REASONS, "Run `make reasons`."
+
+
+def test_generating_restores_missing_and_outdated_rows_and_keeps_the_added_text() -> None:
+    stale = re.sub(r"(?m)^\| `(Suspended|StaticNodePool` \| NodePool).*\n", "", REASONS)
+    stale = stale.replace("The NodePool is being deleted.", "It goes.")
+    stale = stale.replace("| `Halted` |", "| `Gone` | No longer a reason. |\n| `Halted` |")
+    lost = set(REASONS.splitlines()) ^ set(generate(stale).splitlines())
+    # Only the description of the removed Event is replaced, by the general one.
+    assert [line.split(" | ")[:3] for line in lost] == [
+        ["| `StaticNodePool`", "NodePool", "Warning"]
+    ] * 2
 
 
 def test_every_reason_of_a_sync_is_explained_once() -> None:
@@ -66,8 +84,8 @@ def test_every_event_is_listed_once_with_its_object_and_type() -> None:
         for code in first_cells(subsection("Warnings about the schedule"))
     ]
     assert sorted(listed) == sorted(
-        [reason, ", ".join(kinds), "Normal" if reason in names.NORMAL_EVENTS else "Warning"]
-        for reason, kinds in names.EVENTS.items()
+        [reason, ", ".join(kinds), "Normal" if reason in NORMAL_EVENTS else "Warning"]
+        for reason, kinds in (*names.EVENTS.items(), *EVENTS_OF_REASONS.items())
     )
 
 

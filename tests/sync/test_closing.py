@@ -99,7 +99,7 @@ def test_a_job_that_tolerates_every_taint_is_awaited_but_its_node_stays_open() -
     world = busy()
     world.pods[0]["spec"]["tolerations"] = TOLERATES_ALL
     run = started(world)
-    assert (sync(run, 2), len(notes(run, names.JOB_RUNNING))) == ([], 1)
+    assert (sync(run, 2), len(notes(run, "JobRunning"))) == ([], 1)
 
 
 def test_the_rotation_starts_within_ten_seconds_of_the_last_job_and_the_node_stays_closed() -> None:

@@ -16,11 +16,13 @@ from hooks.cluster.connection import connect
 from hooks.cluster.credentials import find_access
 from hooks.cluster.errors import Unavailable
 from hooks.cluster.verbs import EVENT_TIMEOUT, ApiClient
+from hooks.rotation.reports.events import NORMAL_EVENTS
 from hooks.sync.nodepool import NodePoolSync
 from hooks.telemetry.metrics import Metrics
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.cluster.standin import LONG, Reply, StandIn
 from tests.support.calls import settings_from
+from tests.support.event_kinds import EVENT_KINDS
 from tests.support.fixtures import NODEPOOL, Fixture, every, load
 from tests.support.live import Json, Live
 from tests.sync.test_steady import AT_AN_EDGE, counters
@@ -159,10 +161,10 @@ def test_each_event_is_of_a_kind_and_type_that_the_names_know_and_all_are_seen()
         for write in fixture.expected["writes"]:
             if "event" in write:
                 kind = write["event"].rpartition("/")[2]
-                normal = write["reason"] in names.NORMAL_EVENTS
+                normal = write["reason"] in NORMAL_EVENTS
                 assert write["type"] == ("Normal" if normal else "Warning"), fixture.name
                 seen.add((write["reason"], kind))
-    known = {(reason, kind) for reason, kinds in names.EVENTS.items() for kind in kinds}
+    known = {(reason, kind) for reason, kinds in EVENT_KINDS.items() for kind in kinds}
     # No sync emits the Warning about the history. tests/history/test_writing.py sees it.
     assert seen == known - {(names.HISTORY_UNAVAILABLE, names.NODEPOOL_KIND)}
 

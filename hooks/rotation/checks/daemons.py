@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hooks.rotation.checks.drain_blockers import join_for_event
-from hooks.rotation.checks.hazards import ADVICE, Hazard, health_unknown
+from hooks.rotation.checks.hazards import Hazard, health_unknown
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
@@ -27,7 +27,7 @@ def daemon_hazard(reader: Reader, old_node: str, host: Node) -> Hazard | None:
         raise
     except ReadError as error:
         unknown = health_unknown(f"the DaemonSets on Node {host.name}", error)
-        return Hazard(unknown.reason, f"{unknown.detail}. {ADVICE[unknown.reason]}")
+        return Hazard(unknown.reason, f"{unknown.detail}. {unknown.reason.traits.event_advice}")
     if not failing:
         return None
     detail = (

@@ -7,18 +7,15 @@ The checks are needed because Metacontroller's request can be stale, repeated or
 - :func:`create_guard` runs before a placeholder Pod is created.
 
 This module checks the rotation's recorded state and whether the new node is running. Any other check before
-the deletion belongs in :mod:`hooks.rotation.checks.pre_delete`, which explains how to add one. If a failed
-check should make the rotation wait for the new node again, add its reason to :data:`STEP_BACK_REASONS`.
+the deletion belongs in :mod:`hooks.rotation.checks.pre_delete`, which explains how to add one.
 """
 
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.checks.pre_delete import find_delete_objection, read_claim_of_node
 from hooks.rotation.checks.start import not_halted, pool_blocker, records_are_valid
 from hooks.rotation.model.nodepool import Mode, Pool
@@ -30,39 +27,6 @@ from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.policy.due import fallback_applies, is_due
 from hooks.rotation.state.lanes import is_rotating_claim, lane_of
 from hooks.rotation.successor import placeholder
-
-# If `delete_guard` gives one of these reasons, a rotation that provisions the new node first goes back to
-# waiting (the `step-back` step), and any other rotation is withdrawn. Other reasons only stop the sync.
-STEP_BACK_REASONS: Final = frozenset(
-    {
-        Reason.FROZEN,
-        Reason.ABORTED,
-        Reason.FALLBACK_NOT_OK,
-        Reason.PLACEHOLDER_MISSING,
-        Reason.PLACEHOLDER_NOT_RUNNING,
-        Reason.PLACEHOLDER_ON_CANDIDATE,
-        Reason.HOST_NOT_READY,
-        Reason.HOST_LEAVING,
-        Reason.HOST_NOT_INITIALIZED,
-        Reason.HOST_DUE,
-        Reason.HOST_TAKEN,
-        Reason.POD_DOES_NOT_FIT,
-        Reason.OPTED_OUT,
-        Reason.DRAIN_CANNOT_END,
-        Reason.WORKLOAD_BUSY,
-        Reason.HOST_UNSCHEDULABLE,
-        Reason.HOST_OF_ANOTHER_POOL,
-        Reason.HALTED,
-        Reason.MALFORMED_STATE,
-        Reason.NO_LONGER_DUE,
-        Reason.AWAITING_CANARY,
-        Reason.DAEMON_SET_NOT_READY,
-        Reason.PRE_PULLING,
-        Reason.PRE_PULL_FAILED,
-        *HAZARD_REASONS,
-    }
-)
-"""The reasons for which noderotation cancels its decision to delete the old NodeClaim."""
 
 
 def is_frozen(pool: Pool, now: datetime) -> bool:
@@ -158,7 +122,7 @@ def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | No
     refusal = _claim_refusal(claim, write.uid)
     if refusal is not None or claim is None:
         return refusal, None
-    # Refusals that cancel the decision to delete (STEP_BACK_REASONS) come next. The caller uses the
+    # Refusals that cancel the decision to delete (OnDelete.STEP_BACK) come next. The caller uses the
     # returned NodeClaim's UID and resourceVersion as preconditions of the delete.
     return _readiness_refusal(reader, write, pool, claim), claim
 

@@ -36,33 +36,8 @@ from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
 
-HAZARD_REASONS: Final = (
-    Reason.JOB_PROTECTED,
-    Reason.DISRUPTION_NOT_ALLOWED,
-    Reason.POD_PROTECTED,
-    Reason.WORKLOAD_DEGRADED,
-    Reason.HEALTH_UNKNOWN,
-    Reason.JOB_RUNNING,
-)
+HAZARD_REASONS: Final = tuple(reason for reason in Reason if reason.traits.harm)
 """The reasons why a drain is harmful. If several apply to a node, the first one is reported."""
-FORCIBLE_REASONS: Final = frozenset(HAZARD_REASONS) - {Reason.JOB_PROTECTED}
-"""The reasons that stop blocking a node on its last chance."""
-EVICTABLE_REASONS: Final = frozenset(
-    {Reason.WORKLOAD_DEGRADED, Reason.HEALTH_UNKNOWN, Reason.JOB_RUNNING}
-)
-"""The reasons for which a node is skipped although no eviction is known to be refused."""
-ADVICE: Final = {
-    Reason.JOB_PROTECTED: "No action is needed if the Pod finishes before the node expires",
-    Reason.DISRUPTION_NOT_ALLOWED: (
-        "Repair or scale up the workload, or change the PodDisruptionBudget so that it allows an"
-        " eviction"
-    ),
-    Reason.POD_PROTECTED: "Remove the annotation when the Pod may be evicted",
-    Reason.WORKLOAD_DEGRADED: "Find out why the workload's other Pods are not Ready",
-    Reason.HEALTH_UNKNOWN: "If this persists, check the control plane and noderotation's RBAC permissions",
-    Reason.JOB_RUNNING: "No action is needed, unless a Pod never finishes",
-}
-"""What the user can do about each of the reasons."""
 _TOLERATED_SHARE: Final = Fraction(1, 4)
 """The share of a workload's Pods that may be unavailable, as in a rolling update with default settings."""
 
@@ -111,14 +86,14 @@ def blocking_hazard(
 ) -> Hazard | None:
     """Return one summary of the hazards that block the drain under the policy, or None if none does."""
     forced = last_chance and safety.rotate_on_last_chance
-    blocking = [each for each in hazards if not (forced and each.reason in FORCIBLE_REASONS)]
+    blocking = [each for each in hazards if not (forced and each.reason.traits.forcible)]
     if not safety.enforce:
         # A user who sets spec.jobs has asked for this wait, whatever workloadChecks says.
         blocking = [each for each in blocking if each.reason is Reason.JOB_RUNNING]
     if not blocking:
         return None
     reason = blocking[0].reason
-    if reason is Reason.JOB_PROTECTED:
+    if not reason.traits.forcible:
         outlook = (
             "noderotation does not drain the node while the Pod is running and protected. Karpenter"
             " still drains the node when the node expires"
@@ -134,7 +109,8 @@ def blocking_hazard(
             "expires first (onLastChance: Expire)"
         )
     details = join_for_event([each.detail for each in blocking])
-    return Hazard(reason, f"{details}. {outlook}. {ADVICE[reason]}")
+    advice = reason.traits.event_advice or reason.traits.advice.removesuffix(".")
+    return Hazard(reason, f"{details}. {outlook}. {advice}")
 
 
 def is_last_chance(policy: Policy, pool: Pool, claim: Claim, now: datetime) -> bool:

@@ -5,11 +5,10 @@ before the deletion.
 
 To add a check:
 
-1. Add a :class:`Reason` in :mod:`hooks.rotation.model.reasons`, and describe it in ``docs/reasons.md``.
+1. Add a :class:`Reason` with ``OnDelete.STEP_BACK``, so that the rotation goes back to waiting if the check
+   fails just before the deletion.
 2. Return an :class:`Objection` with that reason from :func:`find_delete_objection`. A check of the new node
    belongs in ``_check_successor_node``. Put cheap checks before those that list objects.
-3. Add the reason to :data:`hooks.rotation.checks.guards.STEP_BACK_REASONS`, so that the rotation goes back to
-   waiting if the check fails just before the deletion.
 """
 
 from __future__ import annotations

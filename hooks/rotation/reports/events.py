@@ -7,6 +7,7 @@ Event with the same name, which is why an outcome is reported and counted in the
 To add an Event:
 
 1. Add its reason to ``EVENTS`` in :mod:`hooks.names`, and to ``NORMAL_EVENTS`` unless it is a Warning.
+   An Event that is named after a :class:`Reason` is declared in that reason's entry instead.
 2. Build the Event here. :func:`attempt_event` makes one Event for each rotation attempt. Otherwise use
    :func:`pool_event` or :func:`claim_event`, with a name made from values that are stored in the cluster.
    A name made from the current time would produce a new Event in every sync.
@@ -60,6 +61,9 @@ _HOW_ROTATED: Final = {
         "The node was drained without waiting for a replacement node, because the policy's "
         "strategy is Recreate."
     ),
+}
+NORMAL_EVENTS: Final = names.NORMAL_EVENTS | {
+    reason for reason in Reason if reason.traits.event and reason.traits.event.type == "Normal"
 }
 _WHY_NOT_GOVERNED: Final = {
     Reason.NO_POLICY: (
@@ -223,7 +227,7 @@ def pool_event(pool: Pool, name: str, reason: str, note: str, now: datetime) -> 
         name=name,
         reason=reason,
         outcome=NOT_COUNTED,
-        warning=reason not in names.NORMAL_EVENTS,
+        warning=reason not in NORMAL_EVENTS,
         kind=names.NODEPOOL_KIND,
         regarding=pool.name,
         regarding_uid=pool.uid,
@@ -241,7 +245,7 @@ def claim_event(claim: Claim, name: str, reason: str, note: str, now: datetime) 
         name=name,
         reason=reason,
         outcome=NOT_COUNTED,
-        warning=reason not in names.NORMAL_EVENTS,
+        warning=reason not in NORMAL_EVENTS,
         kind=names.NODECLAIM_KIND,
         regarding=claim.name,
         regarding_uid=claim.uid,

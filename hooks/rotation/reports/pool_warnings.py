@@ -14,6 +14,7 @@ from hooks.rotation.model.codes import Code
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reason_traits import On
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import order_key
@@ -75,6 +76,10 @@ def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[Emi
         )
     if view.pool.static and not policy.recreate:
         notes[Reason.STATIC_NODE_POOL] = with_period(STATIC_POOL_MESSAGE)
+    if (traits := decision.reason.traits).emits(On.BLOCKED_POOL):
+        detail = decision.detail and with_period(decision.detail)
+        parts = (f"No rotation starts, because {traits.meaning}.", detail, traits.advice)
+        notes.setdefault(decision.reason, " ".join(filter(None, parts)))
     for reason, note in notes.items():
         name = _event_name_for(view, policy, reason)
         yield pool_event(view.pool, name, reason, note, view.now)

@@ -12,12 +12,12 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reason_traits import On
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.schedule import (
@@ -26,19 +26,6 @@ from hooks.rotation.policy.schedule import (
 )
 from hooks.rotation.reports.events import attempt_event, with_period
 
-_NORMAL_AT_FIRST: Final = frozenset(
-    {
-        Reason.SURGE_UNSCHEDULABLE,
-        Reason.POD_DOES_NOT_FIT,
-        Reason.DAEMON_SET_NOT_READY,
-        *HAZARD_REASONS,
-    }
-)
-"""The reasons for waiting that are normal early in a rotation.
-
-Every new node needs time to be provisioned and to lose its startup taints. A workload can lack a Pod for
-a moment, for example during a rollout.
-"""
 NOT_CREATED_HINT: Final = (
     "Check the NodePool's SyncError Events for a rejection by a ResourceQuota, a LimitRange or"
     " an admission policy"
@@ -63,11 +50,11 @@ def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) 
     gets a grace period. For any other cause the result is ``began``, the start of the rotation attempt.
     """
     awaits_handover = why is Reason.DRAIN_CANNOT_END and rotation.awaits_handover
-    if why not in _NORMAL_AT_FIRST and not awaits_handover:
+    if not why.traits.emits(On.SLOW_SURGE) and not awaits_handover:
         return began
-    # Some causes are normal at first, such as a node that is still starting. Delay the warning by the
-    # expected provisioning time. The delay is at most half of readyTimeout, so that an administrator can
-    # act before the attempt fails.
+    # Every new node needs time to be provisioned and to lose its startup taints, and a workload can lack a
+    # Pod for a moment. The delay is at most half of readyTimeout, so that an administrator can act before
+    # the attempt fails.
     usual = rotation.policy.provisioning_estimate or DEFAULT_PROVISIONING_ESTIMATE
     return add_clamped(began, min(usual, rotation.policy.ready_timeout / 2))
 
@@ -82,7 +69,7 @@ def report_surge_wait(
     claim, now, pod = replace(rotation.claim, started_at=began), rotation.now, rotation.view.pod
     # A Warning Event is emitted once for each cause in each attempt. For a cause that is normal at first,
     # the Event is delayed.
-    warning = why in names.EVENTS and now >= warning_starts_at(rotation, why, began)
+    warning = why.traits.event is not None and now >= warning_starts_at(rotation, why, began)
     if why is Reason.SURGE_NOT_CREATED:
         hint = advise_on_rejection(detail)
         line = LogLine("placeholder not created", (("hint", hint),), warning=True)

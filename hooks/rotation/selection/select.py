@@ -14,7 +14,6 @@ from typing import Final
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.hazards import EVICTABLE_REASONS, FORCIBLE_REASONS
 from hooks.rotation.checks.start import (
     HEALTH_CHECKS,
     NODE_CHECKS,
@@ -171,10 +170,10 @@ class _Search:
             Queued(
                 claim,
                 workloads=known[claim.uid].workloads,
-                evictable=blocker.reason in EVICTABLE_REASONS,
+                evictable=blocker.reason.traits.evictable,
             )
             for claim, blocker in blocked
-            if blocker.reason in FORCIBLE_REASONS
+            if blocker.reason.traits.forcible
             and policy.safety.rotate_on_last_chance
             and not waits_before_it_is_due(self._situation, claim)
         ]

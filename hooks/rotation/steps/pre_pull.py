@@ -13,7 +13,6 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.checks.pre_pull import current_pull, is_pull_over, missing_images
 from hooks.rotation.context import GovernedRotation, kept_pre_pull_pod
 from hooks.rotation.model.decision import Manifest
@@ -22,7 +21,7 @@ from hooks.rotation.model.images import PrePull, PullProblem, PullRecord, PullSt
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.writes import Write
 from hooks.rotation.policy.schedule import (
     PLACEHOLDER_CREATION_TIMEOUT,
@@ -36,10 +35,6 @@ from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable
 from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod, images_in, pre_pull_name_for
 from hooks.rotation.successor.taints import placeholder_tolerations
 
-_SUCCESSOR_ACCEPTED: Final = frozenset(
-    {Reason.PRE_PULLING, Reason.WORKLOAD_BUSY, Reason.AWAITING_CANARY, *HAZARD_REASONS}
-)
-"""The reasons for waiting that are not about the successor. The pre-pull uses the time of such a wait."""
 _PULLED: Final = frozenset(
     {"Running", "CreateContainerError", "RunContainerError", "CrashLoopBackOff"}
 )
@@ -77,7 +72,7 @@ def advance_pre_pull(rotation: GovernedRotation, *, settled: bool) -> PullProgre
     if settings is None or host is None:
         return PullProgress()
     objection = rotation.objection
-    accepted = settled and objection is not None and objection.reason in _SUCCESSOR_ACCEPTED
+    accepted = settled and objection and objection.reason.traits.on_delete is OnDelete.POSTPONE
     # The request may predate the last sync's patch, which would make this sync create the Pod again.
     claim = rotation.reader.claim(rotation.claim.name) if accepted else None
     attempt = rotation.started_at

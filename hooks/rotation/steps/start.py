@@ -8,7 +8,6 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.candidate import Candidate
-from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.checks.simultaneous_starts import turn_blocker
 from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
@@ -19,6 +18,7 @@ from hooks.rotation.model.decision import Decision, LogLine, LogValue, Step, del
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.reason_traits import On
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import has_drift_loop, mode_for, next_schedule_boundary
@@ -45,22 +45,6 @@ NOT_GOVERNED: Final = {
     GovernanceKind.CONFLICT: Reason.POLICY_CONFLICT,
     GovernanceKind.INVALID: Reason.POLICY_INVALID,
 }
-NEEDS_USER_ACTION: Final = frozenset(
-    {
-        Reason.POLICY_CONFLICT,
-        Reason.POLICY_INVALID,
-        Reason.FATAL_FINDING,
-        Reason.MALFORMED_STATE,
-        Reason.STATIC_NODE_POOL,
-        Reason.NO_HEADROOM,
-        Reason.NO_SUCCESSOR_POSSIBLE,
-        Reason.DRAIN_CANNOT_END,
-        Reason.NODE_POOL_NOT_READY,
-        Reason.HALTED,
-        *HAZARD_REASONS,
-    }
-)
-"""The reasons for not starting a rotation that persist until the user fixes something."""
 _MAX_TRIED: Final = 6
 _MAX_TRIED_PER_TYPE: Final = 2
 
@@ -235,12 +219,12 @@ def _skipped_node_lines(selection: Selection) -> tuple[LogLine, ...]:
             ),
             on_change=True,
             about=claim.uid,
-            # Waiting for Jobs is normal, and their Pods keep changing.
-            change_key=blocker.reason if blocker.reason is Reason.JOB_RUNNING else "",
-            warning=blocker.reason is not Reason.JOB_RUNNING,
+            # The Pods of a normal wait, such as that for Jobs, keep changing.
+            change_key="" if blocker.reason.traits.warns else blocker.reason,
+            warning=blocker.reason.traits.warns,
         )
         for claim, blocker in selection.blocked
-        if blocker.reason in NEEDS_USER_ACTION
+        if blocker.reason.traits.warns or blocker.reason.traits.emits(On.SKIPPED_CLAIM)
     )
 
 
@@ -254,11 +238,13 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
             claim,
             event_name(claim.uid, blocker.reason, day),
             blocker.reason,
-            with_period(blocker.detail),
+            with_period(
+                blocker.detail or f"The node is skipped, because {blocker.reason.traits.meaning}"
+            ),
             view.now,
         )
         for claim, blocker in selection.blocked
-        if blocker.reason in NEEDS_USER_ACTION
+        if blocker.reason.traits.emits(On.SKIPPED_CLAIM)
     )
 
 
@@ -322,7 +308,7 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
         fields.append(("passed_over", dict(selection.census)))
     # Include the end of the last attempt, so that the same reason is logged again after each attempt.
     level = repr((fields, view.pool.last_rotation_at, view.pool.last_failure_at, blocker.overdue))
-    needs_attention = blocker.reason in NEEDS_USER_ACTION - {Reason.JOB_RUNNING} or blocker.overdue
+    needs_attention = blocker.reason.traits.warns or blocker.overdue
     line = LogLine(
         "no candidate", tuple(fields), on_change=True, change_key=level, warning=needs_attention
     )

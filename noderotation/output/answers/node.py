@@ -11,6 +11,7 @@ from forecast.report import Report
 from forecast.selection import Selection
 from forecast.wording import counted
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.reasons import Reason
 from noderotation.output import words
 from noderotation.output.answers import parts
 from noderotation.output.layout import Block, Items
@@ -103,7 +104,7 @@ def _explanation(report: Report, life: SimulatedNode, cause: Cause) -> Iterator[
         return
     advice = causes.advice(cause.code).replace("POOL", life.claim.pool)
     if not life.generation:
-        name = life.node_name if cause.code == causes.OPTED_OUT else life.claim.name
+        name = life.node_name if cause.code == Reason.OPTED_OUT else life.claim.name
         advice = advice.replace("NAME", name)
     preface = "The tested policy changes save other nodes, but not this one. " if tested else ""
     yield f"What to do: {preface}{advice}"

@@ -13,7 +13,6 @@ import pytest
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.guards import (
-    STEP_BACK_REASONS,
     claim_guard,
     create_guard,
     delete_guard,
@@ -26,6 +25,7 @@ from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.pods import Budget, Pod, Volume
 from hooks.rotation.model.policy import Exclusion, Policy, Window
+from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
@@ -200,7 +200,7 @@ def test_a_surge_is_ready() -> None:
 @pytest.mark.parametrize(("live", "why"), UNREADY)
 def test_a_surge_is_not_ready(live: Live, why: Reason) -> None:
     assert surge_ready(live, "api", OLD) is why
-    assert why in STEP_BACK_REASONS
+    assert why.traits.on_delete is OnDelete.STEP_BACK
 
 
 @pytest.mark.parametrize("owner", [None, "of-another-time"])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hooks.rotation.checks.hazards import ADVICE, HAZARD_REASONS, Hazard, blocking_hazard
+from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, blocking_hazard
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reasons import Reason
@@ -46,5 +46,5 @@ def test_the_warning_of_a_skipped_node_keeps_its_advice_with_250_pods(reason: Re
     summary = blocking_hazard(hazards, Safety(), last_chance=False)
     assert summary is not None
     assert "; and 247 more. " in summary.detail
-    assert summary.detail.endswith(ADVICE[reason])
+    assert summary.detail.endswith(f". {reason.traits.event_advice}")
     assert len(summary.detail) < MAX_NOTE_BYTES
