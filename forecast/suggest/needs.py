@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from fractions import Fraction
@@ -43,7 +43,7 @@ class Request:
     """What the user has asked for with flags. None stands for a flag that was not given."""
 
     window: Window | None = None
-    recreate: frozenset[str] = frozenset()
+    recreate: Collection[str] = ()
     """The NodePools that the user knows to be unable to get an extra node."""
     provisioning: timedelta | None = None
     drain: timedelta | None = None

@@ -68,11 +68,6 @@ class AdminClient:
         """Return the NodeClaims of the named NodePool, or all NodeClaims if ``pool`` is None."""
         return self._list(NODECLAIMS, pool)
 
-    def get_nodepool(self, name: str) -> Json:
-        """Return the named NodePool. Raise NotFound if it does not exist."""
-        with _hint_if_not_found(NODEPOOLS):
-            return self.connection.get(NODEPOOLS.object_path(name))
-
     def get_nodeclaim(self, name: str) -> Json | None:
         """Return the named NodeClaim, or None if it does not exist."""
         try:
@@ -111,8 +106,8 @@ class AdminClient:
         try:
             return list(self.connection.items(resource.collection_path(), query))
         except NotServed as error:
-            group = resource.group_path.removeprefix("/apis/")
-            raise NotServed(f"the cluster does not serve {resource.plural} of {group}") from error
+            message = f"the cluster does not serve {resource.plural} of {resource.api_version}"
+            raise NotServed(message) from error
 
     def _annotate(
         self, path: str, wanted: ComputeAnnotations, attempts: int = MAX_PATCH_ATTEMPTS

@@ -22,6 +22,11 @@ class Resource:
     group_path: str
     plural: str
 
+    @property
+    def api_version(self) -> str:
+        """The ``apiVersion`` of the resource's objects, such as ``karpenter.sh/v1``."""
+        return self.group_path.split("/", 2)[2]
+
     def collection_path(self, namespace: str | None = None) -> str:
         """Return the API path of all objects in a namespace, or in the cluster if ``namespace`` is None."""
         if namespace is None:

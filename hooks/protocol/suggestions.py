@@ -15,6 +15,7 @@ from difflib import get_close_matches
 from types import MappingProxyType
 from typing import Final
 
+from hooks.protocol.weekdays import parse_weekdays
 from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
 from hooks.rotation.policy.zones import known_zones
@@ -257,12 +258,12 @@ def _expand_days(text: str, words: list[str]) -> list[str]:
         _RANGE_SEPARATOR.sub("-", text).replace("weekday", "mon-fri").replace("weekend", "sat-sun")
     )
     # Collect every day, so that the hint can suggest all of the days and not just the first.
-    matches: list[str] = []
-    for part in re.findall("[a-z-]+", normalized):
-        ends = [words.index(end[:3]) for end in part.split("-") if end[:3] in words]
-        if ends:
-            matches += (words * 2)[ends[0] :][: (ends[-1] - ends[0]) % len(words) + 1]
-    return list(dict.fromkeys(matches))
+    ranges = (
+        f"{ends[0]}-{ends[-1]}"
+        for part in re.findall("[a-z-]+", normalized)
+        if (ends := [end[:3] for end in part.split("-") if end[:3] in words])
+    )
+    return [words[day] for day in dict.fromkeys(parse_weekdays(",".join(ranges)))]
 
 
 def field_name_hint(value: str, names: Iterable[str]) -> str:

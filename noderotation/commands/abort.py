@@ -20,7 +20,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 from noderotation.console import print_result
 from noderotation.flags.shared import cluster_flags
-from noderotation.inputs.access import open_cluster
+from noderotation.inputs.access import Access
 
 _FAILURE_PAUSE_NOTE: Final = (
     "An abort counts as a failed rotation, so the NodePool starts no new rotation until "
@@ -32,14 +32,12 @@ _FAILURE_PAUSE_NOTE: Final = (
 @click.argument("pool")
 @click.option("--claim", metavar="NAME", help="Abort only the rotation of this NodeClaim.")
 @cluster_flags
-def command(
-    *, pool: str, claim: str | None, kubeconfig: str | None, context: str | None, output: str
-) -> None:
+def command(*, pool: str, claim: str | None, access: Access, output: str) -> None:
     """Roll back the rotations in progress in the NodePool POOL.
 
     A rotation can be rolled back until noderotation deletes the old NodeClaim, which starts the drain.
     """
-    with open_cluster(kubeconfig, context) as cluster:
+    with access.connect() as cluster:
         claims = _request_abort(cluster, pool, claim)
     lines = (
         f"The rotation of NodeClaim {name} in NodePool {pool} will be rolled back."

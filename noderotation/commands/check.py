@@ -6,8 +6,11 @@ import click
 
 from forecast.check_report import build_check_report
 from noderotation.console import print_result
-from noderotation.flags.shared import input_flags
+from noderotation.flags.shared import (
+    input_flags,
+)
 from noderotation.inputs.check_inputs import read_inputs
+from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag
 from noderotation.output.check import as_json, as_text
 from noderotation.output.consolidation_advice import consolidation_advice
@@ -20,17 +23,7 @@ from noderotation.output.consolidation_advice import consolidation_advice
     is_flag=True,
     help="Exit with status 1 also for warnings and notes, not just for problems that block rotations.",
 )
-def command(
-    *,
-    files: tuple[str, ...],
-    more: tuple[str, ...],
-    recursive: bool,
-    strict: bool,
-    at: str | None,
-    kubeconfig: str | None,
-    context: str | None,
-    output: str,
-) -> None:
+def command(*, source: Source, strict: bool, output: str) -> None:
     """Check whether the maintenance windows leave enough time to rotate every node before it expires.
 
     The command reads RotationPolicies, NodePools and NodeClaims from the given files, or from the cluster
@@ -39,8 +32,8 @@ def command(
 
     The command also suggests NodePool disruption budgets that pause consolidation during the windows.
     """
-    now = parse_at_flag(at)
-    inputs = read_inputs((*files, *more), kubeconfig, context, recursive=recursive)
+    now = parse_at_flag(source.at)
+    inputs = read_inputs(source)
     check_report = build_check_report(inputs, now)
     advice = consolidation_advice(inputs, now)
     print_result(output, as_json(check_report, advice), as_text(check_report, advice))

@@ -18,7 +18,7 @@ from noderotation.doctor.checks import run_checks
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import Result, Status
 from noderotation.flags.shared import cluster_flags
-from noderotation.inputs.access import open_cluster
+from noderotation.inputs.access import Access
 
 EXIT_FAILED: Final = 1
 EXIT_INCOMPLETE: Final = 3
@@ -78,8 +78,7 @@ def command(
     namespace: str,
     metacontroller_account: str,
     wait: int,
-    kubeconfig: str | None,
-    context: str | None,
+    access: Access,
     output: str,
 ) -> None:
     """Verify that the installation can rotate nodes, without changing anything.
@@ -92,7 +91,7 @@ def command(
     check failed but some checks could not be made.
     """
     results = []
-    with open_cluster(kubeconfig, context) as cluster:
+    with access.connect() as cluster:
         installation = Installation(
             DryRunClient(cluster.connection), namespace, metacontroller_account, cluster.ca_file
         )

@@ -11,9 +11,9 @@ import click
 from forecast.history.node_ages import known_nodes
 from forecast.history.selection import Filters, node_names, select_history, workload_names
 from hooks.history.model import Outcome
-from noderotation.flags.history import Scope, history_flags, require_name
+from noderotation.flags.history import EPILOG, Scope, history_flags, require_name
 from noderotation.flags.shared import output_flag
-from noderotation.inputs.history_source import DUMP_COMMAND, read_archive
+from noderotation.inputs.history_source import read_archive
 from noderotation.inputs.source import Source
 from noderotation.output.history.history_data import history_csv, history_json
 from noderotation.output.history.history_text import history_text
@@ -23,10 +23,7 @@ from noderotation.output.words import printable
 _DEFAULT_PERIOD: Final = timedelta(hours=24)
 
 
-@click.command(
-    name="history",
-    epilog=f"\b\nTo read a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}",
-)
+@click.command(name="history", epilog=EPILOG)
 @click.option(
     "--node", metavar="NAME", default="", help="Show all details of this Node or NodeClaim."
 )

@@ -12,6 +12,7 @@ from forecast.model.simulated_node import Assumptions
 from forecast.report import build_report
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
+from noderotation.inputs.forecast_source import read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.page.document import render_html
 from noderotation.page.server import LivePage
@@ -34,7 +35,7 @@ def command(*, source: Source, assumed: Assumptions, port: int) -> None:
     """
 
     def render_page() -> str:
-        return render_html(build_report(*source.read(), assumed), live=True)
+        return render_html(build_report(*read_snapshot(source), assumed), live=True)
 
     with suppress(KeyboardInterrupt), ExitStack() as stack:
         rounds = source.poll()

@@ -18,8 +18,11 @@ from forecast.report import build_report
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
-from noderotation.flags.shared import output_flag
-from noderotation.inputs.source import DUMP_COMMAND, Source
+from noderotation.flags.shared import (
+    output_flag,
+)
+from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
+from noderotation.inputs.source import Source
 from noderotation.output.json_output import plan_json
 from noderotation.output.text import plan_text
 
@@ -72,7 +75,7 @@ def command(
             " with --pool, --node, --workload and --next-window."
         )
     with _progress_reporter() as progress:
-        result = build_report(*source.read(), assumed, progress)
+        result = build_report(*read_snapshot(source), assumed, progress)
     if output in {"html", "svg"}:
         # Imported here so that text and JSON output do not have to wait for Jinja to load.
         page = importlib.import_module("noderotation.page.document")

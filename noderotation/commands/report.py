@@ -16,11 +16,14 @@ from forecast.history.age_report import AgeReport, build_age_report
 from forecast.history.archive import Archive
 from forecast.history.node_ages import Verdict
 from hooks.history.model import BlockedBy
-from hooks.rotation.model.durations import parse_flag_duration
-from noderotation.flags.history import Scope, history_flags
-from noderotation.flags.shared import output_flag
+from noderotation.flags.history import EPILOG, Scope, history_flags
+from noderotation.flags.shared import (
+    output_flag,
+)
+from noderotation.flags.values import SECOND, duration_flag
 from noderotation.inputs.cluster_reading import OnDemandReader
-from noderotation.inputs.history_source import DUMP_COMMAND, read_archive, saved_by
+from noderotation.inputs.forecast_source import open_listing
+from noderotation.inputs.history_source import read_archive, saved_by
 from noderotation.inputs.source import Source
 from noderotation.output.history.report_data import report_csv, report_json
 from noderotation.output.history.report_text import report_text
@@ -32,29 +35,13 @@ _FIRST_SYNC: Final = timedelta(minutes=10)
 _EXIT_STATUSES: Final[Mapping[Verdict | None, int]] = {Verdict.OVER: 1, Verdict.UNKNOWN: 3}
 
 
-def _parse_limit(
-    _context: click.Context, _flag: click.Parameter, text: str | None
-) -> timedelta | None:
-    if text is None:
-        return None
-    try:
-        limit = parse_flag_duration(text)
-    except ValueError as error:
-        raise click.BadParameter(str(error)) from None
-    if limit < timedelta(seconds=1):
-        raise click.BadParameter(f"{text!r} is less than one second. Write an age such as 21d.")
-    return limit
-
-
-@click.command(
-    name="report",
-    epilog=f"\b\nTo read a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}",
-)
-@click.option(
+@click.command(name="report", epilog=EPILOG)
+@duration_flag(
     "--max-age",
     "limit",
-    metavar="DURATION",
-    callback=_parse_limit,
+    least=SECOND,
+    most=timedelta.max,
+    problem="{!r} is less than one second. Write an age such as 21d.",
     help="The highest age that a node may reach, such as 21d. Without it, only the ages are shown.",
 )
 @history_flags("30 days before the end, or the start of the history if that is later")
@@ -123,7 +110,7 @@ def _blockers(
     if source.files:
         return question(archive.fleet)
     try:
-        with source.listing([]) as listing:
+        with open_listing(source, []) as listing:
             return OnDemandReader(listing).answer(question)
     except click.ClickException as error:
         notes.append(f"The causes for running nodes may be incomplete: {error.message}")

@@ -23,7 +23,7 @@ from hooks.rotation.state.halt import describe_failure, halt_of
 from hooks.rotation.state.lanes import lanes_of
 from noderotation.console import print_result
 from noderotation.flags.shared import cluster_flags
-from noderotation.inputs.access import open_cluster
+from noderotation.inputs.access import Access
 
 _CANARY_NOTE: Final = (
     "If the current node image and template are still untested, noderotation first rotates a single "
@@ -63,13 +63,7 @@ class Resumption:
 )
 @cluster_flags
 def command(
-    *,
-    pool: str,
-    skip_verification: bool,
-    dry_run: bool,
-    kubeconfig: str | None,
-    context: str | None,
-    output: str,
+    *, pool: str, skip_verification: bool, dry_run: bool, access: Access, output: str
 ) -> None:
     """Restart rotations in the NodePool POOL after noderotation has stopped them.
 
@@ -78,7 +72,7 @@ def command(
     noderotation's annotations on the NodePool is invalid.
     """
     resumption = Resumption()
-    with open_cluster(kubeconfig, context) as cluster:
+    with access.connect() as cluster:
 
         def removals(nodepool: Json) -> dict[str, None]:
             nonlocal resumption

@@ -24,7 +24,7 @@ from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_
 from hooks.rotation.model.nodes import Claim
 from noderotation.console import InputError, print_result
 from noderotation.flags.shared import cluster_flags
-from noderotation.inputs.access import open_cluster
+from noderotation.inputs.access import Access
 from noderotation.inputs.cluster_reading import OnDemandReader
 from noderotation.inputs.listing import REQUIRED_KINDS, Listing
 
@@ -50,8 +50,7 @@ def command(
     created_before: str | None,
     claim: str | None,
     cancel: bool,
-    kubeconfig: str | None,
-    context: str | None,
+    access: Access,
     output: str,
 ) -> None:
     """Request that nodes be rotated in the next maintenance windows.
@@ -69,7 +68,7 @@ def command(
             raise click.UsageError(
                 "--created-before applies to a NodePool, and cannot be combined with --claim."
             )
-        with open_cluster(kubeconfig, context) as cluster:
+        with access.connect() as cluster:
             fields, text = _request_claim(cluster, claim, cancel=cancel)
         print_result(output, {"nodeClaim": claim, "due": not cancel, **fields}, text)
         return
@@ -78,7 +77,7 @@ def command(
             "For a NodePool, specify either --created-before TIME or --cancel, but not both."
         )
     before = None if created_before is None else _parse_created_before(created_before)
-    with open_cluster(kubeconfig, context) as cluster:
+    with access.connect() as cluster:
         fields, text = _request_pool(cluster, str(pool), before)
     print_result(
         output,

@@ -26,8 +26,11 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from noderotation.flags.forecast import forecast_flags
 from noderotation.flags.pool_argument import file_hint, split_arguments
-from noderotation.flags.shared import output_flag
+from noderotation.flags.shared import (
+    output_flag,
+)
 from noderotation.inputs.cluster_reading import OnDemandReader
+from noderotation.inputs.forecast_source import open_listing, read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.output.json_output import status_json
 from noderotation.output.text import status_text
@@ -97,7 +100,7 @@ def _render_status(
     source: Source, assumed: Assumptions, pool_name: str | None, output: str, *, watching: bool
 ) -> str:
     if pool_name is None or source.files:
-        loaded, now = source.read()
+        loaded, now = read_snapshot(source)
         fleet, notes = loaded.fleet, loaded.inputs.notes
         shown = fleet.pools() if pool_name is None else (_find_pool(fleet, pool_name),)
         pools = _statuses(fleet, shown, now, assumed)
@@ -115,7 +118,7 @@ def _read_one_status(
 ) -> tuple[list[PoolStatusReport], tuple[str, ...]]:
     """Return the status of one NodePool and the notes, and read only what that status depends on."""
     notes: list[str] = []
-    with source.listing(notes) as listing:
+    with open_listing(source, notes) as listing:
         reader = OnDemandReader(listing)
         _find_pool(reader.snapshot.fleet, name)
 

@@ -13,7 +13,7 @@ from hooks.cluster.bulk import Change, Failure
 from hooks.cluster.sweep import is_controller_installed
 from noderotation.console import print_result
 from noderotation.flags.shared import cluster_flags
-from noderotation.inputs.access import open_cluster
+from noderotation.inputs.access import Access
 
 
 @click.command(name="sweep")
@@ -29,14 +29,7 @@ from noderotation.inputs.access import open_cluster
     ),
 )
 @cluster_flags
-def command(
-    *,
-    dry_run: bool,
-    namespace: str,
-    kubeconfig: str | None,
-    context: str | None,
-    output: str,
-) -> None:
+def command(*, dry_run: bool, namespace: str, access: Access, output: str) -> None:
     """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
 
     Run this command when you uninstall noderotation. First delete the DecoratorController node-rotation,
@@ -48,7 +41,7 @@ def command(
 
     The command keeps any cordons and annotations that you set yourself, such as noderotation.io/freeze.
     """
-    with open_cluster(kubeconfig, context) as cluster:
+    with access.connect() as cluster:
         if dry_run and is_controller_installed(cluster.connection):
             click.echo(
                 f"DecoratorController {names.DECORATOR_CONTROLLER} still exists. Delete it before "

@@ -10,14 +10,11 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 import click
-from typing_extensions import override
 
 from hooks.rotation.model.durations import (
-    ZERO,
     add_clamped,
     format_human_duration,
     format_timestamp,
-    parse_flag_duration,
 )
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.chances import merge_exclusions
@@ -31,60 +28,33 @@ from hooks.rotation.policy.windows import (
 )
 from hooks.rotation.policy.zones import load_zone
 from noderotation.console import print_note, print_result
-from noderotation.flags.shared import input_flags
+from noderotation.flags.shared import (
+    input_flags,
+)
+from noderotation.flags.values import duration_flag
 from noderotation.inputs.check_inputs import read_inputs
+from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag
 
-_MAX_LOOKAHEAD: Final = timedelta(days=3660)
 _SECOND: Final = timedelta(seconds=1)
 _MINUTE: Final = timedelta(minutes=1)
 
 
-class _DurationParam(click.ParamType[timedelta]):
-    name = "duration"
-
-    @override
-    def convert(
-        self, value: object, param: click.Parameter | None, ctx: click.Context | None
-    ) -> timedelta:
-        """Parse a flag's value as a duration, and fail unless it is positive and at most ten years."""
-        if isinstance(value, timedelta):
-            return value
-        try:
-            duration = parse_flag_duration(str(value))
-        except ValueError as error:
-            self.fail(str(error), param, ctx)
-        if not ZERO < duration <= _MAX_LOOKAHEAD:
-            self.fail("The duration must be greater than zero and at most ten years.", param, ctx)
-        return duration
-
-
 @click.command(name="windows")
 @input_flags
-@click.option(
+@duration_flag(
     "--for",
     "ahead",
-    type=_DurationParam(),
-    default=timedelta(days=30),
-    metavar="DURATION",
+    default="30d",
+    least=timedelta.resolution,
+    most=timedelta(days=3660),
+    problem="The duration must be greater than zero and at most ten years.",
     help="How far ahead to list windows. The default is 30d.",
 )
-def command(
-    *,
-    files: tuple[str, ...],
-    more: tuple[str, ...],
-    recursive: bool,
-    at: str | None,
-    ahead: timedelta,
-    kubeconfig: str | None,
-    context: str | None,
-    output: str,
-) -> None:
+def command(*, source: Source, ahead: timedelta, output: str) -> None:
     """Show when the maintenance windows of each RotationPolicy are open."""
-    now = parse_at_flag(at)
-    policies = read_inputs(
-        (*files, *more), kubeconfig, context, recursive=recursive, note=print_note
-    ).policies
+    now = parse_at_flag(source.at)
+    policies = read_inputs(source, print_note).policies
     valid = [policy for policy in policies if isinstance(policy, Policy)]
     text = "\n\n".join(_format_policy(policy, now, ahead) for policy in valid)
     if not policies:

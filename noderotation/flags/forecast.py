@@ -6,39 +6,23 @@ A command receives the flags as two objects: a :class:`Source` (what to read) an
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import fields
-from datetime import timedelta
 from functools import wraps
-from typing import Any, Final, TypeAlias
+from typing import Final
 
 import click
 
 from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.simulated_node import Assumptions
-from hooks.rotation.model.durations import format_human_duration, parse_flag_duration
-from noderotation.flags.shared import connection_flags, file_flags
-from noderotation.inputs.source import Source
-
-Callback: TypeAlias = Callable[..., None]
-MAX_DURATION: Final = timedelta(days=1100)
-
-
-def parse_duration_flag(
-    _context: click.Context, flag: click.Parameter, text: str | None
-) -> timedelta | None:
-    """Return the value of a flag that takes a duration, or None if the flag is absent."""
-    if text is None:
-        return None
-    try:
-        span = parse_flag_duration(text)
-    except ValueError as error:
-        raise click.BadParameter(str(error)) from None
-    minimum = timedelta(seconds=1 if flag.name == "span" else 0)
-    if not minimum <= span <= MAX_DURATION:
-        bounds = f"{format_human_duration(minimum)} to {format_human_duration(MAX_DURATION)}"
-        raise click.BadParameter(f"{text!r} is out of range. Use a duration from {bounds}.")
-    return span
+from hooks.rotation.model.durations import format_human_duration
+from noderotation.flags.shared import (
+    Callback,
+    combined,
+    connection_flags,
+    file_arguments,
+    file_flags,
+    grouped,
+)
+from noderotation.flags.values import MAX_DURATION, SECOND, duration_flag
 
 
 def _validate_fraction(_context: click.Context, _flag: click.Parameter, fraction: float) -> float:
@@ -49,32 +33,44 @@ def _validate_fraction(_context: click.Context, _flag: click.Parameter, fraction
     return fraction
 
 
-_DURATION_FLAGS: Final = (
-    click.option(
+def limited_forecast(command: Callback) -> Callback:
+    """Report a forecast that is too large to simulate as a usage error."""
+
+    @wraps(command)
+    def wrapper(**values: object) -> None:
+        try:
+            command(**values)
+        except ForecastTooLarge as error:
+            raise click.UsageError(f"{error} Choose a shorter period with --for.") from None
+
+    return wrapper
+
+
+forecast_flags: Final = combined(
+    file_flags,
+    duration_flag(
         "--for",
         "span",
+        least=SECOND,
         default="30d",
         show_default=True,
-        metavar="DURATION",
-        callback=parse_duration_flag,
         help=f"How far into the future to forecast. The maximum is {format_human_duration(MAX_DURATION)}.",
     ),
-    click.option(
+    duration_flag(
         "--provisioning",
-        metavar="DURATION",
-        callback=parse_duration_flag,
         help="How long a new node is assumed to take to become Ready. The default is the"
         " RotationPolicy's surge.provisioningEstimate, or 5m if that field is not set.",
     ),
-    click.option(
+    duration_flag(
         "--drain",
-        metavar="DURATION",
-        callback=parse_duration_flag,
         help="How long a drain is assumed to take. The default is the RotationPolicy's"
         " surge.drainEstimate, or 10m if that field is not set.",
     ),
+    connection_flags,
+    grouped("assumed", Assumptions),
+    limited_forecast,
 )
-_WHAT_IF_FLAGS: Final = (
+what_if_flags: Final = combined(
     click.option(
         "--failure-rate",
         default=0.0,
@@ -97,47 +93,6 @@ _WHAT_IF_FLAGS: Final = (
             "preview what will happen once you turn rotations on."
         ),
     ),
-    click.argument("more", nargs=-1, metavar="[FILE]..."),
+    file_arguments,
 )
-
-
-def what_if_flags(command: Callback) -> Callback:
-    """Add ``--failure-rate``, ``--seed``, ``--as-if-active`` and the FILE arguments to a click command.
-
-    ``plan`` and ``page`` use this decorator in addition to :func:`forecast_flags`.
-    """
-    for flag in reversed(_WHAT_IF_FLAGS):
-        command = flag(command)
-    return command
-
-
-def forecast_flags(command: Callback) -> Callback:
-    """Add the flags for input files, cluster access and assumed durations to a click command.
-
-    The command receives the flag values grouped into two arguments, ``source`` and ``assumed``.
-    """
-
-    @wraps(command)
-    def wrapper(**flags: object) -> None:
-        values: dict[str, Any] = dict(flags)
-        values["files"] += values.pop("more", ())
-        source, assumed = (
-            cls(
-                **{
-                    field.name: values.pop(field.name)
-                    for field in fields(cls)
-                    if field.name in values
-                }
-            )
-            for cls in (Source, Assumptions)
-        )
-        try:
-            command(source=source, assumed=assumed, **values)
-        # A forecast that is too large to simulate is reported as a usage error.
-        except ForecastTooLarge as error:
-            raise click.UsageError(f"{error} Choose a shorter period with --for.") from None
-
-    decorated: Callback = connection_flags(wrapper)
-    for flag in reversed(_DURATION_FLAGS):
-        decorated = flag(decorated)
-    return file_flags(decorated)
+"""``plan`` and ``page`` have these flags in addition to ``forecast_flags``."""

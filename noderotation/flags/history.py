@@ -8,21 +8,29 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
-from functools import wraps
-from typing import Any, Final
+from typing import Final
 
 import click
 
 from forecast.history.archive import Archive
 from forecast.history.period import Period
-from hooks.protocol.suggestions import as_sentence, closest_names, time_zone_hint
+from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.durations import ZERO, parse_flag_duration
-from hooks.rotation.policy.zones import is_known_zone, load_zone
-from noderotation.flags.shared import connection_flags, file_flags
-from noderotation.inputs.source import Source
+from hooks.rotation.policy.zones import load_zone
+from noderotation.flags.shared import (
+    Flags,
+    combined,
+    grouped,
+    source_flags,
+)
+from noderotation.flags.values import zone_flag
+from noderotation.inputs.history_source import DUMP_COMMAND
 from noderotation.inputs.times import parse_time_flag
 from noderotation.output.history.screen import Screen
 
+EPILOG: Final = (
+    f"\b\nTo read a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}"
+)
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MIN_WIDTH: Final = 80
 _MAX_WIDTH: Final = 100
@@ -77,18 +85,16 @@ def require_name(flag: str, kind: str, name: str, known: Iterable[str]) -> None:
         )
 
 
-def history_flags(since_default: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
+def history_flags(since_default: str) -> Flags:
     """Return a decorator that adds the shared flags, which a command receives as ``source`` and ``scope``."""
-    flags = (
+    return combined(
         click.option(
             "--since",
             metavar="TIME",
             help=f"The start of the period: {_TIME_FORMS}. The default is {since_default}.",
         ),
         click.option("--until", metavar="TIME", help="The end of the period. The default is now."),
-        click.option(
-            "--timezone",
-            metavar="ZONE",
+        zone_flag(
             default="UTC",
             show_default=True,
             help="The time zone in which times are shown, and in which --since and --until are read.",
@@ -99,41 +105,17 @@ def history_flags(since_default: str) -> Callable[[Callable[..., None]], Callabl
         click.option(
             "--all", "everything", is_flag=True, help="Print every row, instead of one screen."
         ),
-        click.argument("more", nargs=-1, metavar="[FILE]..."),
-        file_flags,
-        connection_flags,
+        source_flags,
+        grouped("scope", _parse_scope),
     )
 
-    def decorate(command: Callable[..., None]) -> Callable[..., None]:
-        @wraps(command)
-        def wrapper(**given: object) -> None:
-            values: dict[str, Any] = dict(given)
-            take, zone = values.pop, _parse_zone(values.pop("timezone"))
-            files = take("files") + take("more")
-            source = Source(
-                files, take("recursive"), take("at"), take("kubeconfig"), take("context")
-            )
-            since, until = (
-                _parse_bound(take(name), f"--{name}", zone) for name in ("since", "until")
-            )
-            scope = Scope(since, until, zone, take("pools"), take("everything"))
-            command(source=source, scope=scope, **values)
 
-        decorated: Callable[..., None] = wrapper
-        for flag in reversed(flags):
-            decorated = flag(decorated)
-        return decorated
-
-    return decorate
-
-
-def _parse_zone(name: str) -> tzinfo:
-    if not is_known_zone(name):
-        hint = as_sentence(time_zone_hint(name) or "write a name such as Europe/Berlin")
-        raise click.BadParameter(
-            f"{name[:64]!r} is not a time zone{hint}.", param_hint="--timezone"
-        )
-    return load_zone(name)
+def _parse_scope(
+    since: str | None, until: str | None, timezone: str, *, pools: tuple[str, ...], everything: bool
+) -> Scope:
+    zone = load_zone(timezone)
+    first, last = _parse_bound(since, "--since", zone), _parse_bound(until, "--until", zone)
+    return Scope(first, last, zone, pools, everything)
 
 
 def _parse_bound(text: str | None, flag: str, zone: tzinfo) -> datetime | timedelta | None:

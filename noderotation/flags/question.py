@@ -7,7 +7,9 @@ from typing import Final
 
 import click
 
-from noderotation.flags.forecast import Callback
+from noderotation.flags.shared import (
+    combined,
+)
 
 
 def _only_once(_: click.Context, _flag: click.Parameter, values: Sequence[str]) -> str | None:
@@ -19,7 +21,7 @@ def _only_once(_: click.Context, _flag: click.Parameter, values: Sequence[str]) 
     return values[0] if values else None
 
 
-_FLAGS: Final = (
+question_flags: Final = combined(
     *(
         click.option(flag, metavar=metavar, multiple=True, callback=_only_once, help=text)
         for flag, metavar, text in (
@@ -44,10 +46,3 @@ _FLAGS: Final = (
         help="Show the rows that are otherwise left out to keep an answer on one screen.",
     ),
 )
-
-
-def question_flags(command: Callback) -> Callback:
-    """Add ``--pool``, ``--node``, ``--workload``, ``--next-window`` and ``--all`` to a click command."""
-    for flag in reversed(_FLAGS):
-        command = flag(command)
-    return command

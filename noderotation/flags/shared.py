@@ -1,18 +1,52 @@
-"""This module defines the flags that mean the same in every command: the output format, and times."""
+"""Define the flags that mean the same in every command, and pass groups of flags to a command as objects."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from functools import wraps
+from inspect import signature
+from typing import Final, TypeAlias
 
 import click
 from typing_extensions import override
 
+from noderotation.inputs.access import Access
+from noderotation.inputs.source import Source
 from noderotation.inputs.times import (
     note_missing_zone,
 )
 
-Command = TypeVar("Command", bound=Callable[..., Any])
+Callback: TypeAlias = Callable[..., None]
+Flags: TypeAlias = Callable[[Callback], Callback]
+"""A decorator that adds flags or arguments to a click command."""
+
+
+def combined(*flags: Flags) -> Flags:
+    """Return one decorator that has the effect of writing ``flags`` above a command, in that order."""
+
+    def decorate(command: Callback) -> Callback:
+        for flag in reversed(flags):
+            command = flag(command)
+        return command
+
+    return decorate
+
+
+def grouped(name: str, build: Callable[..., object]) -> Flags:
+    """Return a decorator that replaces some of a command's arguments by one argument, ``name``.
+
+    ``build`` receives the arguments that have the names of its parameters, and returns the new argument.
+    """
+
+    def decorate(command: Callback) -> Callback:
+        @wraps(command)
+        def wrapper(**values: object) -> None:
+            taken = {key: values.pop(key) for key in signature(build).parameters if key in values}
+            command(**values, **{name: build(**taken)})
+
+        return wrapper
+
+    return decorate
 
 
 class _Format(click.Choice[str]):
@@ -25,9 +59,7 @@ class _Format(click.Choice[str]):
         return super().convert(str(value).removeprefix("="), param, ctx)
 
 
-def output_flag(
-    *formats: str, description: str = "The output format."
-) -> Callable[[Command], Command]:
+def output_flag(*formats: str, description: str = "The output format.") -> Flags:
     """Return a decorator that adds ``-o`` and ``--output``. The first of the ``formats`` is the default."""
     return click.option(
         "-o",
@@ -39,53 +71,12 @@ def output_flag(
     )
 
 
-def time_flag(name: str, description: str) -> Callable[[Command], Command]:
-    """Return a decorator that adds a flag whose value is a time, which :func:`parse_time_flag` reads.
-
-    If the value has no time zone, a note on standard error shows the time that the command uses.
-    """
-    return click.option(
-        name,
-        metavar="TIME",
-        callback=note_missing_zone,
-        help=f"{description} Write 2026-11-29T22:00:00+01:00, 2026-11-29T22:00 or 2026-11-29. A time "
-        "without a zone is in UTC, and a date means 00:00.",
-    )
+def _with_arguments(files: tuple[str, ...], more: tuple[str, ...] = ()) -> tuple[str, ...]:
+    return *files, *more
 
 
-def connection_flags(command: Command) -> Command:
-    """Add the ``--kubeconfig`` and ``--context`` flags to a click command."""
-    command = click.option("--context", metavar="NAME", help="The kubeconfig context to use.")(
-        command
-    )
-    return click.option("--kubeconfig", metavar="FILE", help="The kubeconfig file to use.")(command)
-
-
-def cluster_flags(command: Command) -> Command:
-    """Add the ``--kubeconfig``, ``--context`` and ``--output`` flags to a click command."""
-    output = output_flag("text", "json", description="Print text, or JSON for scripts.")
-    return connection_flags(output(command))
-
-
-def input_flags(command: Command) -> Command:
-    """Add the arguments and flags that select a click command's input (files or a cluster) and output format.
-
-    These are positional file names, ``--filename``, ``--recursive``, ``--at``, ``--kubeconfig``,
-    ``--context`` and ``--output``.
-    """
-    return file_flags(click.argument("more", nargs=-1, metavar="[FILE]...")(cluster_flags(command)))
-
-
-def file_flags(command: Command) -> Command:
-    """Add the ``--filename`` (``-f``), ``--recursive`` (``-R``) and ``--at`` flags to a click command."""
-    command = time_flag("--at", "Use the given time instead of the current time.")(command)
-    command = click.option(
-        "-R",
-        "--recursive",
-        is_flag=True,
-        help="Also read the subfolders of each folder that you pass.",
-    )(command)
-    return click.option(
+file_flags: Final = combined(
+    click.option(
         "-f",
         "--filename",
         "files",
@@ -93,4 +84,31 @@ def file_flags(command: Command) -> Command:
         metavar="FILE",
         help="A file or folder to read, or - for standard input. If you give none, the command "
         "reads the cluster.",
-    )(command)
+    ),
+    click.option(
+        "-R",
+        "--recursive",
+        is_flag=True,
+        help="Also read the subfolders of each folder that you pass.",
+    ),
+    click.option(
+        "--at",
+        metavar="TIME",
+        callback=note_missing_zone,
+        help="Use the given time instead of the current time. Write 2026-11-29T22:00:00+01:00, "
+        "2026-11-29T22:00 or 2026-11-29. A time without a zone is in UTC, and a date means 00:00.",
+    ),
+    grouped("files", _with_arguments),
+    grouped("source", Source),
+)
+"""The command receives these flags, with ``file_arguments`` and ``connection_flags``, as ``source``."""
+file_arguments: Final = click.argument("more", nargs=-1, metavar="[FILE]...")
+connection_flags: Final = combined(
+    click.option("--kubeconfig", metavar="FILE", help="The kubeconfig file to use."),
+    click.option("--context", metavar="NAME", help="The kubeconfig context to use."),
+)
+_text_or_json: Final = output_flag("text", "json", description="Print text, or JSON for scripts.")
+source_flags: Final = combined(file_flags, file_arguments, connection_flags)
+input_flags: Final = combined(source_flags, _text_or_json)
+cluster_flags: Final = combined(connection_flags, grouped("access", Access), _text_or_json)
+"""The flags of a command that always uses a cluster, which receives them as ``access`` and ``output``."""

@@ -12,8 +12,6 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, TypeVar
 
-import click
-
 from forecast.inputs import Inputs
 from forecast.nodepool_budgets import parse_disruption
 from hooks import names
@@ -24,16 +22,15 @@ from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.reports.held_by import SUSPEND_SETTING
 from noderotation.console import InputError
-from noderotation.inputs.access import open_cluster
 from noderotation.inputs.documents import (
     Document,
     Json,
     files_of,
     read_documents,
     source_of,
-    subfolders,
 )
 from noderotation.inputs.policy_manifest import ignored_settings
+from noderotation.inputs.source import Source
 
 Value = TypeVar("Value")
 
@@ -47,25 +44,13 @@ _VERSIONS: Final = {
 _WITHOUT_KIND: Final = "without a kind in"
 
 
-def read_inputs(
-    files: tuple[str, ...],
-    kubeconfig: str | None,
-    context: str | None,
-    *,
-    recursive: bool = False,
-    note: Callable[[str], None] | None = None,
-) -> Inputs:
-    """Return the RotationPolicies, NodePools and NodeClaims from ``files``, or else from the cluster.
+def read_inputs(source: Source, note: Callable[[str], None] | None = None) -> Inputs:
+    """Return the RotationPolicies, NodePools and NodeClaims from the files, or else from the cluster.
 
-    The cluster is read only if ``files`` is empty. Raise :class:`InputError` (exit status 2) for
-    an unusable file, and ClickException (exit status 1) if a request to the cluster fails. Notes about
-    text that was skipped in a file are passed to ``note``, or else added to the result's notes.
+    Raise :class:`InputError` for an unusable file, and ClickException if a request to the cluster fails.
+    Notes about text that was skipped in a file are passed to ``note``, or else added to the result's notes.
     """
-    if files:
-        return _from_files(files, note, recursive=recursive)
-    if recursive:
-        raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
-    return _from_cluster(kubeconfig, context)
+    return _from_files(source, note) if source.files else _from_cluster(source)
 
 
 def is_suspended(policies: Iterable[Json]) -> bool:
@@ -83,12 +68,10 @@ def is_suspended(policies: Iterable[Json]) -> bool:
     )
 
 
-def _from_files(
-    paths: tuple[str, ...], note: Callable[[str], None] | None, *, recursive: bool
-) -> Inputs:
+def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
     objects: list[Document] = []
     notes: list[str] = []
-    for path, listed in files_of(paths, recursive=recursive):
+    for path, listed in files_of(source.files, recursive=source.recursive):
         in_file = list(read_documents(path, listed=listed, note=note or notes.append))
         objects += in_file
         if not in_file:
@@ -96,13 +79,8 @@ def _from_files(
     by_kind, ignored = _group_by_kind(objects)
     if not by_kind[0]:
         details = "".join(f" {note}" for note in (*ignored, *notes))
-        raise InputError(f"{', '.join(paths)}: No {names.POLICY_KIND} was found.{details}")
-    if not recursive:
-        notes += [
-            f"The subfolder {folder} was not read. Add -R to read it."
-            for folder in subfolders(paths)
-        ]
-    return _parse_inputs(by_kind, [*ignored, *notes])
+        raise InputError(f"{', '.join(source.files)}: No {names.POLICY_KIND} was found.{details}")
+    return _parse_inputs(by_kind, [*ignored, *notes, *source.subfolder_notes()])
 
 
 def inputs_of(objects: Iterable[Document]) -> Inputs:
@@ -238,8 +216,8 @@ def _defaults_note(file: PoolFile) -> str:
     )
 
 
-def _from_cluster(kubeconfig: str | None, context: str | None) -> Inputs:
-    with open_cluster(kubeconfig, context) as cluster:
+def _from_cluster(source: Source) -> Inputs:
+    with source.connect() as cluster:
         policies = sorted(cluster.list_policies(), key=_metadata_name)
         pools = sorted(cluster.list_nodepools(), key=_metadata_name)
         claims = sorted(cluster.list_nodeclaims(), key=_metadata_name)

@@ -16,11 +16,10 @@ from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import InputError
-from noderotation.inputs.access import open_cluster
 from noderotation.inputs.archive import parse_archive
 from noderotation.inputs.cluster_reading import gc_disabled
-from noderotation.inputs.documents import STDIN, Document, files_of, read_documents, subfolders
-from noderotation.inputs.source import Source, replaces_clock
+from noderotation.inputs.documents import STDIN, Document, files_of
+from noderotation.inputs.source import Source
 
 if TYPE_CHECKING:
     from hooks.cluster.connection import Connection
@@ -47,9 +46,9 @@ def read_archive(source: Source, notes: list[str]) -> tuple[Archive, datetime]:
     source.start()  # An invalid --at is reported before anything is read.
     with gc_disabled():
         archive = _from_files(source, notes) if source.files else _from_cluster(source, notes)
-    now, newest = source.start(), archive.newest if source.files and source.at is None else None
+    now = source.start()
     # A dump shows nothing about the time after it was taken.
-    if newest is not None and replaces_clock(newest, now):
+    if (newest := source.time_of_dump(archive.newest, now)) is not None:
         notes.append(
             f"The newest timestamp in the files, {format_timestamp(newest)}, counts as now. If the"
             " files were saved later, give that time with --at."
@@ -69,36 +68,26 @@ def saved_by(source: Source) -> datetime:
 
 
 def _from_files(source: Source, notes: list[str]) -> Archive:
-    archive = parse_archive(
-        document
-        for path, listed in files_of(source.files, recursive=source.recursive)
-        for document in read_documents(path, listed=listed, note=notes.append)
-    )
+    archive = parse_archive(source.documents(notes.append))
     if archive.missing_kinds >= {*_HISTORY_KINDS, "NodeClaim"}:
         raise InputError(
             f"No {names.RECORD_KIND}, {names.INVENTORY_KIND} or NodeClaim was found in"
             f" {', '.join(source.files)}. Pass the output of `{DUMP_COMMAND}`."
         )
-    if not source.recursive:
-        notes += [f"Add -R to read the subfolder {folder}." for folder in subfolders(source.files)]
+    notes += source.subfolder_notes()
     return archive
 
 
 def _from_cluster(source: Source, notes: list[str]) -> Archive:
-    if source.recursive:
-        raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
     complete: set[str] = set()
-    with open_cluster(source.kubeconfig, source.context) as cluster:
-        try:
-            return parse_archive(_list_all(cluster.connection, complete, notes), complete)
-        except InputError as error:
-            raise click.ClickException(error.message) from error
+    with source.connect() as cluster:
+        return parse_archive(_list_all(cluster.connection, complete, notes), complete)
 
 
 def _list_all(connection: Connection, complete: set[str], notes: list[str]) -> Iterator[Document]:
     """Yield the objects of all kinds, and add each kind that could be listed to ``complete``."""
     for kind, resource in _KINDS.items():
-        implied = {"kind": kind, "apiVersion": resource.group_path.removeprefix("/apis/")}
+        implied = {"kind": kind, "apiVersion": resource.api_version}
         try:
             for item in connection.items(resource.collection_path()):
                 yield Document("the cluster", {**item, **implied})

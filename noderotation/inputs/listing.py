@@ -190,7 +190,7 @@ class Listing:
 
     def _add(self, kind: str, items: Iterable[Json]) -> int:
         """Parse those of the objects that are new, and return the number of all."""
-        count, version = 0, _version(kind)
+        count, version = 0, KINDS[kind].api_version
         for count, item in enumerate(items, 1):
             if count == 1:
                 self._sizes[kind].append(len(json.dumps(item, separators=(",", ":"))))
@@ -223,7 +223,7 @@ class Listing:
                 self._notes.append(_NOT_INSTALLED)
             elif kind in self._required:
                 raise NotServed(
-                    f"The cluster does not serve {plural} in {_version(kind)}. Check that the"
+                    f"The cluster does not serve {plural} in {KINDS[kind].api_version}. Check that the"
                     " CustomResourceDefinition is installed."
                 ) from error
             self._answered.add(Query(kind))
@@ -242,7 +242,3 @@ class Listing:
 
 def _path(query: Query) -> str:
     return KINDS[query.kind].collection_path(query.namespace or None)
-
-
-def _version(kind: str) -> str:
-    return KINDS[kind].group_path.split("/", 2)[2]

@@ -11,7 +11,7 @@ import click
 from hooks.rotation.model.durations import format_timestamp, parse_timestamp
 from noderotation.console import print_note
 
-_VALID_YEARS: Final = range(1970, 3000)
+VALID_YEARS: Final = range(1970, 3000)
 _TIME: Final = re.compile(
     r"(?P<date>\d{4}-\d\d-\d\d)"
     r"(?:[T ](?P<hour>\d\d?):(?P<minute>\d\d)(?::(?P<second>\d\d(?:\.\d+)?))?)?"
@@ -28,7 +28,7 @@ def parse_time_flag(text: str, flag: str, zone: tzinfo = UTC) -> datetime:
     """
     match = _TIME.fullmatch(text.strip())
     time = None if match is None else parse_timestamp(_as_rfc_3339(match))
-    if not isinstance(time, datetime) or time.year not in _VALID_YEARS:
+    if not isinstance(time, datetime) or time.year not in VALID_YEARS:
         raise click.BadParameter(
             f"{text[:64]!r} is not an RFC 3339 time such as 2026-11-29T22:00:00Z, or a date such as "
             "2026-11-29, in the years 1970 to 2999.",

@@ -15,8 +15,9 @@ from typing_extensions import override
 from hooks.cluster.errors import MalformedObject
 from hooks.rotation.model.policy import InvalidPolicy
 from noderotation.console import InputError
-from noderotation.inputs import check_inputs as inputs
+from noderotation.inputs.access import Access
 from noderotation.inputs.check_inputs import read_inputs
+from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag
 
 POLICY = """
@@ -57,7 +58,7 @@ def named(text: str, name: str) -> str:
 def test_each_kind_by_name(tmp_path: Path) -> None:
     names = ("b", "a")
     path = file(tmp_path, *(named(text, name) for text in (CLAIM, POOL, POLICY) for name in names))
-    found = read_inputs((path,), None, None)
+    found = read_inputs(Source((path,)))
     assert [policy.name for policy in found.policies] == ["a", "b"]
     assert [pool.name for pool in found.pools] == ["a", "b"]
     assert [(claim.name, claim.uid, claim.pool) for claim in found.claims] == [
@@ -74,7 +75,7 @@ def test_what_is_left_aside_is_said(tmp_path: Path) -> None:
     file(tmp_path, named(POLICY, "api"), "kind: Deployment", "kind: Secret", "kind: Deployment")
     file(tmp_path, "apiVersion: hypershift.openshift.io/v1beta1\nkind: NodePool", name="other.yaml")
     values = file(tmp_path, "replicas: 2", name="values.yaml")
-    found = read_inputs((str(tmp_path),), None, None)
+    found = read_inputs(Source((str(tmp_path),)))
     assert found.notes == (
         "Ignored 2 objects of kind Deployment, because this command does not need such objects.",
         (
@@ -102,7 +103,7 @@ def test_what_the_api_server_will_add_is_said(
     tmp_path: Path, spec: str, notes: tuple[str, ...]
 ) -> None:
     pool = named(POOL, "web").partition("spec:")[0] + f"spec: {spec}"
-    found = read_inputs((file(tmp_path, named(POLICY, "api"), pool),), None, None)
+    found = read_inputs(Source((file(tmp_path, named(POLICY, "api"), pool),)))
     assert found.notes == notes
 
 
@@ -131,13 +132,13 @@ def test_what_the_api_server_will_add_is_said(
 def test_what_is_refused(tmp_path: Path, texts: tuple[str, ...], problem: str) -> None:
     path = file(tmp_path, *texts)
     with pytest.raises(InputError) as refused:
-        read_inputs((path,), None, None)
+        read_inputs(Source((path,)))
     assert refused.value.message.startswith(f"{path}: {problem.format(path=path)}")
 
 
 def test_a_broken_policy_is_no_unreadable_file(tmp_path: Path) -> None:
     path = file(tmp_path, named(POLICY, "api").replace("timezone", "timezones"))
-    (policy,) = read_inputs((path,), None, None).policies
+    (policy,) = read_inputs(Source((path,))).policies
     assert isinstance(policy, InvalidPolicy)
 
 
@@ -145,16 +146,16 @@ def test_the_folders_in_a_folder(tmp_path: Path) -> None:
     (tmp_path / "base").mkdir()
     file(tmp_path, named(POLICY, "api"))
     file(tmp_path / "base", named(POOL, "api"))
-    found = read_inputs((str(tmp_path),), None, None, recursive=True)
+    found = read_inputs(Source((str(tmp_path),), recursive=True))
     assert (len(found.pools), found.notes) == (1, ())
     with pytest.raises(click.UsageError, match="-R reads subfolders"):
-        read_inputs((), None, None, recursive=True)
+        read_inputs(Source((), recursive=True))
 
 
 def test_a_file_without_anything_is_mentioned(tmp_path: Path) -> None:
     policy = file(tmp_path, named(POLICY, "api"))
     empty = file(tmp_path, "", name="pools.yaml")
-    assert read_inputs((policy, empty), None, None).notes == (
+    assert read_inputs(Source((policy, empty))).notes == (
         f"No Kubernetes object was found in {empty}.",
     )
 
@@ -162,7 +163,7 @@ def test_a_file_without_anything_is_mentioned(tmp_path: Path) -> None:
 @pytest.mark.parametrize("kind", ["NODEPOOL", "Nodepool", "NodePools", "nodepools"])
 def test_a_kind_is_written_in_one_way(tmp_path: Path, kind: str) -> None:
     pool = named(POOL, "web").replace("NodePool", kind)
-    found = read_inputs((file(tmp_path, named(POLICY, "api"), pool),), None, None)
+    found = read_inputs(Source((file(tmp_path, named(POLICY, "api"), pool),)))
     assert (found.pools, found.notes) == (
         (),
         (f"Ignored 1 object of kind {kind}. Did you mean kind: NodePool?",),
@@ -172,7 +173,7 @@ def test_a_kind_is_written_in_one_way(tmp_path: Path, kind: str) -> None:
 def test_without_a_policy_what_was_found_is_said(tmp_path: Path) -> None:
     path = file(tmp_path, named(POLICY, "api").replace("RotationPolicy", "rotationpolicy"))
     with pytest.raises(InputError) as refused:
-        read_inputs((path,), None, None)
+        read_inputs(Source((path,)))
     assert refused.value.message == (
         f"{path}: No RotationPolicy was found. Ignored 1 object of kind rotationpolicy. Did you "
         "mean kind: RotationPolicy?"
@@ -203,12 +204,12 @@ def connected(monkeypatch: pytest.MonkeyPatch, cluster: Cluster) -> None:
         assert (kubeconfig, context) == ("config", "there")
         yield cluster
 
-    monkeypatch.setattr(inputs, "open_cluster", reached)
+    monkeypatch.setattr(Access, "connect", lambda self: reached(self.kubeconfig, self.context))
 
 
 def test_the_cluster_is_read_without_files(monkeypatch: pytest.MonkeyPatch) -> None:
     connected(monkeypatch, Cluster())
-    found = read_inputs((), "config", "there")
+    found = read_inputs(Source(kubeconfig="config", context="there"))
     assert [policy.name for policy in found.policies] == ["a", "b"]
     assert [pool.name for pool in found.pools] == ["api"]
     assert [claim.uid for claim in found.claims] == ["u"]
@@ -220,7 +221,7 @@ def test_an_object_of_the_cluster_that_cannot_be_read(monkeypatch: pytest.Monkey
         MalformedObject,
         match=r"NodeClaim c has a field that noderotation cannot parse: metadata\.uid: is missing",
     ):
-        read_inputs((), "config", "there")
+        read_inputs(Source(kubeconfig="config", context="there"))
 
 
 def test_the_moment() -> None:

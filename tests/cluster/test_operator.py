@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hooks.cluster.admin import AdminClient
-from hooks.cluster.errors import Conflict, NotConfigured, NotFound, NotServed
+from hooks.cluster.errors import Conflict, NotConfigured, NotServed
 from tests.cluster.interference import annotations_of, moving
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.cluster.standin import StandIn
@@ -64,9 +64,6 @@ def test_one_object(server: StandIn, cluster: AdminClient) -> None:
     assert found is not None
     assert found["metadata"]["name"] == "api-1"
     assert cluster.get_nodeclaim("gone") is None
-    assert cluster.get_nodepool("api")["metadata"]["name"] == "api"
-    with pytest.raises(NotFound):
-        cluster.get_nodepool("gone")
 
 
 def test_a_change_is_computed_again_when_somebody_was_faster(

@@ -284,7 +284,7 @@ def test_the_flags_become_the_window() -> None:
         ("--start 2am --end 05:00", "'2am' is not a time of day. Write \"02:00\"."),
         ("--start 22:00", "Give both --start and --end"),
         ("--start 02:00 --end 02:00", "are both 02:00"),
-        ("--timezone Berlin", "'Berlin' is not an IANA time zone name. Write Europe/Berlin."),
+        ("--timezone Berlin", "'Berlin' is not a known time zone. Write Europe/Berlin."),
         ("--recreate apu", "There is no NodePool 'apu'. The closest names are: api."),
     ],
 )

@@ -1,0 +1,84 @@
+"""Read the input of a forecast from files or from a cluster, and choose the time at which it starts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+from forecast.snapshot import Snapshot
+from forecast.wording import roughly
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.policy import Policy
+from noderotation.console import InputError
+from noderotation.inputs.cluster_reading import gc_disabled, read_all_pools
+from noderotation.inputs.listing import REQUIRED_KINDS, Listing
+from noderotation.inputs.partial_input import partial_input_notes
+from noderotation.inputs.snapshot import parse_snapshot
+from noderotation.inputs.source import Source
+
+DUMP_COMMAND: Final = (
+    "kubectl get nodepools,nodeclaims,nodes,pods,pdb,deploy,sts,jobs,rotationpolicies -A -o json"
+)
+
+
+def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
+    """Read the files or the cluster, and return the snapshot and the time at which the forecast starts.
+
+    Raise ClickException if reading fails.
+    """
+    now, notes = source.start(), list[str]()
+    loaded = _from_files(source, notes) if source.files else _from_cluster(source, notes)
+    if (newest := source.time_of_dump(loaded.newest, now)) is not None:
+        age = "in the past" if newest < now else "in the future"
+        notes.append(
+            f"The forecast starts at {format_timestamp(newest)}, the newest timestamp in the "
+            f"files, which is {roughly(abs(now - newest))} {age}. Use --at to choose another "
+            f"start time."
+        )
+        now = newest.replace(microsecond=0)
+    if source.as_if_active:
+        loaded = _as_if_active(loaded)
+        notes.append(
+            "Because of --as-if-active, this forecast ignores suspensions and dry-run mode."
+        )
+    return replace(loaded, inputs=replace(loaded.inputs, notes=(*notes, *loaded.inputs.notes))), now
+
+
+@contextmanager
+def open_listing(source: Source, notes: list[str]) -> Iterator[Listing]:
+    """Connect to the cluster for the ``with`` block. Raise ClickException if reading fails."""
+    with source.connect() as cluster:
+        yield Listing(cluster.connection, notes, REQUIRED_KINDS, before_install=True)
+
+
+def _from_files(source: Source, notes: list[str]) -> Snapshot:
+    with gc_disabled():
+        loaded = parse_snapshot(source.documents(notes.append))
+    if not loaded.inputs.pools:
+        raise InputError(
+            f"No NodePool was found in {', '.join(source.files)}. Add a file that contains a"
+            f" NodePool, such as the output of `{DUMP_COMMAND}`."
+            + "".join(f"\nnote: {note}" for note in notes)
+        )
+    notes += [*partial_input_notes(loaded.fleet), *source.subfolder_notes()]
+    return loaded
+
+
+def _from_cluster(source: Source, notes: list[str]) -> Snapshot:
+    with open_listing(source, notes) as listing:
+        return read_all_pools(listing)
+
+
+def _as_if_active(loaded: Snapshot) -> Snapshot:
+    policies = tuple(
+        replace(policy, suspend=False, dry_run=False) if isinstance(policy, Policy) else policy
+        for policy in loaded.fleet.policies
+    )
+    return replace(
+        loaded,
+        fleet=replace(loaded.fleet, policies=policies, suspended=False),
+        inputs=replace(loaded.inputs, policies=policies, suspended=False),
+    )
