@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from forecast.inputs import Inputs
+from forecast.inputs import Inputs, Note
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -65,7 +65,7 @@ class Report:
 
     rows: list[Row] = field(default_factory=list)
     figures: list[PoolSchedule] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
+    notes: list[Note] = field(default_factory=list)
 
     @property
     def is_fatal(self) -> bool:
@@ -104,19 +104,21 @@ def build_check_report(inputs: Inputs, now: datetime) -> Report:
             claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
             blockers = policy_held_by(governance.policy, now, suspended=inputs.suspended)
             result.notes += [
-                f"No rotation starts in NodePool {pool.name}, because {blocker.why}."
+                Note(
+                    f"No rotation starts in NodePool {pool.name}, because {blocker.why}.", pool.name
+                )
                 for blocker in (*blockers, *pool_held_by(pool, governance.policy, now))
             ]
             _report_governed_pool(result, governance.policy, pool, claims, now)
     for policy in inputs.policies:
         if isinstance(policy, Policy):
-            result.notes += _timezone_notes(policy)
+            result.notes += map(Note, _timezone_notes(policy))
             if policy.name not in used_policies:
                 result.rows += [
                     Row(finding, policy.name) for finding in policy_findings(policy, now)
                 ]
                 _report_unused_policy(result, policy, inputs)
-    result.notes += _orphaned_claim_notes(inputs)
+    result.notes += map(Note, _orphaned_claim_notes(inputs))
     return result
 
 
@@ -138,13 +140,13 @@ def _report_ungoverned_pool(
         )
         result.rows.append(Row(fatal(ObjectCode.POLICY_CONFLICT, message), None, pool.name))
     elif governance.kind is GovernanceKind.INVALID:
-        result.notes.append(
-            f"NodePool {pool.name} is not rotated, because its policy {policies} is invalid."
-        )
+        text = f"NodePool {pool.name} is not rotated, because its policy {policies} is invalid."
+        result.notes.append(Note(text, pool.name))
     else:
         # A policy whose selector cannot be parsed might have been meant for this NodePool.
         subject = "no policy with a valid selector" if invalid_selector else "no policy"
-        result.notes.append(f"NodePool {pool.name} is not rotated, because {subject} selects it.")
+        text = f"NodePool {pool.name} is not rotated, because {subject} selects it."
+        result.notes.append(Note(text, pool.name, "no policy"))
 
 
 def _report_governed_pool(
@@ -207,16 +209,18 @@ def _short_lead_findings(
 def _report_unused_policy(result: Report, policy: Policy, inputs: Inputs) -> None:
     """Add a note or warning to the report about a RotationPolicy that governs no NodePool."""
     if not inputs.pools:
-        result.notes.append(
+        text = (
             f"The windows of policy {policy.name} cannot be checked without a NodePool. If you "
             "check files, pass the NodePool manifest too."
         )
+        result.notes.append(Note(text))
         return
     if any(matches(policy.selector, pool.labels) for pool in inputs.pools):
-        result.notes.append(
+        text = (
             f"Policy {policy.name} applies to no NodePool, because a more specific policy selects "
             "each NodePool that it matches."
         )
+        result.notes.append(Note(text))
         return
     message = (
         "The policy's nodePoolSelector matches no NodePool. The selector is compared with the "

@@ -4,12 +4,29 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Literal
+
+from typing_extensions import override
 
 from forecast.nodepool_budgets import Disruption
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import InvalidPolicy, Policy
+
+
+@dataclass(frozen=True, slots=True)
+class Note:
+    """A message for the user, with the facts by which a command can leave it out."""
+
+    text: str
+    pool: str | None = None
+    """The NodePool, if the note is about exactly one."""
+    topic: Literal["ignored objects", "no policy"] | None = None
+
+    @override
+    def __str__(self) -> str:
+        return self.text
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,7 +40,7 @@ class Inputs:
     policies: tuple[Policy | InvalidPolicy, ...]
     pools: tuple[Pool, ...] = ()
     claims: tuple[Claim, ...] = ()
-    notes: tuple[str, ...] = ()
+    notes: tuple[Note, ...] = ()
     manifest_findings: tuple[tuple[str, Finding], ...] = ()
     """The problems found in NodePool manifests, as pairs of the NodePool's name and a finding."""
     suspended: bool = False

@@ -8,6 +8,7 @@ from datetime import datetime, tzinfo
 from typing import Final
 
 from forecast import check_report
+from forecast.inputs import Note
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison, compare
 from forecast.model.event_queue import ProgressCallback
@@ -34,7 +35,7 @@ _THROUGHPUT_CODES: Final = frozenset(
 These findings are omitted for a NodePool whose forecast already shows individual nodes running out of
 time. For other NodePools they are kept, because they may warn of a shortage after the forecast ends.
 """
-JOB_NOTE: Final = (
+JOB_NOTE: Final = Note(
     "The plan assumes that a protected Job runs until its activeDeadlineSeconds, or else for as long"
     f" again as it has already run (at least {format_human_duration(SHORTEST_REST)}). Use --job-time"
     " to assume another remaining time."
@@ -51,7 +52,7 @@ class Report:
     fleet: Fleet
     plan: Plan
     findings: Sequence[check_report.Row]
-    notes: Sequence[str]
+    notes: Sequence[Note]
     alone: Plan
     """What Karpenter does without noderotation, in all NodePools."""
     comparison: Comparison
@@ -114,45 +115,37 @@ def build_report(
     planned_pools = {pool_plan.pool.name for pool_plan in forecast.pools}
     claim_count = sum(claim.pool in planned_pools for claim in cluster.inputs.claims)
     omitted_count = claim_count - sum(not life.generation for life in forecast.lives)
-    notes = (
-        [
-            (
-                "The plan omits NodeClaims that are already being removed outside a rotation"
-                f" ({omitted_count} in total)."
-            )
-        ]
-        if omitted_count
-        else []
-    )
     alone = build_alone(cluster.fleet, now, assumed)
     comparison = compare(cluster.fleet, forecast, alone)
     # Without any policy, a note for each NodePool that no policy selects would say nothing.
-    input_notes = (
-        note
-        for note in check_result.notes
-        if cluster.fleet.policies or not note.endswith("no policy selects it.")
-    )
-    notes = [*input_notes, *notes, *_assumption_notes(cluster.fleet, forecast, alone)]
+    notes = [n for n in check_result.notes if cluster.fleet.policies or n.topic != "no policy"]
+    if omitted_count:
+        text = "The plan omits NodeClaims that are already being removed outside a rotation"
+        notes.append(Note(f"{text} ({omitted_count} in total)."))
+    notes += _assumption_notes(cluster.fleet, forecast, alone)
     if untested:
-        notes.append(
+        text = (
             "The plan has too many nodes to test policy changes for these NodePools: "
             f"{', '.join(sorted(pool for _, pool in untested))}. Use a shorter --for, or run"
             " `noderotation suggest`."
         )
+        notes.append(Note(text))
     risks = find_pod_risks(cluster.fleet, forecast, comparison)
     return Report(cluster.fleet, forecast, findings, notes, alone, comparison, risks)
 
 
-def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[str]:
+def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[Note]:
     if plan.assumed.job_time is None and plan.awaits_jobs:
         yield JOB_NOTE
     if alone.until < plan.until:
-        yield (
+        yield Note(
             "Too many nodes expire to simulate them all, so the figures for Karpenter alone and the"
             f" comparison cover only {format_human_duration(alone.assumed.span)}."
         )
     if fleet.graceful_drain and not fleet.policies:
-        yield "The graceful drain is installed, but the figures for Karpenter alone ignore it."
+        yield Note(
+            "The graceful drain is installed, but the figures for Karpenter alone ignore it."
+        )
 
 
 def _safety_findings(plan: Plan) -> Iterator[check_report.Row]:

@@ -5,7 +5,6 @@ The whole cluster is simulated first, so the part always agrees with the full pl
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -180,7 +179,6 @@ def narrow(report: Report, selection: Selection) -> Report:
             report.fleet.policies, report.fleet.node_pools[pool].labels
         ).names
     }
-    others = report.fleet.node_pools.keys() - pools
     unplanned = pools - {each.pool.name for each in plan.pools}
     lives = (*plan.lives, *(life for life in alone.lives if life.claim.pool in unplanned))
     claims = {life.claim.name for life in lives}
@@ -192,8 +190,7 @@ def narrow(report: Report, selection: Selection) -> Report:
         notes=[
             note
             for note in report.notes
-            if (note != JOB_NOTE or plan.awaits_jobs)
-            and not any(re.search(rf"NodePool {re.escape(pool)},? ", note) for pool in others)
+            if (note != JOB_NOTE or plan.awaits_jobs) and (note.pool is None or note.pool in pools)
         ],
         findings=[
             row

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from types import MappingProxyType
-from typing import Final
+from typing import Final, NamedTuple
 
 from forecast.model.simulated_node import Cause
 from hooks.rotation.checks.drain_blockers import join_first
@@ -74,6 +74,23 @@ _CAUSES: Final = {
         "The NodePool's spec.limits do not allow a new node for every parallel rotation.",
     ),
 }
+
+
+class Meaning(NamedTuple):
+    """The description of a problem as two clauses, which the page shows apart."""
+
+    cause: str
+    effect: str = ""
+
+    @property
+    def clause(self) -> str:
+        """The whole description, which fits after "because"."""
+        return f"{self.cause}, so {self.effect}" if self.effect else self.cause
+
+    @property
+    def sentence(self) -> str:
+        """The whole description as a sentence."""
+        return as_sentence(self.clause)
 
 
 def meaning(code: str) -> str:

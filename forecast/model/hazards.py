@@ -62,8 +62,7 @@ def with_job_ends(
     """
 
     def ending(each: ExpectedHazard) -> ExpectedHazard:
-        # The detail of each hazard begins with the word "Pod" and the Pod's name.
-        end = ends.get(each.hazard.detail.split()[1])
+        end = ends.get(each.hazard.pod)
         if end is None or (each.until is not None and each.until <= end):
             return each
         return replace(each, until=end, moves_with_pod=False, is_estimate=True)

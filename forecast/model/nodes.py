@@ -84,7 +84,7 @@ def existing_nodes_of(
         disturbed = not moving.isdisjoint(candidate.workloads)
         load = NodeLoad(
             candidate.workloads,
-            tuple(describe_unevictable_pods(lasting, budgets, fleet.is_rolled, deadline(claim))),
+            describe_unevictable_pods(lasting, budgets, fleet.is_rolled, deadline(claim)),
             limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
             {**instance_capacity(claim), "nodes": Fraction(1)},
             size_class=size_class(policy, claim, candidate.node, pods) if surging else "",
@@ -135,23 +135,23 @@ def _with_jobs(
     policy: Policy,
 ) -> NodeLoad:
     """Return the load with the times at which its protected Pods that run to completion finish."""
-    held = {
-        key: (description, end)
-        for key, (pod, end) in jobs.items()
-        for description in describe_unevictable_pods(
-            (pod,), budgets, lambda _namespace, _name: False, deadline(claim)
-        )
-    }
+    ends = {key: end for key, (_, end) in jobs.items()}
+    pods = (pod for pod, _ in jobs.values())
+    held = describe_unevictable_pods(
+        pods, budgets, lambda _namespace, _name: False, deadline(claim)
+    )
     hazards = load.hazards
     if claim.termination_grace_period is None:
         # No drain starts that could never end, even under workloadChecks: Warn.
         reason = Reason.JOB_PROTECTED if policy.safety.enforce else Reason.JOB_RUNNING
-        waits = (Hazard(reason, f"{text} has not finished") for text, _ in held.values())
+        waits = (
+            Hazard(reason, f"{held[key]} has not finished", key) for key in jobs if key in held
+        )
         hazards = (*map(ExpectedHazard, waits), *hazards)
     return replace(
         load,
-        hazards=with_job_ends(hazards, {key: end for key, (_, end) in jobs.items()}),
-        jobs_end=max((end for _, end in held.values()), default=None),
+        hazards=with_job_ends(hazards, ends),
+        jobs_end=max((ends[key] for key in held), default=None),
     )
 
 
@@ -186,7 +186,7 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
     # node's load.
     load = old.load.after_move()
     if old.has_unmovable_pods:
-        load = replace(load, held=(), hazards=())
+        load = replace(load, held={}, hazards=())
     skip_cause = _template_opt_out_cause(pool) or _endless_drain_cause(claim, load)
     return SimulatedNode(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
 
@@ -234,7 +234,7 @@ def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
     if load.held and claim.termination_grace_period is None:
         return Cause(
             Reason.DRAIN_CANNOT_END,
-            f"Karpenter will not be able to evict {join_first(load.held)}.",
+            f"Karpenter will not be able to evict {join_first(load.held.values())}.",
         )
     return None
 

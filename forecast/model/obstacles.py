@@ -3,27 +3,29 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
 from forecast.model import causes
+from forecast.model.causes import Meaning
 from forecast.model.fleet import Fleet
-from forecast.model.simulated_node import SimulatedNode
+from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.checks.hazards import Hazard, blocking_hazard
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.policy import Policy, Safety
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 DRAIN_FORCED: Final = "DrainForced"
 SINGLE_REPLICA: Final = "SingleReplica"
-SINGLE_REPLICA_MEANING: Final = (
-    "a Deployment has only one replica, so the Deployment will be down during the drain until its new"
-    " Pod is Ready"
+SINGLE_REPLICA_MEANING: Final = Meaning(
+    "a Deployment has only one replica",
+    "the Deployment will be down during the drain until its new Pod is Ready",
 )
 SINGLE_REPLICA_ADVICE: Final = (
     "Run two replicas of the Deployment, or install noderotation's optional eviction webhook, which"
@@ -37,9 +39,11 @@ class Obstacle:
 
     life: SimulatedNode
     code: str
-    meaning: str
+    meaning: Meaning
     detail: str
     advice: str
+    pods: Collection[str]
+    """All Pods that the problem is about, as ``namespace/name``. ``detail`` may name only the first few."""
 
 
 def single_replicas(fleet: Fleet) -> frozenset[str]:
@@ -75,9 +79,9 @@ def find_obstacles(
     """
     safety = Safety() if policy is None else policy.safety
     for node in nodes:
+        pods = [pod.key for pod in fleet.pods_on(node.claim.node_name)]
         if node.skip_cause is not None:
-            code, detail = node.skip_cause.code, node.skip_cause.detail
-            yield Obstacle(node, code, causes.meaning(code), detail, causes.advice(code))
+            yield _skip_obstacle(node, node.skip_cause, pods)
         # A protection that ends before the node is due delays nothing, but a Job can run late.
         hazards = [
             each.hazard
@@ -92,32 +96,39 @@ def find_obstacles(
             yield Obstacle(
                 node,
                 DRAIN_FORCED,
-                f"the drain will be stuck for {format_human_duration(grace)}"
-                " (the NodeClaim's terminationGracePeriod), and Karpenter will then delete the remaining Pods"
-                " by force",
-                f"Karpenter will not be able to evict {join_first(node.load.held)}.",
+                Meaning(
+                    f"the drain will be stuck for {format_human_duration(grace)} (the NodeClaim's"
+                    " terminationGracePeriod), and Karpenter will then delete the remaining Pods by force"
+                ),
+                f"Karpenter will not be able to evict {join_first(node.load.held.values())}.",
                 (
                     "Change each blocking PodDisruptionBudget to allow an eviction, and make sure "
                     "that no Pod is covered by more than one. Remove any do-not-disrupt annotation "
                     "from the blocked Pods."
                 ),
+                node.load.held.keys(),
             )
-        single_replicas_on_node = [
-            f"Pod {p.key}"
-            for p in fleet.pods_on(node.claim.node_name)
-            if p.key in single_replica_pods
-        ]
-        if single_replicas_on_node:
-            listed = join_first(single_replicas_on_node)
+        if only_replicas := [key for key in pods if key in single_replica_pods]:
+            listed = join_first([f"Pod {key}" for key in only_replicas])
             yield Obstacle(
                 node,
                 SINGLE_REPLICA,
                 SINGLE_REPLICA_MEANING,
                 f"Evicting {listed} leaves its Deployment with no running Pod."
-                if len(single_replicas_on_node) == 1
+                if len(only_replicas) == 1
                 else f"Evicting these Pods leaves their Deployments with no running Pod: {listed}.",
                 SINGLE_REPLICA_ADVICE,
+                only_replicas,
             )
+
+
+def _skip_obstacle(node: SimulatedNode, cause: Cause, on_node: Collection[str]) -> Obstacle:
+    # One new node has to suit all Pods together. The other causes are about the node itself.
+    pods = on_node if cause.code == Reason.NO_SUCCESSOR_POSSIBLE else ()
+    if cause.code == Reason.DRAIN_CANNOT_END:
+        pods = node.load.held.keys()
+    meaning = Meaning(causes.meaning(cause.code))
+    return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code), pods)
 
 
 def _hazard_obstacle(
@@ -131,5 +142,6 @@ def _hazard_obstacle(
             "noderotation postpones the rotation until the problem is fixed "
             "or the node is about to expire"
         )
-    meaning = f"{causes.meaning(cause.code)}, so {outlook}"
-    return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code))
+    meaning = Meaning(causes.meaning(cause.code), outlook)
+    pods = [hazard.pod for hazard in hazards]
+    return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code), pods)

@@ -7,6 +7,7 @@ from datetime import datetime
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
+from forecast.model.causes import Meaning
 from forecast.model.comparison import Comparison
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import expected_end, latest_end, protection_period
@@ -33,19 +34,21 @@ DATABASE_PRIMARY: Final = "DatabasePrimary"
 EXPLANATIONS: Final = MappingProxyType(
     {
         POD_WITHOUT_OWNER: (
-            "a Pod without an owner is deleted by the drain, and nothing creates the Pod again",
+            Meaning(
+                "a Pod without an owner is deleted by the drain, and nothing creates the Pod again"
+            ),
             "Run the Pod in a Deployment, StatefulSet or Job, or save its data before the drain.",
         ),
         Reason.DRAIN_CANNOT_END: (
-            "a Pod that cannot be evicted keeps its expired node running forever",
+            Meaning("a Pod that cannot be evicted keeps its expired node running forever"),
             "Allow the Pod to be evicted, and set terminationGracePeriod in the NodePool's template.",
         ),
         DRAIN_FORCED: (
-            "a Pod that cannot be evicted is force-deleted after terminationGracePeriod",
+            Meaning("a Pod that cannot be evicted is force-deleted after terminationGracePeriod"),
             "Allow the Pod to be evicted.",
         ),
         JOB_INTERRUPTED: (
-            "a Job's Pod is killed if it is still running when its node is drained",
+            Meaning("a Job's Pod is killed if it is still running when its node is drained"),
             (
                 "Set spec.jobs in a RotationPolicy, so that Jobs can finish before a rotation. If the"
                 " node expires first, only a longer terminationGracePeriod gives a Pod with"
@@ -53,14 +56,14 @@ EXPLANATIONS: Final = MappingProxyType(
             ),
         ),
         PDB_EXHAUSTED: (
-            "a PodDisruptionBudget allows no eviction now, which blocks a drain",
+            Meaning("a PodDisruptionBudget allows no eviction now, which blocks a drain"),
             "Repair the workload's Pods that are not Ready before the node is drained.",
         ),
         GRACE_PERIOD_TOO_LONG: (
-            (
-                "a Pod needs the node's whole terminationGracePeriod or longer to shut down, so"
-                " Karpenter deletes the Pod at the start of the drain, regardless of"
-                " PodDisruptionBudgets, and kills the Pod when the node's period ends"
+            Meaning(
+                "a Pod needs the node's whole terminationGracePeriod or longer to shut down",
+                "Karpenter deletes the Pod at the start of the drain, regardless of"
+                " PodDisruptionBudgets, and kills the Pod when the node's period ends",
             ),
             (
                 "Raise terminationGracePeriod in the NodePool's template above the Pod's"
@@ -68,14 +71,18 @@ EXPLANATIONS: Final = MappingProxyType(
             ),
         ),
         SINGLE_STATEFUL_POD: (
-            "the only Pod of a StatefulSet or an operator is down until it is Ready on another node",
+            Meaning(
+                "the only Pod of a StatefulSet or an operator is down until it is Ready on another node"
+            ),
             (
                 "Add a replica if the application supports that, or choose maintenance windows in"
                 " which the downtime is acceptable. The graceful drain helps only Deployments."
             ),
         ),
         DATABASE_PRIMARY: (
-            "draining the node of a database's primary causes a failover, which interrupts writes",
+            Meaning(
+                "draining the node of a database's primary causes a failover, which interrupts writes"
+            ),
             (
                 "Check that the database's operator moves the primary role when the node is cordoned,"
                 " and that the clients reconnect."
@@ -105,11 +112,11 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
     policies = {each.pool.name: each.policy for each in plan.pools}
     # The plan's own warnings already name the Pods that make noderotation skip a node.
     named = {
-        word
+        pod
         for each in plan.pools
         for obstacle in each.obstacles
         if obstacle.code in {Reason.DISRUPTION_NOT_ALLOWED, Reason.JOB_PROTECTED}
-        for word in obstacle.detail.split()
+        for pod in obstacle.pods
     }
     drained = {drain.life.origin for drain in comparison.expected.drains}
     claims = {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Literal
@@ -93,8 +94,8 @@ class NodeLoad:
     """The facts about a node's Pods that affect its rotation, such as which Pods cannot be evicted."""
 
     workloads: frozenset[str] = frozenset()
-    held: tuple[str, ...] = ()
-    """A description of each Pod that cannot be evicted and never finishes, for example under a PDB."""
+    held: Mapping[str, str] = field(default_factory=dict)
+    """A description of each Pod that cannot be evicted and never finishes, by ``namespace/name``."""
     exceeded_limits: tuple[str, ...] = ()
     """The names of the NodePool limits that a successor node would exceed."""
     size: Resources = field(default_factory=dict)

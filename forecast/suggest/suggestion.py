@@ -99,7 +99,7 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
         [
             *_policy_notes(drafts, others, fleet.pools(), suspended=fleet.suspended),
             *_pool_notes([each for each in needs if each.chances], request),
-            *(note for note in cluster.inputs.notes if not note.startswith("Ignored ")),
+            *(note.text for note in cluster.inputs.notes if note.topic != "ignored objects"),
         ],
     )
 

@@ -15,6 +15,7 @@ from datetime import datetime
 
 import click
 
+from forecast.inputs import Note
 from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
@@ -115,7 +116,7 @@ def _render_status(
 
 def _read_one_status(
     source: Source, name: str, now: datetime, assumed: Assumptions
-) -> tuple[list[PoolStatusReport], tuple[str, ...]]:
+) -> tuple[list[PoolStatusReport], tuple[Note, ...]]:
     """Return the status of one NodePool and the notes, and read only what that status depends on."""
     notes: list[str] = []
     with open_listing(source, notes) as listing:
@@ -132,7 +133,7 @@ def _read_one_status(
         if pools[0].left:
             linked = reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[name], now))
             pools = status_among(linked) if linked != {name} else pools
-    return pools, (*notes, *reader.snapshot.inputs.notes)
+    return pools, (*map(Note, notes), *reader.snapshot.inputs.notes)
 
 
 def _find_pool(fleet: Fleet, name: str) -> Pool:

@@ -19,7 +19,6 @@ from noderotation.doctor.results import (
     CannotCheck,
     Outcome,
     Result,
-    Status,
     failed,
     passed,
     run,
@@ -68,9 +67,6 @@ def _metacontroller(installation: Installation) -> Outcome:
             "No controller object refers to a Secret, so Metacontroller needs no access to Secrets."
         )
         return replace(outcome, message=f"{outcome.message} {note}")
-    if outcome.status is Status.FAILED and " secrets" in outcome.message:
-        note = "docs/security.md describes how to run Metacontroller without access to Secrets."
-        return replace(outcome, fix=f"{outcome.fix} {note}")
     return outcome
 
 
@@ -91,6 +87,8 @@ def _review(
     refusal = "; ".join(dict.fromkeys(filter(None, reasons))) or "allowed: false"
     message = f"{user} is not allowed to: {listed}."
     fix = f"Grant the roles in {files} to this ServiceAccount."
+    if not missing.keys().isdisjoint(required.METACONTROLLER_FOR_TOKEN):
+        fix += " docs/security.md describes how to run Metacontroller without access to Secrets."
     if missing.keys() <= required.OPTIONAL:
         return warning(f"{message} Most rotations work without these permissions.", fix, refusal)
     return failed(message, fix, refusal)

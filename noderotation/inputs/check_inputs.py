@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, TypeVar
 
-from forecast.inputs import Inputs
+from forecast.inputs import Inputs, Note
 from forecast.nodepool_budgets import parse_disruption
 from hooks import names
 from hooks.cluster.parsing import parse_api_object
@@ -41,7 +41,6 @@ _VERSIONS: Final = {
     _POOL: ("karpenter.sh", "v1"),
     _CLAIM: ("karpenter.sh", "v1"),
 }
-_WITHOUT_KIND: Final = "without a kind in"
 
 
 def read_inputs(source: Source, note: Callable[[str], None] | None = None) -> Inputs:
@@ -80,7 +79,8 @@ def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
     if not by_kind[0]:
         details = "".join(f" {note}" for note in (*ignored, *notes))
         raise InputError(f"{', '.join(source.files)}: No {names.POLICY_KIND} was found.{details}")
-    return _parse_inputs(by_kind, [*ignored, *notes, *source.subfolder_notes()])
+    notes += source.subfolder_notes()
+    return _parse_inputs(by_kind, [*ignored, *map(Note, notes)])
 
 
 def inputs_of(objects: Iterable[Document]) -> Inputs:
@@ -91,27 +91,32 @@ def inputs_of(objects: Iterable[Document]) -> Inputs:
     return _parse_inputs(*_group_by_kind(objects))
 
 
-def _group_by_kind(objects: Iterable[Document]) -> tuple[list[list[Document]], list[str]]:
+def _group_by_kind(objects: Iterable[Document]) -> tuple[list[list[Document]], list[Note]]:
     """Return the objects grouped by kind, together with a message for the user about each unsupported kind.
 
     The groups are RotationPolicies, NodePools and NodeClaims, in that order. Each group is sorted by
     name. Objects of other kinds are left out.
     """
     by_kind: dict[str, dict[str, Document]] = {kind: {} for kind in _VERSIONS}
-    ignored: Counter[str] = Counter()
+    ignored: Counter[tuple[str, str]] = Counter()
     repeated: Counter[str] = Counter()
     for document in objects:
         kind = _checked_kind(document)
         if kind in by_kind:
             repeated[kind] += _add(by_kind[kind], document, kind)
         else:
-            ignored[kind] += 1
+            ignored[
+                f"of kind {kind}" if kind else f"without a kind in {document.source}", kind
+            ] += 1
     return (
         [[by_kind[kind][name] for name in sorted(by_kind[kind])] for kind in _VERSIONS],
         [
-            *(_ignored_kind_note(kind, ignored[kind]) for kind in sorted(ignored)),
+            *(_ignored_kind_note(*key, count) for key, count in sorted(ignored.items())),
             *(
-                f"The input contains the same {kind} more than once. The last copy of each {kind} is used."
+                Note(
+                    f"The input contains the same {kind} more than once. The last copy of each {kind} is"
+                    " used."
+                )
                 for kind, count in repeated.items()
                 if count
             ),
@@ -119,7 +124,7 @@ def _group_by_kind(objects: Iterable[Document]) -> tuple[list[list[Document]], l
     )
 
 
-def _parse_inputs(by_kind: list[list[Document]], notes: list[str]) -> Inputs:
+def _parse_inputs(by_kind: list[list[Document]], notes: list[Note]) -> Inputs:
     policies, pools, claims = by_kind
     pool_files = [parse_nodepool_file(document.value) for document in pools]
     return Inputs(
@@ -131,7 +136,7 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[str]) -> Inputs:
         notes=(
             *notes,
             *(_defaults_note(file) for file in pool_files if file.defaults),
-            *(note for document in policies for note in _null_label_notes(document.value)),
+            *(Note(text) for document in policies for text in _null_label_notes(document.value)),
         ),
         manifest_findings=tuple(
             (file.pool.name, finding) for file in pool_files for finding in file.findings
@@ -165,7 +170,7 @@ def _add(by_name: dict[str, Document], document: Document, kind: str) -> bool:
     raise InputError(f"{document.source}: {kind} {name} is already defined in {existing.source}.")
 
 
-def _ignored_kind_note(kind: str, count: int) -> str:
+def _ignored_kind_note(description: str, kind: str, count: int) -> Note:
     """Return a note that ``count`` objects of an unsupported kind were ignored.
 
     If ``kind`` differs from a supported kind only in case or by a plural "s", the note gives the
@@ -185,8 +190,7 @@ def _ignored_kind_note(kind: str, count: int) -> str:
         if suggestion
         else ", because this command does not need such objects."
     )
-    description = kind if kind.startswith(_WITHOUT_KIND) else f"of kind {kind}"
-    return f"Ignored {objects} {description}{ending}"
+    return Note(f"Ignored {objects} {description}{ending}", topic="ignored objects")
 
 
 def _null_label_notes(policy: Json) -> Iterator[str]:
@@ -207,12 +211,13 @@ def _null_label_notes(policy: Json) -> Iterator[str]:
             )
 
 
-def _defaults_note(file: PoolFile) -> str:
+def _defaults_note(file: PoolFile) -> Note:
     provider = "EKS Auto Mode" if file.pool.auto_mode else "Karpenter"
     defaults = " and ".join(f"{name} ({text})" for name, text in file.defaults)
-    return (
+    return Note(
         f"The manifest of NodePool {file.pool.name} relies on the defaults of {provider} for "
-        f"{defaults}."
+        f"{defaults}.",
+        file.pool.name,
     )
 
 
@@ -244,10 +249,9 @@ def _checked_kind(document: Document) -> str:
     """
     kind, version = document.value.get("kind"), document.value.get("apiVersion")
     if not isinstance(kind, str) or not kind:
-        # The user named the folder rather than this file. Return a description, which matches no
-        # supported kind, so that the caller ignores the object.
+        # The user named the folder rather than this file, so the caller ignores the object.
         if document.listed:
-            return f"{_WITHOUT_KIND} {document.source}"
+            return ""
         raise InputError(f"{document.source}: The input contains an object without a kind.")
     if kind not in _VERSIONS:
         return kind

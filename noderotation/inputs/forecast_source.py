@@ -8,6 +8,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
+from forecast.inputs import Note
 from forecast.snapshot import Snapshot
 from forecast.wording import roughly
 from hooks.rotation.model.durations import format_timestamp
@@ -44,7 +45,9 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
         notes.append(
             "Because of --as-if-active, this forecast ignores suspensions and dry-run mode."
         )
-    return replace(loaded, inputs=replace(loaded.inputs, notes=(*notes, *loaded.inputs.notes))), now
+    return replace(
+        loaded, inputs=replace(loaded.inputs, notes=(*map(Note, notes), *loaded.inputs.notes))
+    ), now
 
 
 @contextmanager

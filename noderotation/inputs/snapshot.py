@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, Final
 
-from forecast.inputs import Inputs
+from forecast.inputs import Inputs, Note
 from forecast.model.fleet import Fleet
 from forecast.snapshot import Snapshot
 from hooks import names
@@ -135,7 +135,7 @@ class SnapshotBuilder:
         inputs = inputs_of((*self._policies.values(), *self._others))
         pools = tuple(_with_registration(pool, inputs.claims) for pool in inputs.pools)
         inputs = replace(inputs, pools=pools)
-        notes = (*self._notes, *_missing_input_notes(inputs, by_kind), *inputs.notes)
+        notes = (*map(Note, (*self._notes, *_missing_input_notes(inputs, by_kind))), *inputs.notes)
         times = (at for at in map(parse_timestamp, self._timestamps) if isinstance(at, datetime))
         return Snapshot(
             _build_fleet(inputs, by_kind), replace(inputs, notes=notes), max(times, default=None)

@@ -71,7 +71,7 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
             }
             for entry in report.figures
         ],
-        "notes": report.notes,
+        "notes": list(map(str, report.notes)),
         "consolidationBudgets": [one.as_json() for one in advice],
     }
 

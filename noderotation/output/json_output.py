@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from forecast.report import Report
@@ -82,7 +83,7 @@ def plan_json(report: Report) -> JsonObject:
             for pool in plan.pools
             for remedy in pool.remedies
         ],
-        "notes": [*([] if report.has_policy else [_NO_POLICY]), *report.notes],
+        "notes": [*([] if report.has_policy else [_NO_POLICY]), *map(str, report.notes)],
         **comparison_fields(report),
     }
 
@@ -161,7 +162,7 @@ def _findings(report: Report) -> Iterator[JsonObject]:
                         filter(
                             None,
                             (
-                                causes.as_sentence(obstacle.meaning),
+                                obstacle.meaning.sentence,
                                 obstacle.detail,
                                 obstacle.advice,
                             ),
@@ -172,7 +173,7 @@ def _findings(report: Report) -> Iterator[JsonObject]:
 
 
 def status_json(
-    pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[str]
+    pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[Note]
 ) -> JsonObject:
     """Return the JSON object that ``noderotation status --output json`` prints."""
     return {
@@ -200,7 +201,7 @@ def status_json(
             }
             for status in pools
         ],
-        "notes": list(notes),
+        "notes": list(map(str, notes)),
     }
 
 

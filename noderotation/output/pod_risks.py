@@ -7,7 +7,6 @@ from datetime import UTC, tzinfo
 from itertools import groupby
 from typing import Final
 
-from forecast.model.causes import as_sentence
 from forecast.model.pod_risks import EXPLANATIONS, PodRisk
 from forecast.report import Report
 from forecast.wording import counted, local
@@ -31,7 +30,7 @@ def risk_blocks(report: Report, *, complete: bool) -> Iterator[list[str]]:
     for code, risks in _by_code(report):
         meaning, advice = EXPLANATIONS[code]
         listed = risks if complete else risks[:_MAX_LISTED]
-        lines = [f"Warning for {counted(len(risks), 'Pod')} ({code}): {as_sentence(meaning)}"]
+        lines = [f"Warning for {counted(len(risks), 'Pod')} ({code}): {meaning.sentence}"]
         lines += [
             f"  {words.claim_and_node(risk.claim.name, risk.claim.node_name)}:"
             f" {describe_risk(risk, report.zone_of(risk.claim.pool))}"
@@ -62,5 +61,5 @@ def risk_findings(report: Report) -> Iterator[dict[str, object]]:
             "nodeClaim": risk.claim.name,
             "node": risk.claim.node_name,
             "pod": risk.pod.key,
-            "message": f"{as_sentence(meaning)} {describe_risk(risk, UTC)} {advice}",
+            "message": f"{meaning.sentence} {describe_risk(risk, UTC)} {advice}",
         }

@@ -11,6 +11,7 @@ from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
+from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.causes import with_period
 from forecast.model.demand import WindowDemand
@@ -19,7 +20,7 @@ from forecast.report import Report
 from forecast.wording import counted, local, roughly
 from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.state.halt import describe_halt
+from hooks.rotation.state.halt import explain_halt
 from noderotation.output import closing, words
 from noderotation.output.comparison import comparison_lines
 from noderotation.output.layout import table_lines
@@ -168,9 +169,10 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
 def _problem_lines(pool: PoolPlan) -> Iterator[str]:
     for trouble in words.troubles(pool):
         if trouble.fate:
-            yield f'In NodePool "{pool.pool.name}", {trouble.title}, because {trouble.meaning}.'
+            yield f'In NodePool "{pool.pool.name}", {trouble.title}, because {trouble.meaning.clause}.'
         else:
-            yield f'{trouble.title.capitalize()} in NodePool "{pool.pool.name}": {trouble.explanation}'
+            title = trouble.title.capitalize()
+            yield f'{title} in NodePool "{pool.pool.name}": {trouble.meaning.sentence}'
         named = [(life, detail) for life, detail in trouble.nodes if detail or not trouble.fate]
         for life, detail in named[:_MAX_LISTED]:
             name = words.claim_and_node(life.claim.name, life.node_name)
@@ -188,7 +190,7 @@ def _omitted(count: int, noun: str, indent: str = "") -> str:
     )
 
 
-def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[str]) -> str:
+def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[Note]) -> str:
     """Return the text that ``noderotation status`` prints.
 
     The text is a table with one row for each NodePool, followed by the rotations in progress and by
@@ -230,9 +232,8 @@ def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
         if status.safety.halt is not None:
             yield from _wrap_text(f'HALTED: NodePool "{status.pool}"', "")
             # The command gets a line of its own, so that it can be copied.
-            text, run, command = describe_halt(status.pool, status.safety.halt).rpartition(" run `")
-            yield from _wrap_text(text + run.removesuffix(" `"), "  ")
-            yield f"    {words.printable(command.removesuffix('`.'))}"
+            yield from _wrap_text(explain_halt(status.safety.halt), "  ")
+            yield f"    noderotation resume {words.printable(status.pool)}"
             yield ""
 
 

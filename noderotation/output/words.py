@@ -58,7 +58,7 @@ class Trouble:
     # drained before a new node exists, or empty if the problem is only a warning.
     fate: str
     # A description of the problem.
-    meaning: str
+    meaning: causes.Meaning
     # What the user should change.
     advice: str
     # The simulated policy changes that would help.
@@ -75,20 +75,15 @@ class Trouble:
         }
         return titles.get(self.fate, f"warning for {nodes}")
 
-    @property
-    def explanation(self) -> str:
-        """The description of the problem as a full sentence."""
-        return causes.as_sentence(self.meaning)
-
 
 def troubles(pool: PoolPlan) -> list[Trouble]:
     """Return the problems in a NodePool's forecast, such as nodes that will expire, most serious first."""
-    groups: dict[tuple[str, str], Trouble] = {}
+    groups: dict[tuple[str, causes.Meaning], Trouble] = {}
     # Nodes that will expire come first, then nodes that will be drained before a new node exists.
     for life in worst_first(pool.lives):
         if life.cause is not None:
             code = life.cause.code
-            key = (fate(life), causes.meaning(code))
+            key = (fate(life), causes.Meaning(causes.meaning(code)))
             group = Trouble(code, *key, causes.advice_for(life.cause))
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
     for group in groups.values():

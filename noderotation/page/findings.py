@@ -9,6 +9,7 @@ from typing import Final
 
 from forecast.check_report import Row
 from forecast.model import causes, pod_risks
+from forecast.model.causes import Meaning
 from forecast.model.moves import Outage
 from forecast.model.obstacles import SINGLE_REPLICA, SINGLE_REPLICA_ADVICE, SINGLE_REPLICA_MEANING
 from forecast.model.simulated_node import SimulatedNode
@@ -21,9 +22,9 @@ from noderotation.page.overview import PoolRow
 from noderotation.page.titles import TITLES
 
 _MAX_NAMED: Final = 3
-_ALL_REPLICAS_MEANING: Final = (
-    "all replicas of a workload are evicted together, so the workload is down until a new Pod is"
-    " Ready"
+_ALL_REPLICAS_MEANING: Final = Meaning(
+    "all replicas of a workload are evicted together",
+    "the workload is down until a new Pod is Ready",
 )
 _ALL_REPLICAS_ADVICE: Final = (
     "Give the workload a PodDisruptionBudget, and spread its Pods over several nodes with"
@@ -121,7 +122,7 @@ def group_by_cause(report: Report, pools: Sequence[PoolRow]) -> list[CauseGroup]
         groups.add_risk(risk, report)
     for row in report.findings:
         code = row.finding.code
-        groups.of(code, f"the configuration check reports {code}").rows.append(row)
+        groups.of(code, Meaning(f"the configuration check reports {code}")).rows.append(row)
     for group in groups.by_code.values():
         group.affected.sort(key=lambda each: LEVELS.index(each.level))
     return sorted(groups.by_code.values(), key=_rank)
@@ -141,8 +142,8 @@ class _Groups:
     def __init__(self) -> None:
         self.by_code: dict[str, CauseGroup] = {}
 
-    def of(self, code: str, meaning: str) -> CauseGroup:
-        title = TITLES.get(code) or _heading(meaning.partition(", so ")[0])
+    def of(self, code: str, meaning: Meaning) -> CauseGroup:
+        title = TITLES.get(code) or _heading(meaning.cause)
         return self.by_code.setdefault(code, CauseGroup(code, title))
 
     def add_trouble(self, pool: PoolRow, trouble: words.Trouble) -> None:
@@ -187,7 +188,7 @@ class _Groups:
         pod = Affected("Pod", risk.pod.key, pool, WARNING, detail, _effect(risk.code, meaning))
         self._add(risk.code, meaning, advice, pod)
 
-    def _add(self, code: str, meaning: str, advice: str, affected: Affected) -> None:
+    def _add(self, code: str, meaning: Meaning, advice: str, affected: Affected) -> None:
         group = self.of(code, meaning)
         group.affected.append(affected)
         # A NodePool keeps only the advice that it got for its most serious problem with this cause.
@@ -195,9 +196,9 @@ class _Groups:
             group.advice.setdefault(advice, []).append(affected.pool)
 
 
-def _effect(code: str, meaning: str) -> str:
+def _effect(code: str, meaning: Meaning) -> str:
     """Return the part of a cause's description that the heading leaves out, as a sentence, or ""."""
-    clause = meaning.partition(", so ")[2] or (meaning if code in TITLES else "")
+    clause = meaning.effect or (meaning.cause if code in TITLES else "")
     return clause and causes.as_sentence(clause)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from forecast.inputs import Note
 from forecast.model.simulated_node import Assumptions
 from forecast.report import build_report
 from noderotation.inputs.documents import Document
@@ -18,7 +19,7 @@ from simulator.verdict.history import Change
 _KINDS: Final = frozenset(
     {"RotationPolicy", "NodePool", "NodeClaim", "Node", "Pod", "PodDisruptionBudget"}
 )
-_NOTE: Final = (
+_NOTE: Final = Note(
     "This plan was made before the demo injected faults and before administrators changed any node."
 )
 

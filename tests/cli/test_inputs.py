@@ -12,6 +12,7 @@ import click
 import pytest
 from typing_extensions import override
 
+from forecast.inputs import Inputs
 from hooks.cluster.errors import MalformedObject
 from hooks.rotation.model.policy import InvalidPolicy
 from noderotation.console import InputError
@@ -45,6 +46,10 @@ spec: {expireAfter: 336h}
 """
 
 
+def notes_of(found: Inputs) -> tuple[str, ...]:
+    return tuple(note.text for note in found.notes)
+
+
 def file(folder: Path, *texts: str, name: str = "file.yaml") -> str:
     path = folder / name
     path.write_text("\n---\n".join(texts), encoding="utf-8")
@@ -67,7 +72,7 @@ def test_each_kind_by_name(tmp_path: Path) -> None:
     ]
     assert found.claims[0].created == datetime(2026, 11, 29, tzinfo=UTC)
     assert found.pools[0].expire_after == timedelta(14)
-    assert found.notes == ()
+    assert notes_of(found) == ()
 
 
 def test_what_is_left_aside_is_said(tmp_path: Path) -> None:
@@ -76,7 +81,7 @@ def test_what_is_left_aside_is_said(tmp_path: Path) -> None:
     file(tmp_path, "apiVersion: hypershift.openshift.io/v1beta1\nkind: NodePool", name="other.yaml")
     values = file(tmp_path, "replicas: 2", name="values.yaml")
     found = read_inputs(Source((str(tmp_path),)))
-    assert found.notes == (
+    assert notes_of(found) == (
         "Ignored 2 objects of kind Deployment, because this command does not need such objects.",
         (
             "Ignored 1 object of kind NodePool of hypershift.openshift.io/v1beta1, because this "
@@ -104,7 +109,7 @@ def test_what_the_api_server_will_add_is_said(
 ) -> None:
     pool = named(POOL, "web").partition("spec:")[0] + f"spec: {spec}"
     found = read_inputs(Source((file(tmp_path, named(POLICY, "api"), pool),)))
-    assert found.notes == notes
+    assert notes_of(found) == notes
 
 
 @pytest.mark.parametrize(
@@ -147,7 +152,7 @@ def test_the_folders_in_a_folder(tmp_path: Path) -> None:
     file(tmp_path, named(POLICY, "api"))
     file(tmp_path / "base", named(POOL, "api"))
     found = read_inputs(Source((str(tmp_path),), recursive=True))
-    assert (len(found.pools), found.notes) == (1, ())
+    assert (len(found.pools), notes_of(found)) == (1, ())
     with pytest.raises(click.UsageError, match="-R reads subfolders"):
         read_inputs(Source((), recursive=True))
 
@@ -155,7 +160,7 @@ def test_the_folders_in_a_folder(tmp_path: Path) -> None:
 def test_a_file_without_anything_is_mentioned(tmp_path: Path) -> None:
     policy = file(tmp_path, named(POLICY, "api"))
     empty = file(tmp_path, "", name="pools.yaml")
-    assert read_inputs(Source((policy, empty))).notes == (
+    assert notes_of(read_inputs(Source((policy, empty)))) == (
         f"No Kubernetes object was found in {empty}.",
     )
 
@@ -164,7 +169,7 @@ def test_a_file_without_anything_is_mentioned(tmp_path: Path) -> None:
 def test_a_kind_is_written_in_one_way(tmp_path: Path, kind: str) -> None:
     pool = named(POOL, "web").replace("NodePool", kind)
     found = read_inputs(Source((file(tmp_path, named(POLICY, "api"), pool),)))
-    assert (found.pools, found.notes) == (
+    assert (found.pools, notes_of(found)) == (
         (),
         (f"Ignored 1 object of kind {kind}. Did you mean kind: NodePool?",),
     )

@@ -9,9 +9,9 @@ The rules follow those of Karpenter and of the Kubernetes eviction API.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from datetime import datetime, timedelta
-from itertools import accumulate
+from itertools import accumulate, islice
 from typing import Final
 
 from hooks import names
@@ -47,20 +47,18 @@ def describe_blocking_pods(
     """
     all_budgets = tuple(budgets)
     checked = ((pod, _blockers_of_pod(pod, all_budgets, now)) for pod in pods_to_drain(pods))
-    return tuple(
-        f"{_namespaced_name(pod)} ({', '.join(reasons)})" for pod, reasons in checked if reasons
-    )
+    return tuple(f"{pod.key} ({', '.join(reasons)})" for pod, reasons in checked if reasons)
 
 
-def join_first(parts: Sequence[str], count: int = MAX_PODS_NAMED) -> str:
+def join_first(parts: Collection[str], count: int = MAX_PODS_NAMED) -> str:
     """Return the first ``count`` parts joined by semicolons, followed by "and N more" if there are more."""
     more = (f"and {len(parts) - count} more",) if len(parts) > count else ()
-    return "; ".join((*parts[:count], *more))
+    return "; ".join((*islice(parts, count), *more))
 
 
-def join_for_event(parts: Sequence[str]) -> str:
+def join_for_event(parts: Collection[str]) -> str:
     """Join ``parts`` like :func:`join_first`, but name fewer if an Event would become too long."""
-    lengths = accumulate(len(part) + len("; ") for part in parts[:MAX_PODS_NAMED])
+    lengths = accumulate(len(part) + len("; ") for part in islice(parts, MAX_PODS_NAMED))
     return join_first(parts, max(sum(length <= _MAX_LIST_LENGTH for length in lengths), 1))
 
 
@@ -117,10 +115,6 @@ def pods_to_drain(pods: Iterable[Pod]) -> list[Pod]:
         if not (pod.phase in _FINISHED_PHASES or pod.mirror or pod.outlives_drain)
     )
     return sorted(remaining, key=lambda pod: (pod.namespace, pod.name))
-
-
-def _namespaced_name(pod: Pod) -> str:
-    return f"{pod.namespace}/{pod.name}"
 
 
 def _blockers_of_pod(pod: Pod, budgets: Iterable[Budget], now: datetime) -> tuple[str, ...]:
@@ -207,12 +201,12 @@ def why_drain_cannot_finish(
     )
     if not blocked_for_good:
         return (
-            f"Karpenter cannot evict {join_for_event(blocked_pods)}, and the node has no"
+            f"Karpenter cannot evict {join_for_event(blocked_pods.values())}, and the node has no"
             " terminationGracePeriod. The node can be rotated once these Pods have run to completion"
         )
     return (
         "A drain of the node could never finish, because Karpenter cannot evict"
-        f" {join_for_event(blocked_for_good)}. Remove what blocks the eviction, or set"
+        f" {join_for_event(blocked_for_good.values())}. Remove what blocks the eviction, or set"
         " terminationGracePeriod in the NodePool's template, which applies only to new nodes"
     )
 
@@ -236,8 +230,8 @@ def describe_unevictable_pods(
     budgets: Sequence[Budget],
     is_rolled: Callable[[str, str], bool],
     expiry: datetime | None = None,
-) -> list[str]:
-    """Return the name and cause for each Pod that Karpenter could not evict before the node expires.
+) -> dict[str, str]:
+    """Describe each Pod that Karpenter could not evict before the node expires, by ``namespace/name``.
 
     ``expiry`` is when the node expires, or None to report only Pods that block forever. The callback
     ``is_rolled(namespace, deployment)`` returns whether noderotation would restart that Deployment instead
@@ -248,7 +242,7 @@ def describe_unevictable_pods(
         (pod, _permanent_blocker(pod, budgets, is_rolled) or _blocker_past_expiry(pod, expiry))
         for pod in to_evict
     )
-    return [f"Pod {pod.key} ({why})" for pod, why in checked if why]
+    return {pod.key: f"Pod {pod.key} ({why})" for pod, why in checked if why}
 
 
 def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:

@@ -48,6 +48,8 @@ class Hazard:
 
     reason: Reason
     detail: str
+    pod: str = ""
+    """The Pod as ``namespace/name``, or "" if the hazard is not about a single Pod."""
 
 
 def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) -> list[Hazard]:
@@ -62,7 +64,7 @@ def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) ->
         except ReadTimeoutError:
             raise
         except ReadError as error:
-            found.append(health_unknown(f"the workload of Pod {pod.key}", error))
+            found.append(health_unknown(f"the workload of Pod {pod.key}", error, pod.key))
     return sorted(found, key=lambda hazard: HAZARD_REASONS.index(hazard.reason))
 
 
@@ -71,14 +73,13 @@ def job_hazards(reader: Reader, policy: Policy, claim: Claim) -> list[Hazard]:
     if policy.jobs is None:
         return []
     pods = awaited_pods(policy.jobs, reader.pods_on(claim.node_name))
-    return [Hazard(Reason.JOB_RUNNING, f"Pod {pod.key} has not finished") for pod in pods]
+    return [_hazard(Reason.JOB_RUNNING, pod, "has not finished") for pod in pods]
 
 
-def health_unknown(subject: str, error: ReadError) -> Hazard:
+def health_unknown(subject: str, error: ReadError, pod: str = "") -> Hazard:
     """Return the hazard that reports a failed attempt to read the health of ``subject``."""
-    return Hazard(
-        Reason.HEALTH_UNKNOWN, f"noderotation cannot check the health of {subject} (error: {error})"
-    )
+    detail = f"noderotation cannot check the health of {subject} (error: {error})"
+    return Hazard(Reason.HEALTH_UNKNOWN, detail, pod)
 
 
 def blocking_hazard(
@@ -119,6 +120,10 @@ def is_last_chance(policy: Policy, pool: Pool, claim: Claim, now: datetime) -> b
     return pool.last_chance == claim.name or bool(on_last_chance(policy, (Queued(claim),), now))
 
 
+def _hazard(reason: Reason, pod: Pod, predicate: str) -> Hazard:
+    return Hazard(reason, f"Pod {pod.key} {predicate}", pod.key)
+
+
 def _protection_hazards(pod: Pod, claim: Claim, now: datetime) -> Iterator[Hazard]:
     grace = claim.termination_grace_period
     # Without a terminationGracePeriod, the drain waits for as long as the Pod is protected.
@@ -128,7 +133,7 @@ def _protection_hazards(pod: Pod, claim: Claim, now: datetime) -> Iterator[Hazar
     protection = do_not_disrupt_blocker(pod, add_clamped(now, max(grace - pod.grace, ZERO)))
     if protection:
         reason = Reason.JOB_PROTECTED if pod.runs_to_completion else Reason.POD_PROTECTED
-        yield Hazard(reason, f"Pod {pod.key} has {protection}")
+        yield _hazard(reason, pod, f"has {protection}")
 
 
 def _eviction_hazards(
@@ -146,15 +151,13 @@ def _eviction_hazards(
     if len(matching) > 1:
         pdb_names = ", ".join(sorted(budget.name for budget in matching))
         why = f"matches {len(matching)} PodDisruptionBudgets ({pdb_names}) and cannot be evicted"
-        yield Hazard(refusal, f"Pod {pod.key} {why}")
+        yield _hazard(refusal, pod, why)
     elif binding and binding[0].stale:
         why = f"the status of PodDisruptionBudget {binding[0].name} is out of date"
-        yield Hazard(
-            Reason.HEALTH_UNKNOWN, f"Pod {pod.key} may not be safe to evict, because {why}"
-        )
+        yield _hazard(Reason.HEALTH_UNKNOWN, pod, f"may not be safe to evict, because {why}")
     elif binding and binding[0].allowed <= 0:
         why = f"PodDisruptionBudget {binding[0].name}, which allows no disruption"
-        yield Hazard(refusal, f"Pod {pod.key} is covered by {why}")
+        yield _hazard(refusal, pod, f"is covered by {why}")
     elif ready_pods_to_move((pod,)) and (pod.has_builtin_controller or not pod.runs_to_completion):
         yield from _degradation_hazards(reader, pod, pods, binding)
 
@@ -187,4 +190,4 @@ def _degradation_hazards(
             else f"a group of {len(workloads)} related workloads"
         )
         why = f"{title}, which has only {ready} of {wanted} Pods Ready"
-        yield Hazard(Reason.WORKLOAD_DEGRADED, f"Pod {pod.key} belongs to {why}")
+        yield _hazard(Reason.WORKLOAD_DEGRADED, pod, f"belongs to {why}")

@@ -86,11 +86,10 @@ def _report_endless_drain(
     policy = rotation.view.governance.policy
     safety = Safety() if policy is None else policy.safety
     budgets = _read_or_none(lambda: read_budgets(reader, safety, pods)) or []
-    blocked_pods = join_for_event(
-        _read_or_none(lambda: describe_unevictable_pods(pods, budgets, reader.is_rolled)) or ()
-    )
-    if not blocked_pods:
+    unevictable = _read_or_none(lambda: describe_unevictable_pods(pods, budgets, reader.is_rolled))
+    if not unevictable:
         return (), ()
+    blocked_pods = join_for_event(unevictable.values())
     fields = (("since", format_timestamp(since)), ("blockers", blocked_pods))
     note = (
         f"The drain cannot finish, because Karpenter can never evict {blocked_pods}. Remove"

@@ -53,6 +53,11 @@ def describe_failure(failures: Failures) -> str:
 
 def describe_halt(pool: str, failures: Failures) -> str:
     """Return the message that explains why the NodePool is halted, what is at stake, and what to do."""
+    return f"{explain_halt(failures)} `noderotation resume {pool}`."
+
+
+def explain_halt(failures: Failures) -> str:
+    """Return the message about a halt up to the command that resumes the NodePool."""
     deadline = (
         ""
         if failures.deadline is None
@@ -62,5 +67,5 @@ def describe_halt(pool: str, failures: Failures) -> str:
         f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces "
         "expired nodes and adds nodes with the new image. Pin the last good image or fix the "
         "NodePool's spec.template, which ends the halt. Then delete the NodeClaims of broken "
-        f"nodes. If the new nodes were not the cause, run `noderotation resume {pool}`."
+        "nodes. If the new nodes were not the cause, run"
     )

@@ -100,22 +100,21 @@ def late_nodes(report: Report) -> Items:
         if trouble.fate
     ]
     rows = [
-        f"In NodePool {name}, {trouble.title}, because {trouble.meaning}."
+        f"In NodePool {name}, {trouble.title}, because {trouble.meaning.clause}."
         f" {trouble.tried[0] if trouble.tried else trouble.advice}"
         for name, trouble in sorted(late, key=lambda each: -len(each[1].nodes))
     ]
     return Items("cause", rows, wanted=3)
 
 
-def node_warnings(report: Report, pods: Sequence[str] | None = None) -> Iterator[str]:
-    """Yield the plan's warnings about nodes, one for each code. ``pods`` keeps those that name these Pods."""
+def node_warnings(report: Report, pods: set[str] | None = None) -> Iterator[str]:
+    """Yield the plan's warnings about nodes, one for each code. ``pods`` keeps those about these Pods."""
     details: dict[str, list[str]] = {}
     for obstacle in (each for pool in report.plan.pools for each in pool.obstacles):
         is_cause = obstacle.life.cause is not None and obstacle.life.cause.code == obstacle.code
-        named = set(obstacle.detail.replace(";", "").split())
-        if not (is_cause if pods is None else named.isdisjoint(pods)):
+        if not (is_cause if pods is None else pods.isdisjoint(obstacle.pods)):
             detail = causes.with_period(obstacle.detail) if obstacle.detail else ""
-            text = f"{causes.as_sentence(obstacle.meaning)} {detail}".rstrip()
+            text = f"{obstacle.meaning.sentence} {detail}".rstrip()
             details.setdefault(obstacle.code, []).append(text)
     for code, (first, *rest) in details.items():
         more = f" The same applies to {counted(len(rest), 'more node')}." if rest else ""
@@ -123,7 +122,7 @@ def node_warnings(report: Report, pods: Sequence[str] | None = None) -> Iterator
 
 
 def remarks(
-    report: Report, *, complete: bool, pods: Sequence[str] | None = None, settings: bool = False
+    report: Report, *, complete: bool, pods: set[str] | None = None, settings: bool = False
 ) -> list[Block]:
     """Return the warnings and the notes. With ``settings``, warnings about the configuration are included."""
     risks = (

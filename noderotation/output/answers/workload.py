@@ -62,7 +62,7 @@ def one_workload(
     yield parts.fatal_findings(report)
     yield _move_table(report, selection, workload)
     yield parts.late_nodes(report)._replace(wanted=1)
-    yield from parts.remarks(report, complete=complete, pods=[each.pod.key for each in replicas])
+    yield from parts.remarks(report, complete=complete, pods={each.pod.key for each in replicas})
     if not workload.finite:
         future = any(move.drain.life.generation for move in comparison.expected.moves[workload])
         yield (

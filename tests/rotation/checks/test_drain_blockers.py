@@ -164,7 +164,7 @@ def test_a_drain_does_not_wait_for_these(pod: Pod) -> None:
     assert describe_blocking_pods((replace(pod, do_not_disrupt="true"),), (HELD,), NOW) == ()
     assert (
         describe_unevictable_pods((replace(pod, do_not_disrupt="true"),), (), lambda *_: False)
-        == []
+        == {}
     )
 
 
@@ -197,7 +197,8 @@ def test_the_order_is_by_namespace_and_name() -> None:
     ],
 )
 def test_what_never_goes(pod: Pod, never_goes: tuple[str, ...]) -> None:
-    assert tuple(describe_unevictable_pods((pod,), (), lambda *_: False)) == never_goes
+    found = describe_unevictable_pods((pod,), (), lambda *_: False)
+    assert [*found.items()] == [(pod.key, text) for text in never_goes]
 
 
 def test_what_is_listed_is_bounded() -> None:

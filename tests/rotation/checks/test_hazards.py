@@ -82,7 +82,7 @@ def test_a_pod_with_two_pdbs_would_be_force_deleted_although_both_are_open() -> 
     reader = reader_of(pod("db-0"), pdbs=[OPEN, replace(OPEN, name="all")])
     detail = "Pod shop/db-0 matches 2 PodDisruptionBudgets (all, db) and cannot be evicted"
     assert find_hazards(reader, Safety(), OLD, NOW) == [
-        Hazard(Reason.DISRUPTION_NOT_ALLOWED, detail)
+        Hazard(Reason.DISRUPTION_NOT_ALLOWED, detail, "shop/db-0")
     ]
 
 
@@ -112,7 +112,9 @@ def test_a_missing_permission_is_quoted() -> None:
         "noderotation cannot check the health of the workload of Pod shop/db-0 (error:"
         " the API server refused the request (403): statefulsets.apps is forbidden)"
     )
-    assert find_hazards(reader, Safety(), OLD, NOW) == [Hazard(Reason.HEALTH_UNKNOWN, detail)]
+    assert find_hazards(reader, Safety(), OLD, NOW) == [
+        Hazard(Reason.HEALTH_UNKNOWN, detail, "shop/db-0")
+    ]
 
 
 def test_the_most_serious_hazard_comes_first() -> None:
