@@ -16,6 +16,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from typing_extensions import override
+
 Json = dict[str, Any]
 Objects = dict[str, dict[str, Json]]
 """By kind, as its plural has it, and name."""
@@ -29,6 +31,11 @@ class Cluster:
 
     now: str
     objects: Objects
+
+    @override
+    def __hash__(self) -> int:
+        """Hash the content, so that a cache notices when several releases have stored the same cluster."""
+        return hash(json.dumps([self.now, self.objects], sort_keys=True))
 
 
 @cache

@@ -6,6 +6,8 @@ import re
 import textwrap
 from collections.abc import Iterator
 from fnmatch import fnmatch
+from functools import cache
+from pathlib import Path
 from typing import Any
 
 import jsonpatch
@@ -15,6 +17,11 @@ import yaml
 from tests.manifest_files import ROOT, objects_of
 
 Json = dict[str, Any]
+
+
+@cache
+def _objects_of(folder: Path) -> list[Json]:
+    return list(objects_of(folder))
 
 
 def documented() -> list[str]:
@@ -34,7 +41,7 @@ def misses(text: str) -> Iterator[str]:
     for resource in overlay["resources"]:
         folder = ROOT / re.sub(r"^\.\./", "", resource)
         if (folder / "kustomization.yaml").exists():
-            things += objects_of(folder)
+            things += _objects_of(folder)
         else:
             yield f"{resource} is gone"
     for patch in overlay.get("patches", ()):

@@ -54,7 +54,7 @@ def meaning(policy: Json, idle: Cluster) -> Json:
     start = max(windows["occurrences"][0]["start"], TODAY)
     awake = merged(policy, {"spec": {"suspend": None, "dryRun": None}})
     # The hook sees only the parsed policy, so policies that are parsed alike share the slow part.
-    key = (replace(parse_policy(awake), name=""), start, json.dumps(idle.objects, sort_keys=True))
+    key = (replace(parse_policy(awake), name=""), start, idle)
     if key not in _DOINGS:
         _DOINGS[key] = _doings(awake, idle, start)
     return {

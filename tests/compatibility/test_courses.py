@@ -1,53 +1,63 @@
-"""What is in flight when the software is replaced comes to the end that it would have come to before."""
+"""What is in progress during an upgrade ends as it would have ended before, and is reported the same way."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from functools import cache
 
 import pytest
 from structlog.testing import capture_logs
 
-from tests.compatibility.clusters import Cluster, read
-from tests.compatibility.corrected import COURSES
+from tests.compatibility.clusters import Cluster, Json, merged, read
+from tests.compatibility.corrected import CAUSES, COURSES, TELLINGS
 from tests.compatibility.drains import Drain
-from tests.compatibility.releases import RELEASED
+from tests.compatibility.promise import broken
+from tests.compatibility.releases import files
 from tests.compatibility.rotations import OVER, Continuation
 from tests.compatibility.safeguards import Guarded
+from tests.compatibility.surface.telling import TOLD
 
-_COURSES_TAKEN: dict[str, str] = {}
+CONTINUATIONS: dict[str, type[Continuation | Drain]] = {
+    "rotations": Continuation,
+    "safeguards": Guarded,
+    "deployments": Drain,
+}
 
 
-def _stored(kind: str) -> Iterator[object]:
-    """The clusters of all releases, each with the course that the release itself took from there."""
-    for path in sorted(RELEASED.glob("*/courses.json")):
-        for course, titles in json.loads(path.read_text(encoding="utf-8")).get(kind, {}).items():
+def _stored() -> Iterator[object]:
+    """Yield the clusters of all releases, each with the course that the release itself took from there.
+
+    For some clusters, the release has also recorded its Events, log lines and reasons.
+    """
+    for path in files("courses.json"):
+        tellings = json.loads(path.with_name("told.json").read_text(encoding="utf-8"))
+        for kind, courses in json.loads(path.read_text(encoding="utf-8")).items():
             clusters = read(path.with_name(f"{kind}.json"))
-            for title in titles:
-                name = f"{path.parent.name}: {title}"
-                yield pytest.param(clusters[title], COURSES.get(name, course), id=name)
+            course_of = {title: course for course, titles in courses.items() for title in titles}
+            assert course_of.keys() == clusters.keys() >= tellings[kind].keys()
+            for title, stored in clusters.items():
+                name, told = f"{path.parent.name}: {title}", tellings[kind].get(title)
+                cluster = Cluster(stored.now, merged(stored.objects, CAUSES.get(name, {})))
+                course = COURSES.get(name, course_of[title])
+                yield pytest.param(
+                    kind, cluster, course, told and merged(told, TELLINGS.get(name, {})), id=name
+                )
 
 
-@pytest.mark.parametrize(("stored", "course"), [*_stored("rotations")])
-def test_a_rotation_that_a_release_began(stored: Cluster, course: str) -> None:
-    # Releases often store the same cluster, which needs to be continued only once.
-    key = json.dumps([stored.now, stored.objects], sort_keys=True)
-    if key not in _COURSES_TAKEN:
-        with capture_logs():
-            _COURSES_TAKEN[key] = Continuation(stored).to_rest()
-    assert _COURSES_TAKEN[key] == course
-    assert course.endswith(OVER)
-
-
-@pytest.mark.parametrize(("stored", "course"), [*_stored("safeguards")])
-def test_a_safeguard_that_a_release_began(stored: Cluster, course: str) -> None:
+@cache
+def _outcome(kind: str, stored: Cluster, *, listen: bool) -> tuple[str, Json]:
+    if listen:
+        return TOLD[kind](stored)
     with capture_logs():
-        assert Guarded(stored).to_rest() == course
-    assert course.endswith(OVER)
+        return CONTINUATIONS[kind](stored).to_rest(), {}
 
 
-@pytest.mark.parametrize(("stored", "course"), [*_stored("deployments")])
-def test_a_deployment_whose_pod_waits_for_its_successor(stored: Cluster, course: str) -> None:
-    with capture_logs():
-        assert Drain(stored).to_rest() == course
+@pytest.mark.parametrize(("kind", "stored", "course", "told"), [*_stored()])
+def test_what_a_release_began_takes_the_same_course(
+    kind: str, stored: Cluster, course: str, told: Json | None
+) -> None:
+    taken, reported = _outcome(kind, stored, listen=told is not None)
+    assert taken == course
     assert course.endswith(OVER)
+    assert "\n".join(broken(told or {}, reported, "what is told")) == ""

@@ -20,6 +20,8 @@ from tests.compatibility.rotations import Continuation
 from tests.compatibility.safeguards import Guarded
 
 Json = dict[str, Any]
+Outcome = tuple[str, Json]
+"""The course that a cluster took, and what the hook reported meanwhile."""
 
 
 @contextmanager
@@ -41,29 +43,29 @@ def listening() -> Iterator[Callable[[], Json]]:
         structlog.configure(**before)
 
 
-def of_rotation(stored: Cluster, kind: type[Continuation] = Continuation) -> Json:
-    """From a stored cluster until it is at rest."""
+def of_rotation(stored: Cluster, kind: type[Continuation] = Continuation) -> Outcome:
+    """Continue a stored cluster until it is at rest."""
     course = kind(stored)
     with listening() as lines:
         course.turn()
         reasons = _reasons(course)
-        course.to_rest()
-        return {
+        taken = course.to_rest()
+        return taken, {
             "events": _events(course.cluster.events),
             "log": lines(),
             "reason": reasons,
         }
 
 
-def of_drain(stored: Cluster) -> Json:
+def of_drain(stored: Cluster) -> Outcome:
     """The same of a Deployment that is tracked."""
     course = Drain(stored)
     with listening() as lines:
-        course.to_rest()
-        return {"events": _events(course.live.events), "log": lines()}
+        taken = course.to_rest()
+        return taken, {"events": _events(course.live.events), "log": lines()}
 
 
-TOLD: Final[Mapping[str, Callable[[Cluster], Json]]] = MappingProxyType(
+TOLD: Final[Mapping[str, Callable[[Cluster], Outcome]]] = MappingProxyType(
     {
         "rotations": of_rotation,
         "safeguards": partial(of_rotation, kind=Guarded),
@@ -90,12 +92,12 @@ def _reasons(course: Continuation) -> str:
     return ", ".join(sample.labels["reason"] for sample in samples)
 
 
-def telling(clusters: Mapping[str, Cluster], tell: Callable[[Cluster], Json]) -> Json:
+def telling(clusters: Mapping[str, Cluster], tell: Callable[[Cluster], Outcome]) -> Json:
     """What is told of the clusters, without those of which nothing new is."""
     known: set[str] = set()
     found: Json = {}
     for title, cluster in clusters.items():
-        told = tell(cluster)
+        _, told = tell(cluster)
         new = set(_leaves(told, "")) - known
         if new:
             known |= new
