@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 from dataclasses import replace
 from datetime import timedelta
+from itertools import zip_longest
 from random import Random
 
 import pytest
@@ -20,9 +21,23 @@ from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape
 from tests.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.scenarios.stage import Object
 from tests.scenarios.world import World
+from tests.support.known_failures import KnownFailure, assert_no_problems, seed_cases
+from tests.support.sizes import sized
 
-SEEDS = range(int(os.environ.get("NODEROTATION_FORECASTS", "0"))) or (0, 1, 2, 4, 11, 14, 19)
-"""The usual ones have all modes, lanes, two pools, misses and a workload that is still recovering."""
+KNOWN_FAILURES = {
+    195: KnownFailure(
+        "each rotation starts a few seconds later than planned, so the other NodePool gets the seventh turn",
+        r"rotation 7 was planned as \('new', 'surge'\), but was \('w1-\w+', 'surge'\)",
+    ),
+    263: KnownFailure(
+        "the forecast lacks the 2 s that NodePools wait when their windows open together, and that delay"
+        " takes a node past the threshold for a forceful fallback",
+        r"rotation 3 was planned as \('(w0-\w+)', 'surge'\), but (?s:.*) \1 forceful-fallback",
+    ),
+}
+USUAL_SEEDS = sized((1,), soak=(0, 1, 2, 4, 11, 14, 19, *KNOWN_FAILURES))
+"""Together they have all modes, lanes, two pools, misses and a workload that is still recovering."""
+SEEDS = range(int(os.environ.get("NODEROTATION_FORECASTS", "0"))) or USUAL_SEEDS
 MINUTE = timedelta(minutes=1)
 ASSUMED = Assumptions(75 * MINUTE, timedelta(seconds=64), timedelta(seconds=6))
 """What the machines of these worlds take."""
@@ -83,7 +98,7 @@ def share_a_budget(stage: EmbeddedStage, one: World, other: World) -> None:
     stage.api.patch("PodDisruptionBudget", one.name, everybody, NAMESPACE)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", seed_cases(SEEDS, KNOWN_FAILURES))
 def test_same_order_same_modes_same_misses_and_starts_within_a_minute(seed: int) -> None:
     chance = Random(seed)
     with EmbeddedStage("w", seed=seed) as stage:
@@ -165,7 +180,14 @@ def compare(stage: EmbeddedStage, worlds: list[World], assumed: Assumptions) -> 
         [(one.claim if one.claim in today else "new", one.mode) for one in each]
         for each in (plan, truth)
     )
-    assert told == real, "\n".join(f"{one.at:%X} {one.claim} {one.mode}" for one in (*plan, *truth))
+    timetables = "\n".join(f"{one.at:%X} {one.claim} {one.mode}" for one in (*plan, *truth))
+    differences = [
+        f"rotation {number} was planned as {expected}, but was {found}\n{timetables}"
+        for number, (expected, found) in enumerate(zip_longest(told, real), 1)
+        if expected != found
+    ]
+    # Later differences follow from the first one.
+    assert_no_problems(differences[:1])
     assert [(a, b) for a, b in zip(plan, truth, strict=True) if abs(a.at - b.at) > MINUTE] == []
     missed = {life.claim.name for life in made.lives if life.missed}
     assert missed & today == (gone & today) - {one.claim for one in truth}

@@ -1,6 +1,6 @@
 """After a storm of faults, the records must match an independent observer, apart from declared gaps.
 
-CI runs two seeds. ``NODEROTATION_HISTORY_SEEDS=1-100`` runs others.
+``NODEROTATION_HISTORY_SEEDS=1-100`` selects other storms.
 """
 
 from __future__ import annotations
@@ -22,10 +22,19 @@ from tests.scenarios.policies import policy
 from tests.soak.lanes import operators
 from tests.soak.lanes.operators import Operators
 from tests.soak.lanes.storm import Storm
+from tests.support.known_failures import KnownFailure, assert_no_problems, seed_cases
+from tests.support.sizes import sized
 
 FIRST, _, LAST = os.environ.get("NODEROTATION_HISTORY_SEEDS", "").partition("-")
-SEEDS = range(int(FIRST), int(LAST or FIRST) + 1) if FIRST else (1, 102)
-"""In the second of the usual seeds, a node ends unseen while the observed periods have no hole."""
+UNSEEN_CONSOLIDATION = KnownFailure(
+    "Karpenter removes an empty node during an outage of Metacontroller that is too short to count as a"
+    " gap. No sync sees the cause, and the embedded Karpenter emits no Event about it",
+    r"brief-\w+  Consolidated at [\d:]+: the outcome is wrong: .* 'outcome': 'Deleted', 'node'",
+)
+KNOWN_FAILURES = dict.fromkeys((104, 116, 122), UNSEEN_CONSOLIDATION)
+USUAL_SEEDS = sized((102,), soak=(1, 102, *KNOWN_FAILURES))
+"""In storm 102, a node ends unseen while the observed periods have no hole."""
+SEEDS = range(int(FIRST), int(LAST or FIRST) + 1) if FIRST else USUAL_SEEDS
 BRIEF = "brief"
 """A NodePool whose nodes expire after a few minutes, and which Karpenter consolidates."""
 
@@ -86,7 +95,7 @@ def add_brief_pool(stage: HistoryStage) -> None:
     stage.api.apply_objects(node_class(BRIEF), pool, lodgers(BRIEF, "0", "2500m", 1), policy(BRIEF))
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", seed_cases(SEEDS, KNOWN_FAILURES))
 def test_the_records_match_the_observer(
     seed: int, record_property: Callable[[str, object], None]
 ) -> None:
@@ -112,6 +121,6 @@ def test_the_records_match_the_observer(
         assert len(truths) >= 2
         assert outcomes.total() >= 3
         for pool in stage.inventories():
-            assert not (found := stage.differences(pool)), "\n".join(found)
             assert unfounded(periods(stage.gaps(pool, model.NOT_OBSERVED)), stage.outages) == []
             assert stage.gaps(pool, model.NOT_WRITTEN, model.NOT_GOVERNED) == []
+        assert_no_problems([one for pool in stage.inventories() for one in stage.differences(pool)])

@@ -11,10 +11,15 @@ from simulator.cluster.controllers.kubelets import DEAD, KUBELET
 from simulator.cluster.objects import name_of
 from simulator.cluster.store.kinds import DEPLOYMENTS
 from tests.simulator.drains import NEW, OLD, SHOP, SPARE, TILL, Shop
+from tests.support.known_failures import KnownFailure, assert_no_problems
 
 DENIED, DONE = 429, 201
 GAP = ["ready_pod_remains", "ready_endpoint_remains"]
 ROLLED = [names.DRAIN_TRIGGERED, names.DRAIN_COMPLETED]
+REVERTED = KnownFailure(
+    "the revert makes the old Pod the current one again, and a second rollout for it could be a loop",
+    " and ".join(GAP) + "$",
+)
 
 
 def test_the_only_pod_goes_after_its_successor_is_ready() -> None:
@@ -40,7 +45,9 @@ def test_a_webhook_that_is_away_holds_nobody_up() -> None:
         shop.kill_webhook()
         shop.drain(OLD)
         shop.wait(120)
-        assert (shop.broken, shop.statuses) == (GAP, [DONE])
+        # The webhook fails open, so nothing is promised about the Pod's availability.
+        assert shop.statuses == [DONE]
+        assert set(shop.broken) <= set(GAP)
 
 
 def test_a_dry_run_writes_nothing() -> None:
@@ -91,15 +98,16 @@ def test_the_successor_is_not_evicted_while_both_are_ready() -> None:
         assert shop.pod()["spec"]["nodeName"] not in {OLD, successor["spec"]["nodeName"]}
 
 
-def test_gitops_that_takes_the_restart_back_takes_the_protection_back() -> None:
-    """The old Pod is the current one again; a second rollout for it would be a loop."""
+@REVERTED.xfail
+def test_gitops_that_takes_the_restart_back_causes_no_loop_and_no_gap() -> None:
     with Shop() as shop:
         shop.drain(OLD)
         shop.wait(8)
         shop.revert_restart()
         shop.wait(180)
-        assert (shop.broken, shop.statuses) == (GAP, [DENIED, DENIED, DONE])
+        assert shop.statuses == [DENIED, DENIED, DONE]
         assert shop.pod()["spec"]["nodeName"] == NEW
+        assert_no_problems([" and ".join(shop.broken)] if shop.broken else [])
 
 
 def test_an_autoscaler_that_goes_to_two_and_back() -> None:

@@ -250,8 +250,8 @@ class Striking:
         self.run = run
         self.request = request
         self.strike = strike
-        self.counted = run.numbers()
-        """Before this pass: nobody scrapes between two lanes."""
+        self.counted = run.numbers() if strike or run.journey.faulty else Counter[str]()
+        """Before this pass: nobody scrapes between two lanes. Only a pass that can die needs it."""
         self.count = -1
         self.silent = False
         """Whether the answer of this pass is lost, since its call was given up."""

@@ -12,6 +12,7 @@ from typing import TypeVar
 
 from typing_extensions import override
 
+from simulator.cluster.store.identity import copied
 from tests.support.live import POD, Json
 from tests.support.metamodel import Cluster
 
@@ -39,8 +40,7 @@ class Stage(Cluster):
 
     def fork(self) -> Stage:
         """Give the same cluster once more; its past, the log of writes and ``at`` stay behind."""
-        things, policies = json.loads(json.dumps([self.objects, self.policies]))
-        other = Stage(things, policies)
+        other = Stage(self.objects, copied(self.policies))
         other.now = self.now
         other.events = dict(self.events)
         other.versions = self.versions

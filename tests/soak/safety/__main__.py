@@ -14,6 +14,7 @@ import click
 import structlog
 
 from tests.soak.safety.judging import Outcome, judge_seed
+from tests.soak.safety.known import KNOWN_FAILURES
 
 _BATCH = 1000
 
@@ -25,6 +26,17 @@ def _outcomes(first: int, jobs: int) -> Iterator[Outcome]:
     with get_context("fork").Pool(jobs) as workers:
         for begin in count(first, _BATCH):
             yield from workers.imap(judge_seed, range(begin, begin + _BATCH))
+
+
+def _unexpected(seed: int, breaches: list[str]) -> list[str]:
+    """Return the problems that fail the soak. As with a strict xfail, a known failure must occur."""
+    known = KNOWN_FAILURES.get(seed)
+    if known is None:
+        return breaches
+    if known.explains(breaches):
+        click.echo(f"seed {seed}: XFAIL, because {known.cause}")
+        return []
+    return breaches or ["XPASS(strict): this world now passes. Remove it from KNOWN_FAILURES."]
 
 
 @click.command()
@@ -41,17 +53,16 @@ def _outcomes(first: int, jobs: int) -> Iterator[Outcome]:
 )
 @click.option("--log", is_flag=True, help="Show the hook server's log.")
 def main(first: int, rotations: int, jobs: int, *, log: bool) -> None:
-    """Play random worlds, and exit with status 1 if any of them breaks a promise of workload safety."""
+    """Play random worlds, and exit with status 1 if one unexpectedly breaks a promise of workload safety."""
     if not log:
         structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
         logging.disable()
     gc.set_threshold(50_000)
     total: Counter[str] = Counter()
     for seed, outcome in enumerate(_outcomes(first, jobs), first):
-        total.update(outcome.counts, breaches=len(outcome.breaches))
-        click.echo(
-            "\n  ".join((f"seed {seed}: {total['rotations']} rotations so far", *outcome.breaches))
-        )
+        problems = _unexpected(seed, outcome.breaches)
+        total.update(outcome.counts, breaches=len(problems))
+        click.echo("\n  ".join((f"seed {seed}: {total['rotations']} rotations so far", *problems)))
         # The second condition ends a run in which the worlds have stopped rotating.
         if total["rotations"] >= rotations or seed - first >= rotations:
             break

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.soak.safety.judging import judge_seed
+from tests.soak.safety.known import KNOWN_FAILURES
+from tests.support.known_failures import assert_no_problems, seed_cases
 
 
 @pytest.mark.parametrize(
@@ -36,13 +38,11 @@ def test_a_world_keeps_the_promises(seed: int, shown: str) -> None:
 @pytest.mark.parametrize(
     ("seed", "check"), [(27, "forced_only_on_last_chance"), (82, "bad_image_is_contained")]
 )
-def test_the_same_world_breaks_a_promise_without_the_workload_checks(seed: int, check: str) -> None:
+def test_the_verdict_notices_when_the_workload_checks_are_off(seed: int, check: str) -> None:
+    """``Warn`` serves as a mutant, to show that these worlds put the promises to the test."""
     assert check in {breach.partition(":")[0] for breach in judge_seed(seed, "Warn").breaches}
 
 
-def test_a_stuck_pod_on_an_earlier_bad_revision_does_not_excuse_a_failure() -> None:
-    """Pool a is contained. In pool b a second bad template ends the halt, which is a known limit."""
-    (breach,) = judge_seed(1010).breaches
-    assert breach.startswith(
-        "bad_image_is_contained: a bad image was rolled out by draining safety-b-"
-    )
+@pytest.mark.parametrize("seed", seed_cases(KNOWN_FAILURES, KNOWN_FAILURES))
+def test_a_bad_image_is_contained_although_the_template_changes_again(seed: int) -> None:
+    assert_no_problems(judge_seed(seed).breaches)
