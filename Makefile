@@ -4,6 +4,8 @@
 PYTHON ?= python3
 VENV := .venv
 RUN := $(VENV)/bin/python -P -m
+TESTS := $(RUN) pytest -nauto --dist=loadfile
+QUICK := -m 'not slow'
 PINS := requirements/runtime.txt requirements/dev.txt
 # The list includes directories, so that make also notices a deleted module.
 SOURCES := $(shell find hooks forecast noderotation simulator -not -name '__pycache__' -not -name '*.pyc') pyproject.toml README.md
@@ -24,7 +26,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DELETE_ON_ERROR:
 # Targets run one at a time, because parallel benchmarks would distort each other's results.
 .NOTPARALLEL:
-.PHONY: help demo test test-rest check fix coverage search soak e2e e2e-long e2e-node rules bench web picture reasons lock clean
+.PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-node rules bench web picture reasons lock clean
 
 help: ## show this list of targets
 	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 15
@@ -33,10 +35,13 @@ demo: $(VENV)/.wheel ## rotate the nodes of a NodePool in a simulated cluster (t
 	$(VENV)/bin/noderotation demo $(ARGS)
 
 test: $(VENV)/.wheel ## build the wheel and run the tests against it (needs only Python)
-	$(RUN) pytest -nauto --dist=loadfile $(ARGS)
+	$(TESTS) $(QUICK) $(ARGS)
+
+test-slow: $(VENV)/.wheel ## run the exhaustive tests, of which `make test` runs at most a sample
+	$(TESTS) -m slow $(ARGS)
 
 test-rest: $(VENV)/.wheel ## like `make test`, but skip the tests that `make coverage` runs
-	@$(RUN) pytest -nauto --dist=loadfile $(ARGS) \
+	@$(TESTS) $(QUICK) $(ARGS) \
 		--deselect=$(CALLS) $(addprefix --ignore=,$(OF_ROTATION) $(OF_DRAIN))
 
 check: $(VENV)/.pins ## check code style, formatting, types and import layers
@@ -61,15 +66,15 @@ e2e-node: $(VENV)/.wheel ## test the chart and the pre-pull on real kubelets (ne
 search: $(VENV)/.wheel ## search 100,000 states of a small simulated cluster for a violated guarantee
 	PYTHONHASHSEED=0 $(RUN) pytest tests/search -s $(ARGS)
 
-soak: $(VENV)/.wheel ## run rotations in 1,000 random simulated clusters (SEEDS=17 or SEEDS=1-50 selects clusters)
-	NODEROTATION_SEEDS=$(or $(SEEDS),1-1000) $(RUN) pytest tests/soak -nauto -v $(ARGS)
+soak: $(VENV)/.wheel ## run all random tests at full size, with 1,000 random clusters (SEEDS=17 or SEEDS=1-50 runs only these)
+	NODEROTATION_SOAK=1 $(if $(SEEDS),NODEROTATION_SEEDS=$(SEEDS)) $(RUN) pytest tests/soak -nauto -v $(ARGS)
 
 coverage: $(VENV)/.wheel ## require 100% branch coverage of hooks/rotation and hooks/drain, and of the sync steps by fixtures alone
 	$(RUN) pytest $(CALLS) -k nodepool/ -q -nauto --cov --cov-config=tests/sync/table.coveragerc
 	$(RUN) pytest $(CALLS) -k 'not nodepool/' -q --cov --cov-append --cov-report=
-	@$(RUN) pytest $(OF_ROTATION) -q -nauto --cov --cov-append --cov-report=
+	@$(RUN) pytest $(OF_ROTATION) $(QUICK) -q -nauto --cov --cov-append --cov-report=
 	$(RUN) coverage report --include='*/hooks/rotation/*' --fail-under=100
-	@$(RUN) pytest $(OF_DRAIN) -q --cov --cov-report=
+	@$(RUN) pytest $(OF_DRAIN) $(QUICK) -q --cov --cov-report=
 	$(RUN) coverage report --include='*/hooks/drain/*' --fail-under=100
 
 rules: $(VENV)/.wheel ## validate the manifests, alerts and dashboard with kubectl and promtool
@@ -91,7 +96,7 @@ bench-webhook: $(VENV)/.wheel ## measure how long an eviction waits for the webh
 bench-share: $(VENV)/.wheel ## measure how much of a rotation's duration is due to noderotation (part of bench-plane)
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
-.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-jobs bench-metacontroller bench-scale bench-fleet soak-lanes soak-safety
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-jobs bench-metacontroller bench-scale bench-fleet soak-tests soak-lanes soak-safety
 bench-scale: $(VENV)/.wheel ## compare what a rotation costs the hook server in clusters of 100 and of 1,000 nodes
 	$(RUN) pytest benchmarks/scale/test_scale.py -s $(ARGS)
 
@@ -112,7 +117,10 @@ bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes (t
 	$(RUN) pytest benchmarks/fleet/test_observer.py -q
 	$(RUN) pytest benchmarks/fleet/test_fleet.py -s $(ARGS)
 
-soak: $(if $(SEEDS),,soak-lanes soak-safety)
+soak: $(if $(SEEDS),,soak-tests soak-lanes soak-safety)
+soak-tests: $(VENV)/.wheel ## run `make test` and `make test-slow` with all their random cases (part of soak)
+	NODEROTATION_SOAK=1 $(TESTS) --ignore=tests/soak $(ARGS)
+
 soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, ten injected bugs and 10,000 rotations under faults (part of soak)
 	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto -v

@@ -9,6 +9,7 @@ from __future__ import annotations
 import gc
 import socket
 import sys
+import zlib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -19,11 +20,13 @@ from hypothesis import settings
 pytest.register_assert_rewrite("tests.scenarios")
 sys.path.append(str(Path(__file__).parents[1]))
 
+from tests.support.sizes import sized  # noqa: E402 - needs the checkout on the path
+
 # Tests hold many objects that are no garbage, and by default much time goes into finding that out.
 gc.set_threshold(50_000, 20, 100)
 
 # What an example takes is the machine's affair, and says nothing of what is tested.
-settings.register_profile("any machine", deadline=None)
+settings.register_profile("any machine", deadline=None, max_examples=sized(25, soak=100))
 settings.load_profile("any machine")
 
 
@@ -36,8 +39,21 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
+def _is_in_sample(case: str, *ids: str, one_in: int = 0) -> bool:
+    """Return whether ``make test`` runs this case of a test that is marked ``slow_except``."""
+    # A hash of the name keeps the sample the same when other cases are added.
+    return case in ids or (one_in > 0 and zlib.crc32(case.encode()) % one_in == 0)
+
+
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave only what writes, where that is asked for: other tests read the same files."""
+    """Mark the slow cases before ``-m`` selects tests, and apply ``--rewrite-fixtures``."""
+    for item in items:
+        if sample := item.get_closest_marker("slow_except"):
+            case = item.name.partition("[")[2].removesuffix("]")
+            if not _is_in_sample(case, *sample.args, **sample.kwargs):
+                item.add_marker(pytest.mark.slow)
+    # Leave only the tests that write, because other tests read the same files.
     if config.getoption("--rewrite-fixtures"):
         items[:] = [
             item for item in items if "rewrite_fixtures" in getattr(item, "fixturenames", ())

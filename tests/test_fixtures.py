@@ -36,6 +36,7 @@ def test_a_world_that_could_exist(hook: str, name: str) -> None:
     assert implausible(fixture) == fixture.unusual
 
 
+@pytest.mark.slow_except(one_in=5)
 @every_fixture
 def test_the_same_world_gives_the_same_bytes(hook: str, name: str) -> None:
     fixture = load(hook, name)

@@ -14,6 +14,7 @@ from hooks.admission.eviction import EvictionReview
 from tests.admission.webhook import NOW, SETTINGS, Asked, application
 from tests.support.singleton import cluster, deployment, evicted, put, replica_set, review
 from tests.support.singletonlive import SingletonLive
+from tests.support.sizes import sized
 
 JSON = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats() | st.text(max_size=8),
@@ -30,7 +31,9 @@ def alone(tmp_path_factory: pytest.TempPathFactory, nobody: str) -> Asked:
     return Asked(application(tmp_path_factory.mktemp("alone"), nobody))
 
 
-ANYTHING = settings(max_examples=100, suppress_health_check=[HealthCheck.function_scoped_fixture])
+ANYTHING = settings(
+    max_examples=sized(25, soak=100), suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 
 
 def is_answered(asked: Asked, raw: bytes) -> bool:

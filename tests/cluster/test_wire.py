@@ -113,6 +113,7 @@ def test_missing_credentials_are_no_network_trouble(connection: Connection) -> N
         replace(connection, authorization=none).get(NODE)
 
 
+@pytest.mark.slow
 def test_memory_threads_and_sockets_stay_flat(server: StandIn, connection: Connection) -> None:
     # kubernetes-client 545
     def calls(count: int) -> None:

@@ -29,6 +29,7 @@ from hooks.rotation.model.durations import parse_timestamp
 from tests.drain.cluster import Cluster, Container, as_template
 from tests.drain.pieces import Asked, Syncing, is_denied
 from tests.drain.things import TIMEOUT
+from tests.support.sizes import sized
 
 ESCAPES: Final = frozenset(
     {
@@ -368,18 +369,22 @@ class DrainsThatLoseAnnotations(Drains):
 
 
 TestDrains = Drains.TestCase
-TestDrains.settings = settings(max_examples=100, stateful_step_count=50)
+TestDrains.settings = settings(max_examples=sized(20, soak=100), stateful_step_count=50)
 TestDrainsWithLaggingStatus = DrainsWithLaggingStatus.TestCase
-TestDrainsWithLaggingStatus.settings = settings(max_examples=50, stateful_step_count=50)
+TestDrainsWithLaggingStatus.settings = settings(
+    max_examples=sized(10, soak=50), stateful_step_count=50
+)
 TestDrainsThatLoseAnnotations = DrainsThatLoseAnnotations.TestCase
-TestDrainsThatLoseAnnotations.settings = settings(max_examples=50, stateful_step_count=50)
+TestDrainsThatLoseAnnotations.settings = settings(
+    max_examples=sized(10, soak=50), stateful_step_count=50
+)
 
 
 @pytest.mark.parametrize("machine", [Drains, DrainsWithLaggingStatus, DrainsThatLoseAnnotations])
 @pytest.mark.parametrize("part", range(4))
 def test_long_walks_keep_the_promises_too(machine: type[Drains], part: int) -> None:
     """Hypothesis looks for odd beginnings; these go far, evenly, and in every run the same way."""
-    for seed in range(part * 50, part * 50 + 50):
+    for seed in range(part * 50, part * 50 + sized(5, soak=50)):
         walk(machine(), Random(seed))
 
 

@@ -28,8 +28,9 @@ from noderotation.inputs import cluster_reading, listing
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.forecast.dumps import KEPT, NOW, Object, at, budget, node, ours, pod, policy, pool, run
 from tests.forecast.served import run_on, serving
+from tests.support.sizes import sized
 
-SEEDS = range(int(os.environ.get("NODEROTATION_FORECASTS", "4")))
+SEEDS = range(int(os.environ.get("NODEROTATION_FORECASTS", sized("1", soak="4"))))
 POOLS = ("api", "batch", "db", "web")
 ALL_DAY = "00:00-23:59"
 

@@ -32,8 +32,11 @@ from tests.forecast.dumps import (
 from tests.forecast.large_fleet import large_fleet
 from tests.forecast.test_safety import job_pod
 from tests.support.mergepatch import merged
+from tests.support.sizes import sized
 
-SEEDS = range(int(os.environ.get("NODEROTATION_SUGGESTIONS", "8").rpartition("-")[2]))
+SEEDS = range(
+    int(os.environ.get("NODEROTATION_SUGGESTIONS", sized("3", soak="8")).rpartition("-")[2])
+)
 HOUR = "--start 02:00 --end 03:00"
 SIZE = {"cpu": "4", "memory": "16Gi"}
 

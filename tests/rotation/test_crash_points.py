@@ -111,6 +111,7 @@ def test_there_are_many_crash_points(capsys: pytest.CaptureFixture[str]) -> None
     assert number >= FLOOR
 
 
+@pytest.mark.slow_except("surge", "fallback", "aborted", "preempted")
 @pytest.mark.parametrize("journey", JOURNEYS, ids=lambda journey: journey.name)
 def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:
     bad = [
@@ -122,6 +123,7 @@ def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:
     assert bad == []
 
 
+@pytest.mark.slow_except(one_in=5)
 @pytest.mark.parametrize("journey", JOURNEYS, ids=lambda journey: journey.name)
 def test_replicas_that_take_turns_tell_and_count_the_same(journey: Journey) -> None:
     run = Run(journey)
@@ -140,6 +142,7 @@ def test_an_undisturbed_journey_counts_each_transition_once(journey: Journey) ->
     assert end["counted"] == {series: events[reason] for series, reason in SERIES.items()}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("journey", IN_LANES, ids=lambda journey: journey.name)
 def test_wherever_a_fault_strikes_either_lane_the_end_is_the_same(journey: Journey) -> None:
     passes = recorded(journey)[1]

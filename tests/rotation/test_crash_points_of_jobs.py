@@ -56,6 +56,7 @@ def test_an_undisturbed_journey_reports_each_change_once_and_leaves_no_mark(
     assert names.CLOSED not in str(run.cluster.objects[NODE])
 
 
+@pytest.mark.slow_except("the user freezes")
 @every_journey
 def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:
     passes = [

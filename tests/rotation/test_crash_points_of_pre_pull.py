@@ -54,6 +54,7 @@ def test_an_undisturbed_journey_reports_its_course_and_leaves_no_pod(journey: Jo
     assert PULLER not in run.cluster.objects[POD]
 
 
+@pytest.mark.slow_except("the policy is lost")
 @every_journey
 def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:
     passes = [each for each in recorded(journey)[1] if each.decision.step not in WITHOUT_PRE_PULL]

@@ -100,6 +100,7 @@ def test_faults_strike_in_every_state_of_every_record() -> None:
     }
 
 
+@pytest.mark.slow_except("the workloads recover", "the drift vanishes during the surge")
 @every_journey
 def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:
     passes = syncs_to_strike()[journey]

@@ -24,6 +24,7 @@ from tests.support.environment import HARMFUL, HELPFUL, Around
 from tests.support.fixtures import NODEPOOL, load, paths
 from tests.support.metamodel import GROUPS, Cluster
 from tests.support.scene import LATE, idle
+from tests.support.sizes import sized
 from tests.support.walk import Walk
 from tests.support.world import NOW, World, node, nodeclaim, policy, workload
 
@@ -47,7 +48,7 @@ steps = st.one_of(
     st.tuples(st.sampled_from(HARMFUL), st.integers(0, 7)),
 )
 walks = settings(
-    max_examples=WALKS or 70,
+    max_examples=WALKS or sized(8, soak=70),
     derandomize=not WALKS,
     database=None,
     print_blob=True,
@@ -152,6 +153,7 @@ def test_a_walk_without_trouble_rotates() -> None:
     assert [kind for _, kind, _ in walk.told] == ["terminal"]
 
 
+@pytest.mark.slow_except(one_in=4)
 @pytest.mark.parametrize("after", range(len(HAPPY) + 1))
 @pytest.mark.parametrize("nth", range(3))
 @pytest.mark.parametrize("at", [0, 1])
@@ -185,6 +187,7 @@ LAGS = ((1, {"nodeclaims"}), (2, {"nodeclaims"}), (1, {"nodeclaims", "pods"}),
 """How many changes ago which groups of a request are shown."""
 
 
+@pytest.mark.slow_except("3-False", "7-False")
 @pytest.mark.parametrize("late", [False, True])
 @pytest.mark.parametrize("after", range(len(HAPPY) + 1))
 def test_one_pass_that_lags_behind_one_event(late: bool, after: int) -> None:
@@ -238,7 +241,7 @@ def test_a_node_on_which_somebody_lives_is_not_reaped(lived_on: bool) -> None:
     assert [kind for _, kind, _ in walk.told] == ["failure"]
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(sized(1, soak=3)))
 @pytest.mark.parametrize("name", list(paths(NODEPOOL))[::7])
 def test_the_order_of_a_request_does_not_matter(name: str, seed: int) -> None:
     fixture = load(NODEPOOL, name)

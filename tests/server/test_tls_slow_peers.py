@@ -192,6 +192,7 @@ FILLS: dict[str, Callable[[socket.socket], socket.socket]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fill", FILLS.values(), ids=FILLS)
 def test_peers_that_do_nothing_keep_nobody_out(
     tmp_path: Path, fill: Callable[[socket.socket], socket.socket]

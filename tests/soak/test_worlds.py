@@ -8,8 +8,9 @@ import pytest
 
 from tests.soak.playing import play
 from tests.soak.promises import PROMISES
+from tests.support.sizes import sized
 
-FIRST, _, LAST = os.environ.get("NODEROTATION_SEEDS", "1-24").partition("-")
+FIRST, _, LAST = os.environ.get("NODEROTATION_SEEDS", sized("1-3", soak="1-1000")).partition("-")
 
 
 @pytest.mark.parametrize("seed", range(int(FIRST), int(LAST or FIRST) + 1))

@@ -73,6 +73,7 @@ def _events(live: Live) -> list[Json]:
     return [write for write in live.writes if "event" in write]
 
 
+@pytest.mark.slow_except(one_in=5)
 @pytest.mark.parametrize("name", sorted(set(UNTROUBLED) - AT_AN_EDGE))
 def test_a_repeated_request_tells_and_counts_nothing(name: str) -> None:
     fixture = load(NODEPOOL, name)
@@ -85,6 +86,7 @@ def test_a_repeated_request_tells_and_counts_nothing(name: str) -> None:
     assert (lines, _events(live), counters(hook)) == ([], events, counted)
 
 
+@pytest.mark.slow_except(one_in=5)
 @pytest.mark.parametrize("name", sorted(set(UNTROUBLED) - AT_AN_EDGE))
 def test_two_replicas_count_one_request_once(name: str) -> None:
     fixture = load(NODEPOOL, name)
@@ -96,6 +98,7 @@ def test_two_replicas_count_one_request_once(name: str) -> None:
     assert (_events(live), _sum(first, second)) == (events, counted)
 
 
+@pytest.mark.slow_except(one_in=5)
 @pytest.mark.parametrize("name", UNTROUBLED)
 def test_a_failing_event_api_changes_neither_answer_nor_counters(name: str) -> None:
     fixture = load(NODEPOOL, name)

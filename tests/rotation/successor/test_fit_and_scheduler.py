@@ -23,8 +23,9 @@ from tests.scenarios import wishes
 from tests.scenarios.stage import Object
 from tests.scenarios.usable import unplaced
 from tests.scenarios.wishes import CPU, DRIVER, HOST, LICENCE, ZONE, rule
+from tests.support.sizes import sized
 
-CASES = 4000
+CASES = sized(1000, soak=4000)
 SPACES = ("shop", "bank")
 NAMESPACES = [
     {"metadata": {"name": one, "labels": {NAMESPACE_NAME: one, "team": one}}} for one in SPACES

@@ -17,16 +17,18 @@ from tests.simulator.demo.runs import LONGEST, PROGRAM, TESTED
 
 pytestmark = pytest.mark.timeout(LONGEST)
 HEARS = "import signal; signal.signal(signal.SIGINT, signal.default_int_handler)"
+ENDS_EARLY = "from simulator.demo import run; run.AT_THE_LATEST = run.schedule.WINDOWS[0].start"
+"""Makes the demo write its report before the first rotation."""
 
 
-def begin(folder: Path, *flags: str, stdout: int) -> subprocess.Popen[str]:
+def begin(folder: Path, *flags: str, stdout: int, prelude: str = "pass") -> subprocess.Popen[str]:
     """A demo in a process of its own, whose temporary files are in ``folder``/tmp.
 
     It hears Ctrl-C also when these tests run in the background, where a shell has it ignored.
     """
     (folder / "tmp").mkdir()
     return subprocess.Popen(
-        [sys.executable, "-c", f"{HEARS}; {PROGRAM}", "demo", *flags],
+        [sys.executable, "-c", f"{HEARS}; {prelude}; {PROGRAM}", "demo", *flags],
         env={**os.environ, "TMPDIR": str(folder / "tmp"), "PYTHONPATH": str(TESTED)},
         stdout=stdout,
         stderr=subprocess.PIPE,
@@ -59,6 +61,7 @@ def test_a_history_that_cannot_be_written_is_refused_before_the_demo(tmp_path: P
     assert f"Cannot write {file}: No such file or directory" in " ".join(done.stderr.split())
 
 
+@pytest.mark.slow_except("15")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_a_demo_that_is_ended_leaves_its_history_and_nothing_else(
     number: signal.Signals, tmp_path: Path
@@ -80,7 +83,7 @@ def test_a_demo_that_is_ended_leaves_its_history_and_nothing_else(
 def test_an_output_that_is_full_is_told_of(tmp_path: Path) -> None:
     with Path("/dev/full").open("w") as full:
         flags = ("--pace", "0", "--output", "json")
-        with begin(tmp_path, *flags, stdout=full.fileno()) as demo:
+        with begin(tmp_path, *flags, stdout=full.fileno(), prelude=ENDS_EARLY) as demo:
             assert demo.stderr is not None
             said = demo.stderr.read()
     assert (demo.returncode, said) == (

@@ -26,12 +26,14 @@ def demo(mutant: Mutant, folder: Path) -> Ran:
     return run(folder, "--output", "json", package=faulty, until=[mutant.found_by])
 
 
+@pytest.mark.slow
 def test_without_a_fault_nothing_ends_it_early(tmp_path: Path) -> None:
     """So what is found of a mutant comes of its fault, not of a history that is cut short."""
     ran = run(tmp_path, "--output", "json", until={one.found_by for one in (*EVERY, RESTLESS)})
     assert (ran.status, ran.said["violations"]) == (0, [])
 
 
+@pytest.mark.slow_except("the-cordon-is-left-out", "every-eviction-is-allowed")
 @pytest.mark.parametrize("mutant", EVERY, ids=lambda mutant: mutant.name.replace(" ", "-"))
 def test_it_is_found(mutant: Mutant, tmp_path: Path) -> None:
     ran = demo(mutant, tmp_path)
@@ -68,6 +70,7 @@ RESTLESS = Mutant(
 )
 
 
+@pytest.mark.slow
 def test_hooks_that_never_rest_are_named_soon(tmp_path: Path) -> None:
     ran = demo(RESTLESS, tmp_path)
     assert (ran.status, ran.stderr) == (1, "")
@@ -75,6 +78,7 @@ def test_hooks_that_never_rest_are_named_soon(tmp_path: Path) -> None:
     assert named.startswith(f"comes_to_rest: NodePool {manifests.POOL} was changed ")
 
 
+@pytest.mark.slow
 def test_hooks_that_fail_are_named_before_all_that_follows(tmp_path: Path) -> None:
     log = tmp_path / "hooks.log"
     ran = run(tmp_path, "--no-page", "--log", str(log), package=mutate(BROKEN, tmp_path / "copy"))

@@ -17,9 +17,12 @@ from simulator.demo.run import PROMISED, Demo
 from simulator.verdict.case import Case
 from simulator.verdict.checks import ALWAYS, IN_THEIR_TIME, violations
 
+FLOOD = 150
+"""The number of changes at one moment that suggests a hook server that does not come to rest."""
+
 
 def play(*promises: str) -> None:
-    """Run the command line; the promises are looked at whenever another node is gone."""
+    """Run the command line, and check the promises after each node and during a flood of changes."""
     watched = [one for one in (*ALWAYS, *IN_THEIR_TIME, *PROMISED) if one.__name__ in promises]
 
     class Watched(Demo):
@@ -29,8 +32,9 @@ def play(*promises: str) -> None:
         def _is_over(self) -> bool:
             rows = self._progress.rows.values()
             gone = sum(row.state in {State.REPLACED, State.LOST} for row in rows)
-            if gone > self._gone:
+            if gone > self._gone or self._cluster.store.revision > self._revision + FLOOD:
                 self._gone = gone
+                self._look()
                 if violations(Case(self.history, manifests.POOL, self.marks), watched):
                     return True
             return super()._is_over()

@@ -7,8 +7,10 @@ import pytest
 from tests.soak.safety.judging import judge_seed
 from tests.soak.safety.known import KNOWN_FAILURES
 from tests.support.known_failures import assert_no_problems, seed_cases
+from tests.support.sizes import sized
 
 
+@pytest.mark.slow_except("82-worlds with the Event RotationHalted")
 @pytest.mark.parametrize(
     ("seed", "shown"),
     [
@@ -35,6 +37,7 @@ def test_a_world_keeps_the_promises(seed: int, shown: str) -> None:
     assert shown in outcome.counts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seed", "check"), [(27, "forced_only_on_last_chance"), (82, "bad_image_is_contained")]
 )
@@ -43,6 +46,6 @@ def test_the_verdict_notices_when_the_workload_checks_are_off(seed: int, check: 
     assert check in {breach.partition(":")[0] for breach in judge_seed(seed, "Warn").breaches}
 
 
-@pytest.mark.parametrize("seed", seed_cases(KNOWN_FAILURES, KNOWN_FAILURES))
+@pytest.mark.parametrize("seed", seed_cases(sized((357,), soak=(*KNOWN_FAILURES,)), KNOWN_FAILURES))
 def test_a_bad_image_is_contained_although_the_template_changes_again(seed: int) -> None:
     assert_no_problems(judge_seed(seed).breaches)
