@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from datetime import datetime, timedelta
 
 import click
+
+from hooks.rotation.model.durations import format_timestamp
 
 
 class InputError(click.ClickException):
@@ -19,6 +22,16 @@ def print_note(text: str) -> None:
     click.echo(f"note: {text}", err=True)
 
 
+def to_json(result: Mapping[str, object], indent: int | None = 2) -> str:
+    """Return a result as JSON, with each time in RFC 3339 and each duration in whole seconds."""
+    return json.dumps(result, indent=indent, default=plain_value)
+
+
+def plain_value(value: datetime | timedelta) -> str | int:
+    """Return a time or a duration in the form for other programs. Both are rounded down to seconds."""
+    return format_timestamp(value) if isinstance(value, datetime) else value // timedelta(seconds=1)
+
+
 def print_result(output: str, result: Mapping[str, object], text: str) -> None:
     """Print ``result`` as JSON if ``output`` is "json", and otherwise print the human-readable ``text``."""
-    click.echo(json.dumps(result, indent=2) if output == "json" else text)
+    click.echo(to_json(result) if output == "json" else text)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -11,6 +10,7 @@ import click
 from forecast.history.node_ages import known_nodes
 from forecast.history.selection import Filters, node_names, select_history, workload_names
 from hooks.history.model import Outcome
+from noderotation.console import to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags, require_name
 from noderotation.flags.shared import output_flag
 from noderotation.inputs.history_source import read_archive
@@ -18,7 +18,7 @@ from noderotation.inputs.source import Source
 from noderotation.output.history.history_data import history_csv, history_json
 from noderotation.output.history.history_text import history_text
 from noderotation.output.history.node_text import node_text
-from noderotation.output.words import printable
+from noderotation.output.layout import printable
 
 _DEFAULT_PERIOD: Final = timedelta(hours=24)
 
@@ -77,7 +77,7 @@ def command(
     filters = Filters(scope.pools, node, workload, outcomes)
     history = select_history(archive, scope.period(now, default_since), filters, notes)
     if output == "json":
-        click.echo(json.dumps(history_json(history), indent=2))
+        click.echo(to_json(history_json(history)))
     elif output == "csv":
         click.echo(history_csv(history).encode(), nl=False)
         for note in (

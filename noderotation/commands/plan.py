@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib
-import json
 import sys
 import threading
 from collections.abc import Iterator
@@ -15,6 +14,7 @@ import click
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.simulated_node import Assumptions
 from forecast.report import build_report
+from noderotation.console import to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
@@ -84,7 +84,7 @@ def command(
             (page.render_html(result) if output == "html" else page.render_svg(drawn)).encode()
         )
     elif output == "json" and not is_narrowed:
-        click.echo(json.dumps(plan_json(result), indent=2))
+        click.echo(to_json(plan_json(result)))
     elif output == "text" and result.has_policy and not is_narrowed:
         click.echo(plan_text(result, complete=complete))
     else:

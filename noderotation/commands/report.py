@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib
-import json
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from functools import partial
@@ -16,6 +15,7 @@ from forecast.history.age_report import AgeReport, build_age_report
 from forecast.history.archive import Archive
 from forecast.history.node_ages import Verdict
 from hooks.history.model import BlockedBy
+from noderotation.console import to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags
 from noderotation.flags.shared import (
     output_flag,
@@ -27,7 +27,7 @@ from noderotation.inputs.history_source import read_archive, saved_by
 from noderotation.inputs.source import Source
 from noderotation.output.history.report_data import report_csv, report_json
 from noderotation.output.history.report_text import report_text
-from noderotation.output.words import printable
+from noderotation.output.layout import printable
 
 _DEFAULT_PERIOD: Final = timedelta(days=30)
 _FIRST_SYNC: Final = timedelta(minutes=10)
@@ -119,7 +119,7 @@ def _blockers(
 
 def _print(report: AgeReport, output: str, scope: Scope) -> None:
     if output == "json":
-        click.echo(json.dumps(report_json(report), indent=2))
+        click.echo(to_json(report_json(report)))
     elif output == "html":
         # Imported here so that the other formats do not have to wait for Jinja to load.
         click.echo(

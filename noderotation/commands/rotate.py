@@ -81,7 +81,7 @@ def command(
         fields, text = _request_pool(cluster, str(pool), before)
     print_result(
         output,
-        {"nodePool": pool, "createdBefore": before and format_timestamp(before), **fields},
+        {"nodePool": pool, "createdBefore": before, **fields},
         text,
     )
 
@@ -173,7 +173,7 @@ def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> 
 def _as_json(forecast: RequestEstimate) -> Json:
     return {
         "obstacles": forecast.obstacles,
-        "doneBy": forecast.done_by and format_timestamp(forecast.done_by),
+        "doneBy": forecast.done_by,
         **({"notes": forecast.notes} if forecast.notes else {}),
     }
 

@@ -6,7 +6,6 @@ nodes that are due for rotation will be rotated.
 
 from __future__ import annotations
 
-import json
 import sys
 from collections.abc import Container, Sequence
 from contextlib import suppress
@@ -25,6 +24,7 @@ from forecast.model.simulation import simulate_until
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool
+from noderotation.console import to_json
 from noderotation.flags.forecast import forecast_flags
 from noderotation.flags.pool_argument import file_hint, split_arguments
 from noderotation.flags.shared import (
@@ -34,8 +34,8 @@ from noderotation.inputs.cluster_reading import OnDemandReader
 from noderotation.inputs.forecast_source import open_listing, read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.output.json_output import status_json
+from noderotation.output.layout import printable
 from noderotation.output.text import status_text
-from noderotation.output.words import printable
 
 
 @click.command(name="status")
@@ -109,7 +109,7 @@ def _render_status(
         now = source.start()
         pools, notes = _read_one_status(source, pool_name, now, assumed)
     if output == "json":
-        return json.dumps(status_json(pools, now, notes), indent=None if watching else 2)
+        return to_json(status_json(pools, now, notes), indent=None if watching else 2)
     text = status_text(pools, now, notes)
     return f"{format_timestamp(now)}\n{text}\n" if watching else text
 

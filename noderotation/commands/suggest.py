@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import json
-
 import click
 
 from forecast.suggest.needs import Request
 from forecast.suggest.suggestion import suggest
 from hooks.protocol.suggestions import closest_names
+from noderotation.console import to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
 from noderotation.flags.shared import (
@@ -74,7 +73,7 @@ def command(*, source: Source, request: Request, output: str) -> None:
         raise click.BadParameter(message, param_hint="--recreate")
     result = suggest(cluster, now, request)
     if output == "json":
-        click.echo(json.dumps(suggestion_json(result), indent=2))
+        click.echo(to_json(suggestion_json(result)))
     else:
         click.echo(policies_yaml(result), nl=bool(result.drafts))
         click.echo(summary_text(result), err=True)

@@ -14,7 +14,6 @@ import click
 from hooks.rotation.model.durations import (
     add_clamped,
     format_human_duration,
-    format_timestamp,
 )
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.chances import merge_exclusions
@@ -72,15 +71,15 @@ def _as_json(policy: Policy, now: datetime, ahead: timedelta) -> dict[str, objec
     current = open_occurrence(policy.windows, now)
     opens = next_opening(policy.windows, now)
     figures = window_figures(policy.windows, now)
-    closes = None if current is None or figures.continuous else format_timestamp(current.end)
+    closes = None if current is None or figures.continuous else current.end
     return {
         "name": policy.name,
         "open": current is not None,
-        "opensAt": None if opens is None else format_timestamp(opens),
+        "opensAt": opens,
         "closesAt": closes,
-        "periodSeconds": figures.period // _SECOND,
+        "periodSeconds": figures.period,
         "occurrences": [
-            {"start": format_timestamp(occurrence.start), "end": format_timestamp(occurrence.end)}
+            {"start": occurrence.start, "end": occurrence.end}
             for occurrence in _upcoming_occurrences(policy, now, ahead)
         ],
     }

@@ -26,7 +26,7 @@ from noderotation.flags.shared import (
 from noderotation.flags.values import zone_flag
 from noderotation.inputs.history_source import DUMP_COMMAND
 from noderotation.inputs.times import parse_time_flag
-from noderotation.output.history.screen import Screen
+from noderotation.output.layout import Screen
 
 EPILOG: Final = (
     f"\b\nTo read a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}"

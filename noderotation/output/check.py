@@ -9,13 +9,13 @@ from itertools import groupby
 from typing import Final
 
 from forecast.check_report import PoolSchedule, Report, Row
+from forecast.wording import counted
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.windows import HORIZON, occurrences
 from noderotation.output.consolidation_advice import Advice
 
-_SECOND: Final = timedelta(seconds=1)
 _CLOCK_CHANGES: Final = 4
 """The most windows in a year whose length changes in the same way because of daylight saving time."""
 _SEVERITY_LABELS: Final = {"fatal": "FATAL  ", "warning": "warning"}
@@ -43,10 +43,7 @@ _NO_ROTATION: Final = frozenset(
 
 
 def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
-    """Return the report of ``noderotation check`` in its stable JSON format, with durations in seconds.
-
-    Durations are rounded down to whole seconds.
-    """
+    """Return the report of ``noderotation check`` in its stable JSON format."""
     return {
         "findings": [
             {
@@ -63,9 +60,9 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
             {
                 "nodePool": entry.pool,
                 "policy": entry.policy,
-                "periodSeconds": entry.schedule.period // _SECOND,
-                "tRotSeconds": entry.schedule.max_rotation_time // _SECOND,
-                "ageThresholdSeconds": _seconds(entry.schedule.age_threshold),
+                "periodSeconds": entry.schedule.period,
+                "tRotSeconds": entry.schedule.max_rotation_time,
+                "ageThresholdSeconds": entry.schedule.age_threshold,
                 "chances": entry.schedule.chances,
                 "capacity": entry.schedule.capacity,
             }
@@ -149,7 +146,7 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
     sentence = f"A node becomes due for rotation when its age reaches {format_human_duration(age)}"
     if lifetime is not None:
         if not schedule.continuous and schedule.chances is not None and schedule.chances > 0:
-            windows = _pluralize(schedule.chances, "window")
+            windows = counted(schedule.chances, "window")
             sentence += f". The node then has at least {windows} for its rotation,"
         sentence += f" and expires when its age reaches {format_human_duration(lifetime)}"
     yield f"{sentence}."
@@ -158,7 +155,7 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
 def _describe_capacity(entry: PoolSchedule) -> str:
     """Return sentences about how many rotations fit in a window, and how often a window opens."""
     schedule = entry.schedule
-    rotations = _pluralize(schedule.capacity, "rotation")
+    rotations = counted(schedule.capacity, "rotation")
     longest = f"One rotation can take up to {format_human_duration(schedule.max_rotation_time)}."
     if schedule.continuous:
         return f"The windows never close, and {rotations} can start each day. {longest}"
@@ -173,7 +170,7 @@ def _describe_starts(entry: PoolSchedule) -> str:
     usual = [_starts_in(length, schedule) for length, n in lengths.items() if n > _CLOCK_CHANGES]
     fewest, most = min(usual, default=schedule.capacity), max(usual, default=schedule.capacity)
     text = (
-        f"{_pluralize(most, 'rotation')} can start in each window"
+        f"{counted(most, 'rotation')} can start in each window"
         if fewest == most
         else f"{fewest} to {most} rotations can start in a window, depending on its length"
     )
@@ -197,21 +194,13 @@ def _format_finding(row: Row) -> str:
     return f"  {_SEVERITY_LABELS[row.finding.severity]} {row.finding.code}: {row.finding.message}"
 
 
-def _seconds(span: timedelta | None) -> int | None:
-    return None if span is None else span // _SECOND
-
-
 def _summary_line(report: Report) -> str:
     fatal = sum(row.finding.severity == "fatal" for row in report.rows)
     warnings = len(report.rows) - fatal
     if report.is_clean:
         return "No problems found."
-    counts = f"{_pluralize(fatal, 'fatal finding')}, {_pluralize(warnings, 'warning')}"
+    counts = f"{counted(fatal, 'fatal finding')}, {counted(warnings, 'warning')}"
     if report.notes:
-        counts += f", {_pluralize(len(report.notes), 'note')}"
+        counts += f", {counted(len(report.notes), 'note')}"
     consequence = " NodePools with a fatal finding are not rotated." if fatal else ""
     return f"Found {counts}.{consequence}"
-
-
-def _pluralize(number: int, noun: str) -> str:
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

@@ -13,7 +13,7 @@ from forecast.model.plan import Plan, PoolPlan
 from forecast.model.simulated_node import Attempt, SimulatedNode
 from forecast.wording import counted, roughly
 from hooks.rotation.checks.drain_blockers import join_first
-from hooks.rotation.model.durations import format_human_duration, format_timestamp
+from hooks.rotation.model.durations import format_human_duration
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport
@@ -55,7 +55,7 @@ def summary_fields(plan: Plan) -> dict[str, object]:
 
 def attempt_fields(attempt: Attempt) -> dict[str, object]:
     """Return the member of a planned rotation that says when its node is closed, if the node is."""
-    return {} if attempt.closed is None else {"closedAt": format_timestamp(attempt.closed)}
+    return {} if attempt.closed is None else {"closedAt": attempt.closed}
 
 
 def status_lines(status: PoolStatusReport, now: datetime) -> list[str]:
@@ -92,13 +92,13 @@ def status_fields(status: PoolStatusReport) -> dict[str, object]:
         {
             "node": each.node,
             "nodeClaim": each.claim,
-            "since": each.since and format_timestamp(each.since),
+            "since": each.since,
             "awaitedPods": list(each.pods),
         }
         for each in status.closed
     ]
     planned = [
-        {"node": each.node, "nodeClaim": each.claim, "at": format_timestamp(each.at)}
+        {"node": each.node, "nodeClaim": each.claim, "at": each.at}
         for each in status.planned_closings
     ]
     has_jobs = status.policy is not None and status.policy.jobs is not None

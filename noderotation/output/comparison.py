@@ -10,7 +10,7 @@ from forecast.model.comparison import Comparison, Measures, Side
 from forecast.model.moves import Outage
 from forecast.report import Report
 from forecast.wording import roughly
-from hooks.rotation.model.durations import format_human_duration, format_timestamp
+from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
 from noderotation.output.layout import Table, table_lines
 
@@ -118,7 +118,7 @@ def comparison_fields(report: Report) -> dict[str, object]:
                     "nodeClaim": drain.life.claim.name,
                     "node": drain.life.node_name or None,
                     "generation": drain.life.generation,
-                    "at": format_timestamp(drain.start),
+                    "at": drain.start,
                     "inWorkingHours": drain.life in alone.in_working_hours,
                 }
                 for drain in alone.drains
@@ -127,7 +127,7 @@ def comparison_fields(report: Report) -> dict[str, object]:
         },
         "outages": _outage_fields(report.comparison.expected.outages),
         "comparison": {
-            "until": format_timestamp(report.alone.until),
+            "until": report.alone.until,
             "workingHours": {
                 "days": [WEEKDAY_NAMES[day] for day in sorted(hours.days)],
                 "start": f"{hours.start // 60:02}:{hours.start % 60:02}",
@@ -148,8 +148,7 @@ def _both_sides(alone: Side, planned: Side | None, pool: str | None) -> dict[str
 
 
 def _measure_fields(measures: Measures) -> dict[str, object]:
-    values = ((member, getattr(measures, attribute)) for attribute, member, _ in MEASURES)
-    return {k: int(v.total_seconds()) if isinstance(v, timedelta) else v for k, v in values}
+    return {member: getattr(measures, attribute) for attribute, member, _ in MEASURES}
 
 
 def _outage_fields(outages: Sequence[Outage]) -> list[dict[str, object]]:
@@ -160,8 +159,8 @@ def _outage_fields(outages: Sequence[Outage]) -> list[dict[str, object]]:
             "name": outage.workload.name,
             "replicas": outage.replicas,
             "nodePool": outage.pool,
-            "start": format_timestamp(outage.start),
-            "end": outage.end and format_timestamp(outage.end),
+            "start": outage.start,
+            "end": outage.end,
         }
         for outage in outages
     ]

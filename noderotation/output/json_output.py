@@ -13,7 +13,6 @@ from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from forecast.report import Report
-from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.state.halt import describe_halt
 from noderotation.output import closing, words
 from noderotation.output.comparison import comparison_fields
@@ -40,10 +39,11 @@ def plan_json(report: Report) -> JsonObject:
     ]
     missed = [_node_fields(life) | _reason_fields(life) for life in plan.lives if life.missed]
     early = [life for life in plan.lives if life.is_rotated_early]
-    failed = [_attempt_fields(life, attempt) for life in plan.lives for attempt in life.failures]
+    failed = [(life, attempt) for life in plan.lives for attempt in life.failures]
+    failed.sort(key=lambda each: each[1].start.replace(microsecond=0))
     return {
-        "at": _format_timestamp(plan.now),
-        "until": _format_timestamp(plan.until),
+        "at": plan.now,
+        "until": plan.until,
         "summary": {
             "rotations": len(rotations),
             "missed": len(missed),
@@ -59,12 +59,12 @@ def plan_json(report: Report) -> JsonObject:
             for life in plan.lives
             if life.turn is None
         ],
-        "failedAttempts": sorted(failed, key=lambda entry: str(entry["start"])),
+        "failedAttempts": [_attempt_fields(*each) for each in failed],
         "windows": [
             {
                 "nodePool": pool.pool.name,
-                "start": _format_timestamp(window.start),
-                "end": _format_timestamp(window.end),
+                "start": window.start,
+                "end": window.end,
                 "demand": window.due,
                 "capacity": window.capacity,
                 "rotations": window.started,
@@ -99,17 +99,17 @@ def _node_fields(life: SimulatedNode) -> JsonObject:
         "nodeClaim": life.claim.name,
         "node": life.node_name or None,
         "generation": life.generation,
-        "created": _format_timestamp(life.claim.created),
-        "deadline": _format_timestamp(life.deadline),
+        "created": life.claim.created,
+        "deadline": life.deadline,
     }
 
 
 def _attempt_fields(life: SimulatedNode, attempt: Attempt) -> JsonObject:
     return _node_fields(life) | {
         "mode": attempt.mode.value,
-        "start": _format_timestamp(attempt.start),
-        "drainStart": _format_timestamp(attempt.deleted),
-        "end": _format_timestamp(attempt.end),
+        "start": attempt.start,
+        "drainStart": attempt.deleted,
+        "end": attempt.end,
         "canary": attempt.canary,
         "lastChance": attempt.last_chance,
         **closing.attempt_fields(attempt),
@@ -177,7 +177,7 @@ def status_json(
 ) -> JsonObject:
     """Return the JSON object that ``noderotation status --output json`` prints."""
     return {
-        "at": _format_timestamp(now),
+        "at": now,
         "pools": [
             {
                 "nodePool": status.pool,
@@ -191,10 +191,10 @@ def status_json(
                 "detail": status.detail or None,
                 "candidates": status.candidates,
                 "blockers": list(status.blockers),
-                "nextEdge": _format_timestamp(status.next_edge),
+                "nextEdge": status.next_edge,
                 "left": status.left,
                 "willExpire": status.missing,
-                "doneAt": _format_timestamp(status.done),
+                "doneAt": status.done,
                 **_safety_fields(status),
                 **_ahead_fields(status),
                 **closing.status_fields(status),
@@ -206,14 +206,14 @@ def status_json(
 
 
 def _rotation_fields(rotation: RotationProgress) -> JsonObject:
-    flight, second = rotation.rotation, timedelta(seconds=1)
+    flight = rotation.rotation
     return {
         "nodeClaim": flight.claim.name,
         "mode": flight.lane.mode.value,
         "phase": rotation.phase.value,
-        "start": _format_timestamp(flight.start),
-        "elapsedSeconds": rotation.elapsed // second,
-        "boundSeconds": None if rotation.bound is None else rotation.bound // second,
+        "start": flight.start,
+        "elapsedSeconds": rotation.elapsed,
+        "boundSeconds": rotation.bound,
         "successor": None if flight.successor is None else flight.successor.name,
         "canary": flight.is_canary,
         **({} if rotation.pre_pull is None else {"prePull": _pre_pull_fields(rotation.pre_pull)}),
@@ -226,7 +226,7 @@ def _pre_pull_fields(status: PrePullStatus) -> JsonObject:
         "node": status.node,
         "pulled": status.pulled,
         "missing": status.missing,
-        "timeoutAt": _format_timestamp(status.timeout_at),
+        "timeoutAt": status.timeout_at,
         "message": status.detail or None,
     }
 
@@ -239,7 +239,7 @@ def _ahead_fields(status: PoolStatusReport) -> JsonObject:
     }
     return {
         "ahead": [
-            {"nodeClaim": name, "start": _format_timestamp(start)}
+            {"nodeClaim": name, "start": start}
             for name, start in {**starts, **status.ahead}.items()
         ]
     }
@@ -254,8 +254,8 @@ def _safety_fields(status: PoolStatusReport) -> JsonObject:
                 "nodeClaim": each.move.claim,
                 "canary": each.move.canary,
                 "awaitedWorkloads": [workload.title for workload in each.awaited],
-                "recoveryDeadline": _format_timestamp(each.recovered_by if each.awaited else None),
-                "soakEnd": _format_timestamp(each.until if each.soaking else None),
+                "recoveryDeadline": each.recovered_by if each.awaited else None,
+                "soakEnd": each.until if each.soaking else None,
             }
             for each in safety.verifications
         ],
@@ -264,7 +264,7 @@ def _safety_fields(status: PoolStatusReport) -> JsonObject:
                 "nodeClaim": each.claim,
                 "reason": each.cause.code,
                 "message": each.cause.detail,
-                "lastChanceAt": _format_timestamp(each.last_chance),
+                "lastChanceAt": each.last_chance,
             }
             for each in safety.skipped
         ],
@@ -277,15 +277,11 @@ def _halt_fields(status: PoolStatusReport) -> JsonObject | None:
     if halt is None:
         return None
     return {
-        "since": _format_timestamp(halt.at),
+        "since": halt.at,
         "nodeClaim": halt.move.claim,
         "workloads": [workload.title for workload in halt.move.workloads],
         "newImage": (halt.move.new and halt.move.new.image) or None,
         "lastGoodImage": halt.move.old.image or None,
-        "firstMissedDeadline": _format_timestamp(halt.deadline),
+        "firstMissedDeadline": halt.deadline,
         "message": describe_halt(status.pool, halt),
     }
-
-
-def _format_timestamp(at: datetime | None) -> str | None:
-    return None if at is None else format_timestamp(at)

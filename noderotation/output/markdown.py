@@ -11,8 +11,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from noderotation.output import words
-from noderotation.output.layout import Block, Items, narrow_table_lines
+from noderotation.output.layout import Block, Items, narrow_table_lines, printable
 
 _ACTIVE: Final = re.compile(r"[`<>@&\[\]]|(?<=:)/")
 _TOKEN: Final = re.compile(r"`(?P<code>[^` ][^`]*)`(?P<end>[.,;:]?)(?!\S)|\S+")
@@ -35,11 +34,11 @@ def markdown_text(blocks: Sequence[Block]) -> str:
 
 
 def _inert(text: str) -> str:
-    return _ACTIVE.sub(lambda found: f"\\x{ord(found[0]):02x}", words.printable(text))
+    return _ACTIVE.sub(lambda found: f"\\x{ord(found[0]):02x}", printable(text))
 
 
 def _inline(text: str) -> str:
-    return _TOKEN.sub(_token, words.printable(text))
+    return _TOKEN.sub(_token, printable(text))
 
 
 def _token(found: re.Match[str]) -> str:

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from itertools import groupby
-from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
 from forecast.inputs import Note
@@ -23,13 +22,13 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state.halt import explain_halt
 from noderotation.output import closing, words
 from noderotation.output.comparison import comparison_lines
-from noderotation.output.layout import table_lines
+from noderotation.output.layout import Screen, printable, table_lines
 from noderotation.output.pod_risks import risk_blocks
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport
 
-WIDTH: Final = 80
+_STATUS_SCREEN: Final = Screen(80)
 _UNKNOWN: Final = "unknown"
 _STATUS_LEGEND: Final = (
     "NEXT is the time until the NodePool's wait ends, such as for the next window.",
@@ -71,7 +70,7 @@ def plan_text(report: Report, *, complete: bool = False) -> str:
     blocks.append([_SHORT_ANSWERS] if len(plan.lives) >= _LONG_PLAN else [])
     # The summary comes last, because the end of the output is what the user sees first in a terminal.
     blocks.append([f"{words.sums(plan)}.", f"{words.verdict(plan)}."])
-    return "\n\n".join("\n".join(map(words.printable, block)) for block in blocks if block)
+    return "\n\n".join("\n".join(map(printable, block)) for block in blocks if block)
 
 
 def _node_table(plan: Plan) -> list[str]:
@@ -143,6 +142,7 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
         if window.due or window.started
     ]
     idle_count = len(pool.windows) - len(rows)
+    idle = f"The plan has {counted(idle_count, 'window')} in which no node is waiting for rotation."
     rows = [
         row
         for _, similar_rows in groupby(rows, lambda row: row[1:])
@@ -153,16 +153,7 @@ def _window_table(pool: PoolPlan, plan: Plan) -> list[str]:
         words.assumed_for(pool, plan.assumed),
         *closing.plan_lines(pool, plan),
         *table_lines(("WINDOW", "LENGTH", "NODES DUE", "NODES THAT FIT", "ROTATED", ""), rows),
-        *(
-            [
-                (
-                    f"The plan has {counted(idle_count, 'window')} in which no node is"
-                    " waiting for rotation."
-                )
-            ]
-            if idle_count
-            else []
-        ),
+        *([idle] if idle_count else []),
     ]
 
 
@@ -199,7 +190,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
     header = ("POOL", "PHASE", "REASON", "NEXT", "LEFT", "DONE (UTC)")
     rows = [
         (
-            words.printable(status.pool),
+            printable(status.pool),
             status.phase.value,
             status.reason.value,
             _format_next_time(status, now),
@@ -213,7 +204,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
     other_columns_width = max(
         map(len, table_lines(header[1:], [row[1:] for row in rows])), default=0
     )
-    name_width = max(WIDTH - other_columns_width - 2, _MIN_NAME_WIDTH)
+    name_width = max(_STATUS_SCREEN.width - other_columns_width - 2, _MIN_NAME_WIDTH)
     lines = table_lines(
         header, [(_shorten_name(row[0], name_width), *row[1:]) for row in rows]
     ) or ["There are no NodePools."]
@@ -224,7 +215,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
             lines += ["", *_wrap_text(f'NodePool "{status.pool}":', "")]
             lines += [line for text in details for line in _wrap_text(text, "  ")]
     lines += ["", *_STATUS_LEGEND] if pools else []
-    return "\n".join(lines + [line for note in notes for line in _wrap_text(f"note: {note}", "")])
+    return "\n".join(lines + _STATUS_SCREEN.notes(notes, "  "))
 
 
 def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
@@ -233,7 +224,7 @@ def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
             yield from _wrap_text(f'HALTED: NodePool "{status.pool}"', "")
             # The command gets a line of its own, so that it can be copied.
             yield from _wrap_text(explain_halt(status.safety.halt), "  ")
-            yield f"    noderotation resume {words.printable(status.pool)}"
+            yield f"    noderotation resume {printable(status.pool)}"
             yield ""
 
 
@@ -303,10 +294,4 @@ def _shorten_name(name: str, max_length: int) -> str:
 
 
 def _wrap_text(text: str, indent: str) -> list[str]:
-    return wrap(
-        words.printable(text),
-        WIDTH,
-        initial_indent=indent,
-        subsequent_indent=indent + "  ",
-        break_on_hyphens=False,
-    )
+    return _STATUS_SCREEN.wrap(text, indent, indent + "  ")

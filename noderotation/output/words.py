@@ -401,13 +401,3 @@ def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
 def zone_of(policy: Policy | None) -> tzinfo:
     """Return the time zone of the policy's first maintenance window, or UTC if there is none."""
     return load_zone(policy.windows[0].timezone) if policy is not None and policy.windows else UTC
-
-
-def printable(text: str) -> str:
-    """Return the text with each unprintable character replaced by its escape sequence.
-
-    This stops text from the cluster from sending control codes to the terminal or starting a new line.
-    """
-    if text.isprintable():
-        return text
-    return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)

@@ -21,6 +21,7 @@ from forecast.report import Report
 from forecast.wording import counted, local, roughly
 from noderotation.output import words
 from noderotation.output.comparison import measures_table
+from noderotation.output.layout import printable
 from noderotation.page import overview
 from noderotation.page.findings import first_few, group_by_cause
 from noderotation.page.fleet_chart import FleetChart
@@ -40,6 +41,7 @@ _TEMPLATES.globals.update(
     counted=counted,
     local=local,
     roughly=roughly,
+    printable=printable,
     Timeline=Timeline,
     with_period=with_period,
     first_few=first_few,

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 import re
-from typing import Any
 
 import pytest
 
 from forecast.model.simulated_node import Assumptions
 from forecast.report import Report, build_report
 from forecast.selection import Selection, narrow, select
+from noderotation.console import to_json
 from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.output.answers.render import render_answer
@@ -250,7 +250,7 @@ def test_every_answer_about_a_large_cluster_fits_on_one_screen(large: Report) ->
 
 
 def test_the_parts_add_up_to_the_full_plan(large: Report) -> None:
-    full: Any = plan_json(large)
+    full = json.loads(to_json(plan_json(large)))
     for name in large.fleet.node_pools:
         part = json.loads(answer(large, Selection(pool=name), "json"))
         for member in ("rotations", "missed", "windows", "findings", "outages"):

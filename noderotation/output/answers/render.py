@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import json
-
 from forecast.report import Report
 from forecast.selection import Selection
-from hooks.rotation.model.durations import format_timestamp
+from noderotation.console import to_json
 from noderotation.output.answers import node, overview, window, workload
 from noderotation.output.json_output import plan_json
 from noderotation.output.layout import Block, fit_to_screen, screen_lines
@@ -23,7 +21,7 @@ def render_answer(
     blocks = _blocks(whole, report, selection, complete=complete)
     if output == "json":
         fields = {"answer": blocks[0], "selection": _selection_fields(report, selection)}
-        return json.dumps(fields | plan_json(report), indent=2)
+        return to_json(fields | plan_json(report))
     blocks = blocks if complete else fit_to_screen(blocks)
     return markdown_text(blocks) if output == "markdown" else "\n".join(screen_lines(blocks))
 
@@ -48,5 +46,5 @@ def _selection_fields(report: Report, selection: Selection) -> dict[str, object]
         "nodeClaim": claim and claim.name,
         "node": (claim and is_existing and claim.node_name) or None,
         "workload": selection.workload and workload.workload_fields(report, selection.workload),
-        "nextWindowEnd": selection.until and format_timestamp(selection.until),
+        "nextWindowEnd": selection.until,
     }

@@ -12,7 +12,6 @@ from forecast.model.replicas import Replica
 from forecast.report import Report
 from forecast.selection import Selection, pods_of
 from forecast.wording import counted, roughly
-from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.records import Workload
 from noderotation.output import words
 from noderotation.output.answers import parts
@@ -192,8 +191,8 @@ def workload_fields(report: Report, workload: Workload) -> dict[str, object]:
                 "node": move.drain.life.node_name or None,
                 "generation": move.drain.life.generation,
                 "how": _how(report, move),
-                "stops": (stop := _stop(report, move)) and format_timestamp(stop),
-                "readyAgain": stop and move.back and format_timestamp(move.back),
+                "stops": (stop := _stop(report, move)),
+                "readyAgain": stop and move.back,
             }
             for move in side.moves.get(workload, ())
         ]

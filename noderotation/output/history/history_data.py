@@ -9,7 +9,6 @@ from typing import Final
 from forecast.history.selection import History
 from hooks.history.manifests import record_name, to_json
 from hooks.history.model import RotationRecord
-from hooks.rotation.model.durations import format_timestamp
 from noderotation.output.history.report_data import unknown_json
 from noderotation.output.history.spreadsheet import Cell, to_csv
 
@@ -53,8 +52,8 @@ def history_csv(history: History) -> str:
 def history_json(history: History) -> dict[str, object]:
     """Return the records and the gaps of the period as a JSON object."""
     return {
-        "since": format_timestamp(history.period.since),
-        "until": format_timestamp(history.period.until),
+        "since": history.period.since,
+        "until": history.period.until,
         "outcomes": dict(sorted(Counter(r.outcome.value for r in history.records).items())),
         "gaps": [unknown_json(each) for each in history.unknowns],
         "notes": list(history.notes),

@@ -14,7 +14,8 @@ from forecast.history.period import format_age
 from forecast.history.selection import History
 from forecast.wording import counted, short_node_name
 from hooks.history.model import Outcome, RotationRecord
-from noderotation.output.history.screen import Entry, Screen
+from noderotation.output.history.explained_table import Entry, explained_table
+from noderotation.output.layout import Screen
 
 _PROBLEMS: Final = {
     Outcome.EXPIRED: "expired node",
@@ -45,7 +46,7 @@ def history_text(history: History, screen: Screen) -> str:
     body, shown = list[str](), 0
     if entries:
         free = room and room - 1 - (_ROOM_FOR_OTHERS if others else 0)
-        lines, shown = screen.explained_table(_PROBLEM_HEADER, entries, ("NODEPOOL", "NODE"), free)
+        lines, shown = explained_table(screen, _PROBLEM_HEADER, entries, ("NODEPOOL", "NODE"), free)
         body += ["", *lines]
     rows = (_cells(record, history) for record in others[:room])
     lines = screen.table(_HEADER, rows, ("NODEPOOL", "TOOK", "NODE"))
@@ -106,8 +107,10 @@ def _gap_lines(history: History, screen: Screen, room: int) -> list[str]:
     everything = screen.unlimited or is_empty
     gaps = [each.message for each in history.unknowns if everything or not each.routine]
     lines = screen.bullets(gaps, None if screen.unlimited else room)
-    notes = [line for note in history.notes for line in screen.wrap(f"note: {note}", most=2)]
-    return [*(["Gaps in the history:", *lines] if gaps else []), *notes]
+    return [
+        *(["Gaps in the history:", *lines] if gaps else []),
+        *screen.notes(history.notes, most=2),
+    ]
 
 
 def _problem(record: RotationRecord, history: History) -> Entry:

@@ -13,14 +13,14 @@ from forecast.history.selection import History
 from forecast.history.unknowns import ATTEMPT_NOT_RECORDED
 from forecast.wording import counted, local
 from hooks.history.model import RotationRecord
-from noderotation.output.history.screen import Screen
+from noderotation.output.layout import Screen
 
 _LABEL_WIDTH: Final = 13
 
 
 def node_text(history: History, screen: Screen) -> str:
     """Return the facts and the records of each node that has the name that the user asked for."""
-    notes = [line for note in history.notes for line in screen.wrap(f"note: {note}")]
+    notes = screen.notes(history.notes)
     blocks = ["\n".join(_node_lines(age, history, screen, notes)) for age in history.nodes]
     return "\n".join(["\n\n".join(blocks), *notes])
 

@@ -3,26 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from datetime import datetime, timedelta
 from typing import Final
 
 from forecast.history.age_report import AgeReport, Row
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
 from forecast.history.unknowns import Unknown
-from hooks.rotation.model.durations import format_timestamp
 from noderotation.output.history.spreadsheet import Cell, to_csv
 
 NODE_FIELDS: Final[Mapping[str, Callable[[Row], Cell]]] = {
-    "nodeClaim": lambda row: row.age.node.node_claim,
-    "node": lambda row: row.age.node.name,
-    "nodePool": lambda row: row.age.pool,
+    "nodeClaim": lambda row: row.age.node.node_claim or None,
+    "node": lambda row: row.age.node.name or None,
+    "nodePool": lambda row: row.age.pool or None,
     "governed": lambda row: row.age.governed,
-    "imageID": lambda row: row.age.node.image_id,
+    "imageID": lambda row: row.age.node.image_id or None,
     "state": lambda row: row.age.state,
     "createdAt": lambda row: row.age.node.created_at,
     "endedAt": lambda row: None if row.age.state in {RUNNING, NOT_RECORDED} else row.age.ended_by,
-    "ageSeconds": lambda row: _seconds(row.age.most),
-    "minAgeSeconds": lambda row: _seconds(row.age.least),
+    "ageSeconds": lambda row: row.age.most,
+    "minAgeSeconds": lambda row: row.age.least,
     "inWindow": lambda row: row.age.in_window,
     "verdict": lambda row: row.verdict,
     "cause": lambda row: row.cause.code if row.cause else None,
@@ -43,9 +41,9 @@ def report_json(report: AgeReport) -> dict[str, object]:
     return {
         "verdict": report.verdict,
         "answer": report.answer,
-        "since": format_timestamp(report.period.since),
-        "until": format_timestamp(report.period.until),
-        "maxAgeSeconds": _seconds(report.limit),
+        "since": report.period.since,
+        "until": report.period.until,
+        "maxAgeSeconds": report.limit,
         "nodePools": list(report.pools),
         "summary": {
             "nodes": len(report.rows),
@@ -62,10 +60,7 @@ def report_json(report: AgeReport) -> dict[str, object]:
             for each in report.unknowns
         ],
         "notes": list(report.notes),
-        "nodes": [
-            {name: _json_value(value(row)) for name, value in NODE_FIELDS.items()}
-            for row in report.rows
-        ],
+        "nodes": [{name: value(row) for name, value in NODE_FIELDS.items()} for row in report.rows],
     }
 
 
@@ -75,16 +70,7 @@ def unknown_json(unknown: Unknown) -> dict[str, object]:
         "code": unknown.code,
         "message": unknown.message,
         "periods": [
-            {"nodePool": pool, "from": format_timestamp(since), "until": format_timestamp(until)}
-            for pool, since, until in unknown.gaps
+            {"nodePool": pool, "from": since, "until": until} for pool, since, until in unknown.gaps
         ],
         "names": list(unknown.objects),
     }
-
-
-def _json_value(cell: Cell) -> object:
-    return format_timestamp(cell) if isinstance(cell, datetime) else None if cell == "" else cell
-
-
-def _seconds(span: timedelta | None) -> int | None:
-    return None if span is None else int(span.total_seconds())

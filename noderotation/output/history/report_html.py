@@ -7,7 +7,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 from forecast.history.age_report import AgeReport
 from forecast.history.node_ages import NOT_RECORDED, RUNNING
 from noderotation.output.history.report_text import unknown_sections
-from noderotation.output.words import printable
+from noderotation.output.layout import printable
 
 
 def report_html(report: AgeReport) -> str:

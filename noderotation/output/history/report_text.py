@@ -9,7 +9,8 @@ from forecast.history.age_report import AgeReport, Row
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
 from forecast.history.unknowns import Unknown
 from forecast.wording import counted, short_node_name
-from noderotation.output.history.screen import Entry, Screen
+from noderotation.output.history.explained_table import Entry, explained_table
+from noderotation.output.layout import Screen
 
 _HEADER: Final = ("NODECLAIM", "NODE", "NODEPOOL", "AGE", "STATE", "ENDED")
 _OPTIONAL: Final = ("NODEPOOL", "ENDED", "NODE")
@@ -24,7 +25,7 @@ def report_text(report: AgeReport, screen: Screen) -> str:
         *report.summary(),
     ]
     head = [line for text in sentences for line in screen.wrap(text, most=2)]
-    tail = [line for note in report.notes for line in screen.wrap(f"note: {note}", most=2)]
+    tail = screen.notes(report.notes, most=2)
     room = screen.room_after(head, tail)
     # The nodes over the limit get most of the screen, and the gaps get back what those nodes leave free.
     unknowns = _unknown_lines(report, screen, room and (room // 3 if report.findings else room - 4))
@@ -74,7 +75,7 @@ def _finding_lines(report: AgeReport, screen: Screen, room: int | None) -> list[
     ]
     if not entries:
         return []
-    lines, shown = screen.explained_table(_HEADER, entries, _OPTIONAL, room and room - 2)
+    lines, shown = explained_table(screen, _HEADER, entries, _OPTIONAL, room and room - 2)
     if shown < len(entries):
         lines.append(
             f"... and {counted(len(entries) - shown, 'more node')}. Add --all to see them."

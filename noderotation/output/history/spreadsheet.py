@@ -6,13 +6,13 @@ import csv
 import io
 import re
 from collections.abc import Iterable, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final, TypeAlias
 
-from hooks.rotation.model.durations import format_timestamp
-from noderotation.output.words import printable
+from noderotation.console import plain_value
+from noderotation.output.layout import printable
 
-Cell: TypeAlias = str | int | bool | datetime | None
+Cell: TypeAlias = str | int | bool | datetime | timedelta | None
 
 _MONTH: Final = (
     "jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?|oct(ober)?"
@@ -36,8 +36,8 @@ def to_csv(header: Sequence[str], rows: Iterable[Sequence[Cell]]) -> str:
 def _format(cell: Cell) -> str | int | None:
     if isinstance(cell, bool):
         return str(cell).lower()
-    if isinstance(cell, datetime):
-        return format_timestamp(cell)
+    if isinstance(cell, datetime | timedelta):
+        return plain_value(cell)
     if not isinstance(cell, str):
         return cell
     text = _FORMULA_AFTER_SEMICOLON.sub("'", printable(cell))

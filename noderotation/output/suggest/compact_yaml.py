@@ -7,7 +7,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-WIDTH: Final = 100
+from noderotation.output.layout import SCREEN
+
 _PLAIN: Final = re.compile(r"[A-Za-z][A-Za-z0-9_./-]*|([0-9]+[hms])+")
 _KEYWORDS: Final = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 """The words that YAML 1.1, which kubectl uses, does not read as text."""
@@ -18,7 +19,7 @@ def yaml_lines(fields: Mapping[str, object], indent: str = "") -> Iterator[str]:
     for key, value in fields.items():
         head = f"{indent}{_flow(key)}:"
         line = f"{head} {_flow(value)}"
-        is_long = len(line) > WIDTH
+        is_long = len(line) > SCREEN.width
         if isinstance(value, dict) and (is_long or key == "spec"):
             yield head
             yield from yaml_lines(value, f"{indent}  ")

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from datetime import timedelta
-from textwrap import wrap
 from typing import Final
 
 from forecast.model import causes
@@ -17,12 +15,13 @@ from forecast.suggest.suggestion import Suggestion
 from forecast.suggest.tuning import SLOWDOWN
 from forecast.wording import counted, local
 from hooks.rotation.model.codes import Code
-from hooks.rotation.model.durations import ZERO, format_human_duration, format_timestamp
+from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from noderotation.output.suggest.compact_yaml import WIDTH, yaml_lines
+from noderotation.output.layout import SCREEN, printable
+from noderotation.output.suggest.compact_yaml import yaml_lines
 from noderotation.output.suggest.manifest import manifest_of
-from noderotation.output.words import printable, zone_of
+from noderotation.output.words import zone_of
 
 _HEADINGS: Final = {
     "notRotated": "Not rotated",
@@ -30,7 +29,6 @@ _HEADINGS: Final = {
     "atRisk": "May expire",
     "forced": "Forced drain",
 }
-_SECOND: Final = timedelta(seconds=1)
 
 
 def policies_yaml(suggestion: Suggestion) -> str:
@@ -81,13 +79,7 @@ def summary_text(suggestion: Suggestion) -> str:
 
 
 def _comment(text: str) -> list[str]:
-    return wrap(
-        printable(text),
-        WIDTH,
-        initial_indent="# ",
-        subsequent_indent="#   ",
-        break_on_hyphens=False,
-    )
+    return SCREEN.wrap(text, "# ", "#   ")
 
 
 def _verdict(suggestion: Suggestion) -> str:
@@ -171,8 +163,8 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
     """Return the JSON object that ``noderotation suggest --output json`` prints."""
     slow = suggestion.slow
     return {
-        "at": format_timestamp(suggestion.now),
-        "until": format_timestamp(suggestion.now + suggestion.span),
+        "at": suggestion.now,
+        "until": suggestion.now + suggestion.span,
         "summary": {
             "missed": suggestion.expiring,
             "dependsOnChangesTo": _dependent_pools(suggestion),
@@ -182,9 +174,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             {
                 "nodePool": each.pool.name,
                 "policy": draft.policy.name,
-                "until": format_timestamp(
-                    suggestion.now + suggestion.spans.get(each.pool.name, ZERO)
-                ),
+                "until": suggestion.now + suggestion.spans.get(each.pool.name, ZERO),
             }
             for draft in suggestion.drafts
             for each in draft.members
@@ -222,8 +212,8 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             for row in suggestion.findings
         ],
         "margin": {
-            "provisioningSeconds": (slow.provisioning or timedelta()) // _SECOND,
-            "drainSeconds": (slow.drain or timedelta()) // _SECOND,
+            "provisioningSeconds": slow.provisioning or ZERO,
+            "drainSeconds": slow.drain or ZERO,
             "failureRate": slow.failure_rate,
         },
         "notes": [*filter(None, map(_jobs_caveat, suggestion.drafts)), *suggestion.notes],
@@ -235,5 +225,5 @@ def _node_fields(node: SimulatedNode) -> dict[str, object]:
         "nodeClaim": node.claim.name,
         "node": node.node_name or None,
         "generation": node.generation,
-        "deadline": node.deadline and format_timestamp(node.deadline),
+        "deadline": node.deadline,
     }
