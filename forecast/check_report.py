@@ -14,12 +14,12 @@ from datetime import datetime
 
 from forecast.inputs import Inputs, Note
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
 from hooks.rotation.model.selectors import matches
-from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.findings import findings, policy_findings, short_lead
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
 from hooks.rotation.policy.schedule import Schedule, compute_schedule

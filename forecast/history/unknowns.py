@@ -8,7 +8,7 @@ is younger than the period is long.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
@@ -24,6 +24,7 @@ from hooks.history.coverage import SILENCE, last_written
 from hooks.history.gaps import declared_gaps
 from hooks.history.model import Interval, NodeInventory, Outcome
 from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.name_lists import format_name_list
 
 ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"
 MISSING_INPUT: Final = "MissingInput"
@@ -301,7 +302,7 @@ def _about_nodes(
     code: str, text: str, claims: Iterable[str], hidden_age: timedelta = timedelta(0)
 ) -> Unknown:
     unique = tuple(dict.fromkeys(claims))
-    message = f"{text} {counted(len(unique), 'node')}: {_name_some(unique)}."
+    message = f"{text} {counted(len(unique), 'node')}: {format_name_list(unique, _MAX_NAMES)}."
     return Unknown(code, message, hidden_age, objects=unique)
 
 
@@ -326,9 +327,4 @@ def _merged(gaps: Iterable[PoolGap]) -> list[tuple[datetime, datetime]]:
 
 def _name_pools(gaps: Iterable[PoolGap]) -> str:
     pools = sorted({gap.pool for gap in gaps})
-    return f"NodePool{'s' * (len(pools) > 1)} {_name_some(pools)}"
-
-
-def _name_some(items: Collection[str]) -> str:
-    more = len(items) - _MAX_NAMES
-    return ", ".join(list(items)[:_MAX_NAMES]) + (f" and {more:,} more" if more > 0 else "")
+    return f"NodePool{'s' * (len(pools) > 1)} {format_name_list(pools, _MAX_NAMES)}"

@@ -8,11 +8,10 @@ from itertools import accumulate
 from typing import NamedTuple
 
 from forecast.model.attempts import TICK
-from forecast.model.nodes import DEFAULT_POLICY
 from forecast.model.plan import Plan
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.model.nodepool import Mode
-from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.policy.schedule import duration_or_none
 
 

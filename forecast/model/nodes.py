@@ -32,9 +32,8 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Budget, Pod
-from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.lanes import lanes_of
@@ -49,8 +48,6 @@ The forecast assumes that a younger node that is not Ready is still starting.
 """
 _BEING_REMOVED: Final = frozenset({SkipReason.DELETING, SkipReason.DISRUPTED})
 _NOT_RUNNING: Final = frozenset({SkipReason.NOT_READY, SkipReason.NO_NODE})
-DEFAULT_POLICY: Final = Policy("", Selector(), ())
-"""The policy whose settings the forecast uses for a NodePool to which no valid policy applies."""
 
 
 def existing_nodes_of(

@@ -14,6 +14,7 @@ from hooks.rotation.model.policy import Jobs, Policy, Window
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.schedule import failure_pause
+from hooks.rotation.policy.windows import format_clock
 
 SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
 _DUE_TOO_LATE: Final = SHORT_OF_TIME | {causes.DUE_TOO_LATE, Reason.EXCLUDED, Reason.FROZEN}
@@ -99,7 +100,7 @@ def _timing_changes(policy: Policy) -> Iterator[PolicyChange]:
 def _window_changes(policy: Policy) -> Iterator[PolicyChange]:
     longer = tuple(map(_double_length, policy.windows))
     if longer != policy.windows:
-        ends = ", ".join(f"{window.end // 60:02}:{window.end % 60:02}" for window in longer)
+        ends = ", ".join(format_clock(window.end) for window in longer)
         description = f"extend maintenanceWindows to end at {ends}"
         yield PolicyChange(description, replace(policy, windows=longer))
     daily = tuple(replace(window, days=_EVERY_DAY) for window in policy.windows)

@@ -19,9 +19,9 @@ from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate_until
 from hooks.rotation.checks.hazards import blocking_hazard
 from hooks.rotation.model.codes import Code, ObjectCode
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import MAXYEAR, datetime
 from typing import Final, NamedTuple
 
-from hooks.rotation.policy.windows import WEEKDAY_NAMES
+from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
 
 _WEEK: Final = len(WEEKDAY_NAMES)
@@ -38,7 +38,7 @@ class WorkingHours(NamedTuple):
     @property
     def title(self) -> str:
         """The working hours as text, such as "Mon-Fri 09:00-17:00 UTC"."""
-        days = [WEEKDAY_NAMES[day] for day in sorted(self.days)]
+        days = day_names(self.days)
         is_range = len(days) > 1 and max(self.days) - min(self.days) == len(days) - 1
-        hours = "-".join(f"{at // 60:02}:{at % 60:02}" for at in (self.start, self.end))
+        hours = "-".join(format_clock(at) for at in (self.start, self.end))
         return f"{f'{days[0]}-{days[-1]}' if is_range else ','.join(days)} {hours} {self.timezone}"

@@ -16,7 +16,7 @@ from forecast.model.nodes import without_surge_usage
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.policy import Policy, Window
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy, Window
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.feasibility import AUTO_MODE_MAX_LIFETIME
 from hooks.rotation.policy.findings import fatal_findings
@@ -33,7 +33,6 @@ from hooks.rotation.successor.nodepool_limits import (
 NAME: Final = "suggested"
 """The name of the first suggested policy. The names of the others begin with it."""
 DEFAULT_WINDOW: Final = Window("UTC", frozenset(range(7)), 2 * 60, 6 * 60)
-DEFAULTS: Final = Policy("", Selector(), ())
 GIB: Final = 2**30
 _OWN_NAME: Final = re.compile(rf"{NAME}(-recreate)?(-[0-9]+)?")
 
@@ -123,7 +122,7 @@ def _base_policy(
     current: Policy | None, request: Request, now: datetime, *, recreate: bool
 ) -> Policy:
     """Return the settings of ``current`` that express the user's choices, and the defaults for the rest."""
-    kept = current or DEFAULTS
+    kept = current or DEFAULT_POLICY
     if is_suggested(kept.name):
         # These estimates already include the margin.
         kept = replace(kept, provisioning_estimate=None, drain_estimate=None)
@@ -140,12 +139,12 @@ def _base_policy(
         if opens and request.window is None
         else (request.window or DEFAULT_WINDOW,),
         exclusions=tuple(each for each in kept.exclusions if each.end > now),
-        chances=DEFAULTS.chances,
+        chances=DEFAULT_POLICY.chances,
         rotate_ahead=False,
         recreate=recreate,
         parallelism=1,
         fallback=False,
-        cooldown_after=max(kept.cooldown_after, DEFAULTS.cooldown_after),
+        cooldown_after=max(kept.cooldown_after, DEFAULT_POLICY.cooldown_after),
         ready_timeout=timeout,
         retry_backoff=max(kept.retry_backoff, timeout),
         provisioning_estimate=provisioning,

@@ -17,9 +17,9 @@ from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import plan_runs
 from forecast.suggest.tuning import Tuner, pessimistic
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
 from hooks.rotation.policy.windows import DAY

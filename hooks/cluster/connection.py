@@ -190,7 +190,7 @@ class Connection:
             payload = json.dumps(body).encode()
         response = self.send(Request(method, url, headers, payload))
         if response.status not in OK:
-            raise error_of(path, response.status, response.headers, response.body)
+            raise error_of(path, response.status, response.body)
         return json_object(response.body)
 
     def _send(self, request: Request, *, repeated: bool = False) -> Response:

@@ -57,7 +57,7 @@ class DryRunClient:
         """Return the text at an API path, such as a Pod's metrics behind the API server's proxy."""
         response = self._send("GET", path, {"Accept": "*/*"})
         if response.status not in OK:
-            raise error_of(path, response.status, response.headers, response.body)
+            raise error_of(path, response.status, response.body)
         return response.body.decode(errors="replace")
 
     def reader(self, namespace: str) -> Reader:
@@ -98,7 +98,7 @@ class DryRunClient:
         warnings = response.headers.get("Warning", "")
         if response.status in OK:
             return DryRunResult(None, json_object(response.body), warnings)
-        error = error_of(path, response.status, response.headers, response.body)
+        error = error_of(path, response.status, response.body)
         return DryRunResult(error, {}, warnings)
 
     def _send(

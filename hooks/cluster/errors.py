@@ -71,14 +71,6 @@ class Unavailable(ClusterError):
     A write that fails with this error may still have been applied.
     """
 
-    # The number of seconds that the API server asked the client to wait, or None if not specified.
-    retry_after: int | None
-
-    def __init__(self, message: str, retry_after: int | None = None) -> None:
-        """Store the error message and the number of seconds to wait before a retry."""
-        super().__init__(message)
-        self.retry_after = retry_after
-
 
 class ListExpired(Unavailable):
     """The next page of a list cannot be read, because the continue token is too old (HTTP 410)."""

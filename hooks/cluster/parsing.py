@@ -26,3 +26,9 @@ def parse_api_object(
         raise MalformedObject(
             f"{what} has a field that noderotation cannot parse: {error}"
         ) from error
+
+
+def parse_named(parse: Callable[[dict[str, Any]], Value], kind: str, live: dict[str, Any]) -> Value:
+    """Return ``parse(live)`` as :func:`parse_api_object` does, with the object's own name in any error."""
+    name = (live.get("metadata") or {}).get("name", "")
+    return parse_api_object(parse, f"{kind} {name}", live)

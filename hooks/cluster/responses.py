@@ -7,7 +7,6 @@ exception from :mod:`hooks.cluster.errors`. The response formats are those of ku
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
 from typing import Any, Final, TypeAlias
 
 from hooks.cluster.errors import (
@@ -44,7 +43,7 @@ def json_object(body: bytes) -> Json:
     return parsed
 
 
-def error_of(path: str, status: int, headers: Mapping[str, str], body: bytes) -> ClusterError:
+def error_of(path: str, status: int, body: bytes) -> ClusterError:
     """Return the exception that represents a failed (non-2xx) response to a request for ``path``."""
     parsed = _parse_object(body) or {}
     message = _one_line(str(parsed.get("message") or body.decode(errors="replace")))
@@ -66,7 +65,7 @@ def error_of(path: str, status: int, headers: Mapping[str, str], body: bytes) ->
             return ListExpired(
                 text, str(meta.get("continue") or "") if isinstance(meta, dict) else ""
             )
-        return Unavailable(text, _retry_after_seconds(headers.get("Retry-After")))
+        return Unavailable(text)
     return Refused(status, message, _invalid_fields(details))
 
 
@@ -102,10 +101,3 @@ def _parse_object(body: bytes) -> Json | None:
 
 def _one_line(text: str) -> str:
     return " ".join(text.split())[:MAX_MESSAGE_LENGTH]
-
-
-def _retry_after_seconds(header: str | None) -> int | None:
-    # Retry-After may also contain a date. The API server never sends one, so a date is ignored.
-    if header is None or not header.strip().isdecimal():
-        return None
-    return int(header) or None

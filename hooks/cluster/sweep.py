@@ -22,7 +22,7 @@ from hooks import names
 from hooks.cluster.bulk import BulkEditor, Change, Failure, Kind, has_any_key
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import ClusterError, MalformedObject, NotFound, NotServed
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_named
 from hooks.cluster.patches import build_node_patch, build_patch
 from hooks.cluster.resources import (
     DECORATORCONTROLLERS,
@@ -196,9 +196,7 @@ def _parse_pools(editor: BulkEditor, objects: Sequence[Json]) -> list[Pool] | No
         return [
             lane
             for pool in objects
-            for lane in lanes_of(
-                parse_api_object(parse_nodepool, f"NodePool {pool['metadata']['name']}", pool)
-            )
+            for lane in lanes_of(parse_named(parse_nodepool, "NodePool", pool))
         ]
     except MalformedObject as error:
         editor.failures.append(Failure(NODEPOOL.name, "*", str(error)))
@@ -224,7 +222,7 @@ def _placeholder_mark(pod: Json) -> RotationMarker:
 
 
 def _parse_node(obj: Json) -> Node:
-    return parse_api_object(parse_node, f"Node {obj['metadata']['name']}", obj)
+    return parse_named(parse_node, "Node", obj)
 
 
 def _unprotect_patch(obj: Json) -> list[Json]:
@@ -274,7 +272,7 @@ def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
 
 
 def _fail_if_orphaned_patch(obj: Json, pools: Sequence[Pool], now: datetime) -> list[Json]:
-    claim = parse_api_object(parse_nodeclaim, f"NodeClaim {obj['metadata']['name']}", obj)
+    claim = parse_named(parse_nodeclaim, "NodeClaim", obj)
     if not is_orphaned_claim(claim, pools):
         return []
     return build_patch(obj, annotations=record_attempt_end(ClaimState.FAILED, now))

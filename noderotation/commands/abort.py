@@ -12,7 +12,7 @@ import click
 
 from hooks import names
 from hooks.cluster.admin import AdminClient
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.model.nodepool import Pool
@@ -62,9 +62,7 @@ def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> l
 
     def abort_annotations(nodepool: Json) -> dict[str, str]:
         nonlocal asked
-        lanes = _lanes_to_abort(
-            parse_api_object(parse_nodepool, f"NodePool {name}", nodepool), only_claim
-        )
+        lanes = _lanes_to_abort(parse_named(parse_nodepool, "NodePool", nodepool), only_claim)
         too_late = {
             claim: _too_late_reason(_get_nodeclaim(cluster, claim), lane)
             for claim, lane in lanes.items()
@@ -135,8 +133,4 @@ def _too_late_reason(claim: Claim | None, lane: Pool) -> str:
 def _get_nodeclaim(cluster: AdminClient, name: str) -> Claim | None:
     """Read a NodeClaim from the API server and return it, or return None if it does not exist."""
     nodeclaim = cluster.get_nodeclaim(name)
-    return (
-        None
-        if nodeclaim is None
-        else parse_api_object(parse_nodeclaim, f"NodeClaim {name}", nodeclaim)
-    )
+    return None if nodeclaim is None else parse_named(parse_nodeclaim, "NodeClaim", nodeclaim)

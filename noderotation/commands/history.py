@@ -10,7 +10,7 @@ import click
 from forecast.history.node_ages import known_nodes
 from forecast.history.selection import Filters, node_names, select_history, workload_names
 from hooks.history.model import Outcome
-from noderotation.console import to_json
+from noderotation.console import print_note, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags, require_name
 from noderotation.flags.shared import output_flag
 from noderotation.inputs.history_source import read_archive
@@ -80,10 +80,8 @@ def command(
         click.echo(to_json(history_json(history)))
     elif output == "csv":
         click.echo(history_csv(history).encode(), nl=False)
-        for note in (
-            *(each.message for each in history.unknowns if not each.routine),
-            *history.notes,
-        ):
-            click.echo(f"note: {printable(note)}", err=True)
+        gaps = (each.message for each in history.unknowns if not each.routine)
+        for note in (*gaps, *history.notes):
+            print_note(printable(note))
     else:
         click.echo((node_text if node else history_text)(history, scope.screen()))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 import sys
 import threading
 from collections.abc import Iterator
@@ -78,11 +77,10 @@ def command(
         result = build_report(*read_snapshot(source), assumed, progress)
     if output in {"html", "svg"}:
         # Imported here so that text and JSON output do not have to wait for Jinja to load.
-        page = importlib.import_module("noderotation.page.document")
+        from noderotation.page.document import render_html, render_svg  # noqa: PLC0415
+
         drawn = result.plan if result.has_policy else result.alone
-        click.echo(
-            (page.render_html(result) if output == "html" else page.render_svg(drawn)).encode()
-        )
+        click.echo((render_html(result) if output == "html" else render_svg(drawn)).encode())
     elif output == "json" and not is_narrowed:
         click.echo(to_json(plan_json(result)))
     elif output == "text" and result.has_policy and not is_narrowed:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from functools import partial
@@ -15,7 +14,7 @@ from forecast.history.age_report import AgeReport, build_age_report
 from forecast.history.archive import Archive
 from forecast.history.node_ages import Verdict
 from hooks.history.model import BlockedBy
-from noderotation.console import to_json
+from noderotation.console import print_note, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags
 from noderotation.flags.shared import (
     output_flag,
@@ -122,11 +121,9 @@ def _print(report: AgeReport, output: str, scope: Scope) -> None:
         click.echo(to_json(report_json(report)))
     elif output == "html":
         # Imported here so that the other formats do not have to wait for Jinja to load.
-        click.echo(
-            importlib.import_module("noderotation.output.history.report_html")
-            .report_html(report)
-            .encode()
-        )
+        from noderotation.output.history.report_html import report_html  # noqa: PLC0415
+
+        click.echo(report_html(report).encode())
     elif output == "csv":
         click.echo(report_csv(report).encode(), nl=False)
         gaps = (
@@ -135,6 +132,6 @@ def _print(report: AgeReport, output: str, scope: Scope) -> None:
             if not each.routine or each.can_hide(report.limit)
         )
         for note in (report.answer, *gaps, *report.notes):
-            click.echo(f"note: {printable(note)}", err=True)
+            print_note(printable(note))
     else:
         click.echo(report_text(report, scope.screen()))

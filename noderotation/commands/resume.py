@@ -12,7 +12,7 @@ import click
 
 from hooks import names
 from hooks.cluster.admin import AdminClient
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
@@ -76,7 +76,7 @@ def command(
 
         def removals(nodepool: Json) -> dict[str, None]:
             nonlocal resumption
-            resumption = _plan(cluster, pool, nodepool, skip_verification=skip_verification)
+            resumption = _plan(cluster, nodepool, skip_verification=skip_verification)
             return {} if dry_run else dict.fromkeys(resumption.annotations)
 
         cluster.annotate_nodepool(pool, removals)
@@ -91,11 +91,9 @@ def command(
     print_result(output, result, _describe(pool, resumption, dry_run=dry_run))
 
 
-def _plan(
-    cluster: AdminClient, name: str, nodepool: Json, *, skip_verification: bool
-) -> Resumption:
+def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> Resumption:
     """Return what stops the NodePool's rotations, and the annotations to remove."""
-    pool = parse_api_object(parse_nodepool, f"NodePool {name}", nodepool)
+    pool = parse_named(parse_nodepool, "NodePool", nodepool)
     halt, probe = _find_halt(cluster, pool), pool.drift_probe
     causes: dict[str, str] = {}
     if halt is not None:

@@ -17,11 +17,10 @@ from forecast.model.request_estimate import RequestEstimate, estimate_request
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import ClusterError
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
-from hooks.rotation.model.nodes import Claim
 from noderotation.console import InputError, print_result
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
@@ -110,7 +109,7 @@ def _request_pool(cluster: AdminClient, pool: str, before: datetime | None) -> t
     cluster.annotate_nodepool(pool, lambda _: {names.DUE_BEFORE: stamp})
     if before is None:
         return {"nodeClaims": []}, f"NodePool {pool} no longer has a rotation request."
-    claims = [_parse_claim(claim) for claim in cluster.list_nodeclaims(pool)]
+    claims = [parse_named(parse_nodeclaim, "NodeClaim", c) for c in cluster.list_nodeclaims(pool)]
     due = sorted(claim.name for claim in claims if claim.created < before and not claim.deleting)
     forecast = _forecast_request(cluster, pool, due)
     text = (
@@ -125,8 +124,9 @@ def _request_claim(cluster: AdminClient, name: str, *, cancel: bool) -> tuple[Js
 
     def compute_annotations(claim_json: Json) -> dict[str, str | None]:
         nonlocal pool
-        pool = _parse_claim(claim_json).pool
-        if not cancel and _parse_claim(claim_json).deleting:
+        claim = parse_named(parse_nodeclaim, "NodeClaim", claim_json)
+        pool = claim.pool
+        if not cancel and claim.deleting:
             raise click.ClickException(
                 f"NodeClaim {name} is already being deleted, so it cannot be rotated."
             )
@@ -191,9 +191,3 @@ def _as_text(confirmation: str, forecast: RequestEstimate) -> str:
         lines.append(f"If no rotation fails, the request will be completed by about {done_by}.")
     lines += [f"note: {note}" for note in forecast.notes]
     return "\n".join(lines)
-
-
-def _parse_claim(claim_json: Json) -> Claim:
-    return parse_api_object(
-        parse_nodeclaim, f"NodeClaim {claim_json['metadata']['name']}", claim_json
-    )

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 
 from hooks.cluster.errors import ClusterError
+from noderotation.doctor import permissions, servers, versions
 from noderotation.doctor.dry_runs import check_dry_runs
 from noderotation.doctor.hook_calls import check_hook_calls
 from noderotation.doctor.installation import Installation
-from noderotation.doctor.permissions import check_permissions
-from noderotation.doctor.results import Outcome, Result, Status
-from noderotation.doctor.servers import check_servers
-from noderotation.doctor.versions import check_versions
+from noderotation.doctor.results import Outcome, Result, Status, run
 from noderotation.doctor.webhook import check_webhook
 
 
@@ -28,10 +27,9 @@ def run_checks(installation: Installation, pools: Sequence[str], wait: float) ->
         fix = "Check your kubeconfig and your credentials, for example with 'kubectl version'."
         yield Result("kubernetes", Outcome(Status.NOT_CHECKED, message, fix, str(error)))
         return
-    yield from check_versions(installation)
-    yield from check_servers(installation)
-    yield from check_permissions(installation)
+    for name, check in (versions.CHECKS | servers.CHECKS | permissions.CHECKS).items():
+        yield from run(name, partial(check, installation))
     yield from check_dry_runs(installation, pools)
-    yield from check_webhook(installation)
+    yield from run("eviction-webhook", partial(check_webhook, installation))
     # This group is last, because it can wait for a minute.
     yield from check_hook_calls(installation, wait)

@@ -16,7 +16,7 @@ from typing import Final
 from hooks import names
 from hooks.cluster.dry_run import DryRunResult
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_api_object, parse_named
 from hooks.cluster.patches import build_node_patch, build_patch
 from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, NODES, PODS
 from hooks.cluster.responses import Json
@@ -29,9 +29,8 @@ from hooks.rotation.model.nodepool import Mode, Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reader import pods_with_volumes
-from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.state.annotations import record_rotation_start
 from hooks.rotation.state.closed_nodes import close_change
@@ -48,7 +47,6 @@ from noderotation.doctor.workloads import find
 SAMPLE_SIZE: Final = 20
 """The number of NodeClaims to read from each NodePool. The check uses the largest of them."""
 MAX_ATTEMPTS: Final = 4
-_DEFAULT_POLICY: Final = Policy("", Selector((), ()), ())
 _WHO_AM_I: Final = "/apis/authentication.k8s.io/v1/selfsubjectreviews"
 
 
@@ -198,10 +196,7 @@ class _Trial:
         change = protect_change(sample.node, sample.claim.name, cordon=True)
         if change is None:
             raise CannotCheck(f"The Node {sample.node.name} is being rotated.")
-        path, what = (
-            NODES.object_path(sample.node.name),
-            f"the patch of the Node {sample.node.name}",
-        )
+        path = NODES.object_path(sample.node.name)
         build = partial(
             build_patch,
             sample.node_json,
@@ -219,7 +214,7 @@ class _Trial:
             )
         return _judge(
             result,
-            what,
+            f"the patch of the Node {sample.node.name}",
             f"Allow {user} to annotate, label and cordon Nodes, in RBAC and in the policy that the "
             "refusal names.",
         )
@@ -255,10 +250,9 @@ class _Trial:
             as_user=user,
         )
         what = f"the placeholder Pod for the Node {sample.node.name}"
-        fix = _placeholder_fix(str(result.error), settings.namespace, user)
-        if isinstance(result.error, NotFound):
-            return failed(f"The cluster refuses {what}.", fix, str(result.error))
-        return _judge(result, what, fix)
+        return _judge_creation(
+            result, what, _placeholder_fix(str(result.error), settings.namespace, user)
+        )
 
     def create_pre_pull_pod(self) -> Outcome | None:
         """Try to create the pre-pull Pod for a node's images, if the policy enables the pre-pull."""
@@ -300,9 +294,7 @@ class _Trial:
             f"{settings.namespace}, in the policy, LimitRange or quota that the refusal names. "
             "Pod Security allows image volumes from Kubernetes 1.33."
         )
-        if isinstance(result.error, NotFound):
-            return failed(f"The cluster refuses {what}.", fix, str(result.error))
-        return _judge(result, what, fix)
+        return _judge_creation(result, what, fix)
 
     def delete_nodeclaim(self) -> Outcome:
         """Try the delete that makes Karpenter drain a node."""
@@ -340,12 +332,12 @@ class _Trial:
     @lazy
     def _pool(self) -> Pool:
         pool = self.installation.client.get(NODEPOOLS.object_path(self.name))
-        return parse_api_object(parse_nodepool, f"NodePool {self.name}", pool)
+        return parse_named(parse_nodepool, "NodePool", pool)
 
     @lazy
     def _policy(self) -> Policy:
         """The NodePool's RotationPolicy, or a policy with the defaults if it has none."""
-        return _governance(self.installation, dict(self._pool.labels)).policy or _DEFAULT_POLICY
+        return _governance(self.installation, dict(self._pool.labels)).policy or DEFAULT_POLICY
 
     @lazy
     def _sample(self) -> _Sample:
@@ -360,7 +352,7 @@ class _Trial:
             if claim.deleting or claim.state is ClaimState.PENDING or not claim.node_name:
                 continue
             if node_json := find(client, NODES.object_path(claim.node_name)):
-                node = parse_api_object(parse_node, f"Node {claim.node_name}", node_json)
+                node = parse_named(parse_node, "Node", node_json)
                 # The patch would omit a cordon or an annotation that the Node already has.
                 if not (node.marked or node.unschedulable or node.opted_out):
                     return _Sample(claim, claim_json, node, node_json)
@@ -415,6 +407,12 @@ def _placeholder_fix(refusal: str, namespace: str, user: str) -> str:
         "NODEROTATION_PLACEHOLDER_LABELS, NODEROTATION_PLACEHOLDER_ANNOTATIONS or "
         "NODEROTATION_PLACEHOLDER_IMAGE for the hook server."
     )
+
+
+def _judge_creation(result: DryRunResult, what: str, fix: str) -> Outcome:
+    if isinstance(result.error, NotFound):
+        return failed(f"The cluster refuses {what}.", fix, str(result.error))
+    return _judge(result, what, fix)
 
 
 def _judge(result: DryRunResult, what: str, fix: str) -> Outcome:

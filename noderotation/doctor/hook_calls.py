@@ -106,8 +106,7 @@ def _hook_server_counters(installation: Installation) -> _Counters:
         return labels["hook"] == names.SYNC_NODEPOOL, labels["status"]
 
     server = installation.require_hook_server()
-    ports = {one.get("name"): one["containerPort"] for one in server.container.get("ports") or ()}
-    return _Counters(server, str(ports.get("http", 8080)), classify)
+    return _Counters(server, server.port("http", 8080), classify)
 
 
 def _metacontroller_counters(installation: Installation) -> _Counters:

@@ -5,9 +5,8 @@ Each permission is one SubjectAccessReview, which the API server answers without
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import replace
-from functools import partial
 from typing import Final
 
 from hooks import names
@@ -18,21 +17,12 @@ from noderotation.doctor.required_permissions import Permission
 from noderotation.doctor.results import (
     CannotCheck,
     Outcome,
-    Result,
     failed,
     passed,
-    run,
     warning,
 )
 
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
-
-
-def check_permissions(installation: Installation) -> Iterator[Result]:
-    """Yield one result for each ServiceAccount."""
-    yield from run("hook-server-permissions", partial(_hook_server, installation))
-    yield from run("eviction-server-permissions", partial(_eviction_server, installation))
-    yield from run("metacontroller-permissions", partial(_metacontroller, installation))
 
 
 def _hook_server(installation: Installation) -> Outcome:
@@ -122,3 +112,10 @@ def _ask(installation: Installation, user: str, permission: Permission) -> Json:
     if result.error is not None:
         raise result.error
     return dict(result.body.get("status") or {})
+
+
+CHECKS: Final = {
+    "hook-server-permissions": _hook_server,
+    "eviction-server-permissions": _eviction_server,
+    "metacontroller-permissions": _metacontroller,
+}

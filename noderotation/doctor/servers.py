@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from contextlib import suppress
-from functools import partial
 from importlib.metadata import version
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -17,20 +15,12 @@ from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
 from hooks.cluster.tls import ca_lacks_key_identifier
 from noderotation.doctor.installation import HOOK_SERVER, Installation
-from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
+from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 from noderotation.doctor.workloads import CONFIGMAPS, Workload, find
 
 _SERVICES: Final = Resource("/api/v1", "services")
 _BIND: Final = next(option for option in settings.OPTIONS if option.field == "bind")
 _NEW_IMAGE: Final = "Use an image that is built from this command's version of noderotation."
-
-
-def check_servers(installation: Installation) -> Iterator[Result]:
-    """Yield the results for the two servers, the cluster's CA and the cluster's IP family."""
-    yield from run("hook-server", partial(_hook_server, installation))
-    yield from run("eviction-server", partial(_eviction_server, installation))
-    yield from run("cluster-ca", partial(_cluster_ca, installation))
-    yield from run("ip-family", partial(_ip_family, installation))
 
 
 def _hook_server(installation: Installation) -> Outcome:
@@ -168,3 +158,11 @@ def _ip_family(installation: Installation) -> Outcome:
                 _why_not_ready(server),
             )
     return passed("The cluster uses IPv6, and noderotation's servers listen on IPv6.")
+
+
+CHECKS: Final = {
+    "hook-server": _hook_server,
+    "eviction-server": _eviction_server,
+    "cluster-ca": _cluster_ca,
+    "ip-family": _ip_family,
+}

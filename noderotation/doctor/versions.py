@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from functools import partial
 from typing import Final
 
 from hooks import names
@@ -14,7 +12,7 @@ from hooks.cluster.responses import Json
 from hooks.protocol.policy_shapes import PolicySpec
 from hooks.protocol.unknown_fields import fields_of
 from noderotation.doctor.installation import Installation
-from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
+from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 from noderotation.doctor.workloads import find
 
 MIN_KUBERNETES: Final = (1, 30)
@@ -25,16 +23,6 @@ _INSTALL_METACONTROLLER: Final = (
     "'kubectl apply -k prerequisites/metacontroller'."
 )
 _APPLY_CRD: Final = "Run 'kubectl apply -k crds' in a checkout of this command's version."
-
-
-def check_versions(installation: Installation) -> Iterator[Result]:
-    """Yield a result for each component whose version matters."""
-    yield from run("kubernetes", partial(_kubernetes, installation))
-    yield from run("karpenter", partial(_karpenter, installation))
-    yield from run("metacontroller-crds", partial(_metacontroller_crds, installation))
-    yield from run("metacontroller-image", partial(_metacontroller_image, installation))
-    yield from run("policy-crd", partial(_policy_crd, installation))
-    yield from run("history-crds", partial(_history_crds, installation))
 
 
 def _kubernetes(installation: Installation) -> Outcome:
@@ -134,3 +122,13 @@ def _keeps(schema: Json, path: str) -> bool:
             return bool(schema.get("x-kubernetes-preserve-unknown-fields"))
         schema = schema["properties"][name]
     return True
+
+
+CHECKS: Final = {
+    "kubernetes": _kubernetes,
+    "karpenter": _karpenter,
+    "metacontroller-crds": _metacontroller_crds,
+    "metacontroller-image": _metacontroller_image,
+    "policy-crd": _policy_crd,
+    "history-crds": _history_crds,
+}

@@ -7,8 +7,6 @@ a dry-run eviction of a reserved Pod name, to which the webhook responds with a 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
-from functools import partial
 from typing import Final
 
 from hooks import names
@@ -17,7 +15,7 @@ from hooks.cluster.resources import PODS
 from hooks.cluster.responses import Json
 from hooks.drain.consequences import PROBE_ANSWER
 from noderotation.doctor.installation import Installation
-from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run
+from noderotation.doctor.results import CannotCheck, Outcome, failed, passed
 from noderotation.doctor.workloads import selector_text
 
 _NETWORK: Final = (
@@ -33,12 +31,8 @@ _OTHER_CAUSES: Final = (
 )
 
 
-def check_webhook(installation: Installation) -> Iterator[Result]:
-    """Yield the result for the eviction webhook, if the graceful drain is installed."""
-    yield from run("eviction-webhook", partial(_webhook, installation))
-
-
-def _webhook(installation: Installation) -> Outcome | None:
+def check_webhook(installation: Installation) -> Outcome | None:
+    """Return the outcome for the eviction webhook, if the graceful drain is installed."""
     if not installation.has_graceful_drain:
         return None
     webhooks = (installation.webhook_configuration or {}).get("webhooks") or ()
@@ -103,12 +97,8 @@ def _connection_error(installation: Installation) -> str:
     server = installation.eviction_server
     try:
         if server is not None and server.ready_pods:
-            ports = {
-                one.get("name"): one["containerPort"] for one in server.container.get("ports", ())
-            }
-            target = (
-                f"https:{server.ready_pods[0]['metadata']['name']}:{ports.get('webhook', 8443)}"
-            )
+            pod = server.ready_pods[0]["metadata"]["name"]
+            target = f"https:{pod}:{server.port('webhook', 8443)}"
             server.client.text(f"{PODS.collection_path(server.namespace)}/{target}/proxy/healthz")
     except Unavailable as error:
         return f"Through the API server's proxy to the webhook's Pod: {error}"

@@ -99,6 +99,11 @@ class Workload:
             )
         ]
 
+    def port(self, name: str, default: int) -> str:
+        """Return the number of the container's port with this name."""
+        ports = {one.get("name"): one["containerPort"] for one in self.container.get("ports") or ()}
+        return str(ports.get(name, default))
+
     def flag(self, name: str) -> str | None:
         """Return the value of a flag on the container's command line, or None if the flag is not set."""
         words = [*(self.container.get("command") or ()), *(self.container.get("args") or ())]

@@ -11,6 +11,7 @@ from forecast.suggest.needs import DEFAULT_WINDOW
 from hooks.protocol.suggestions import as_sentence, time_of_day_hint
 from hooks.protocol.weekdays import parse_weekdays
 from hooks.rotation.model.policy import Window
+from hooks.rotation.policy.windows import format_clock
 from noderotation.flags.shared import (
     combined,
     grouped,
@@ -53,7 +54,7 @@ def _window_of(
         )
     if start is not None and start == end:
         raise click.UsageError(
-            f"--start and --end are both {start // 60:02}:{start % 60:02}. For the whole day, write"
+            f"--start and --end are both {format_clock(start)}. For the whole day, write"
             " --start 00:00 --end 24:00."
         )
     return Window(

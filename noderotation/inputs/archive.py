@@ -14,7 +14,7 @@ from hooks.history.model import Interval, NodeInventory, RotationRecord
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.history import parse_node_inventory, parse_rotation_record
 from hooks.rotation.model.durations import parse_timestamp
-from noderotation.inputs.documents import Document, Json
+from noderotation.inputs.documents import Document, Json, text_at
 from noderotation.inputs.snapshot import SnapshotBuilder
 
 Parsed = TypeVar("Parsed")
@@ -43,7 +43,7 @@ def parse_archive(documents: Iterable[Document], complete_kinds: Container[str] 
         else:
             others.add(document)
             if kind == "NodePool" and (at := _created_at(value)):
-                created[_text_at(value, "metadata", "name")] = at
+                created[text_at(value, "metadata", "name")] = at
     snapshot = others.build()
     ordered = sorted(records.values(), key=lambda r: (r.times.ended_at, r.node.node_claim))
     times = [snapshot.newest, *map(last_written, inventories)]
@@ -70,16 +70,10 @@ def _parse(
     try:
         yield parse(value)
     except ShapeError as error:
-        name, pool = _text_at(value, "metadata", "name"), _text_at(value, "spec", "nodePool")
+        name, pool = text_at(value, "metadata", "name"), text_at(value, "spec", "nodePool")
         invalid.append(InvalidObject(value["kind"], name, str(error), pool, _created_at(value)))
 
 
 def _created_at(value: Json) -> datetime | None:
-    at = parse_timestamp(_text_at(value, "metadata", "creationTimestamp"))
+    at = parse_timestamp(text_at(value, "metadata", "creationTimestamp"))
     return at if isinstance(at, datetime) else None
-
-
-def _text_at(value: Json, section: str, key: str) -> str:
-    part = value.get(section)
-    text = part.get(key) if isinstance(part, dict) else None
-    return text if isinstance(text, str) else ""

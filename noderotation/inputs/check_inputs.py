@@ -15,7 +15,7 @@ from typing import Final, TypeVar
 from forecast.inputs import Inputs, Note
 from forecast.nodepool_budgets import parse_disruption
 from hooks import names
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_named
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
@@ -26,8 +26,10 @@ from noderotation.inputs.documents import (
     Document,
     Json,
     files_of,
+    mapping_at,
     read_documents,
     source_of,
+    text_at,
 )
 from noderotation.inputs.policy_manifest import ignored_settings
 from noderotation.inputs.source import Source
@@ -60,11 +62,9 @@ def is_suspended(policies: Iterable[Json]) -> bool:
     """
     # A RotationPolicy's status.heldBy lists what blocks rotations. A suspended server names the setting
     # there.
-    statuses = (policy.get("status") for policy in policies)
-    return os.environ.get(SUSPEND_SETTING) == names.TRUE or any(
-        isinstance(status, dict) and SUSPEND_SETTING in str(status.get("heldBy"))
-        for status in statuses
-    )
+    blockers = (str(mapping_at(policy, "status").get("heldBy")) for policy in policies)
+    is_set = os.environ.get(SUSPEND_SETTING) == names.TRUE
+    return is_set or any(SUSPEND_SETTING in each for each in blockers)
 
 
 def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
@@ -199,10 +199,8 @@ def _null_label_notes(policy: Json) -> Iterator[str]:
     An unset Helm value produces such a label. The API server drops the label, so the policy selects
     more NodePools than intended.
     """
-    labels: object = policy
-    for field in ("spec", "nodePoolSelector", "matchLabels"):
-        labels = labels.get(field) if isinstance(labels, dict) else None
-    for key, value in labels.items() if isinstance(labels, dict) else ():
+    selector = mapping_at(mapping_at(policy, "spec"), "nodePoolSelector")
+    for key, value in mapping_at(selector, "matchLabels").items():
         if value is None:
             yield (
                 f"In policy {_metadata_name(policy)}, the label {key[:64]!r} in "
@@ -230,14 +228,8 @@ def _from_cluster(source: Source) -> Inputs:
             policies=tuple(parse_policy(obj) for obj in policies),
             suspended=is_suspended(policies),
             disruptions=tuple(map(parse_disruption, pools)),
-            pools=tuple(
-                parse_api_object(parse_nodepool, f"{_POOL} {_metadata_name(obj)}", obj)
-                for obj in pools
-            ),
-            claims=tuple(
-                parse_api_object(parse_nodeclaim, f"{_CLAIM} {_metadata_name(obj)}", obj)
-                for obj in claims
-            ),
+            pools=tuple(parse_named(parse_nodepool, _POOL, obj) for obj in pools),
+            claims=tuple(parse_named(parse_nodeclaim, _CLAIM, obj) for obj in claims),
         )
 
 
@@ -275,9 +267,7 @@ def _required_name(document: Document, kind: str) -> str:
 
 
 def _metadata_name(value: Json) -> str:
-    meta = value.get("metadata")
-    name = meta.get("name") if isinstance(meta, dict) else None
-    return name if isinstance(name, str) else ""
+    return text_at(value, "metadata", "name")
 
 
 def _with_default_uid(document: Document) -> Document:

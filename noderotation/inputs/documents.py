@@ -39,6 +39,18 @@ class Document:
     listed: bool = False
 
 
+def mapping_at(value: Json, key: str) -> Json:
+    """Return a member of an object that has not been validated, or {} if the member is not a mapping."""
+    part = value.get(key)
+    return part if isinstance(part, dict) else {}
+
+
+def text_at(value: Json, section: str, key: str) -> str:
+    """Return a string such as ``metadata.name``, or "" if the object has no such string."""
+    text = mapping_at(value, section).get(key)
+    return text if isinstance(text, str) else ""
+
+
 def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tuple[str, bool]]:
     """Yield the path of each input file, together with whether the file was found by listing a folder.
 

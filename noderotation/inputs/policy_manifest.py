@@ -8,14 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
-from noderotation.inputs.documents import Json
+from noderotation.inputs.documents import Json, mapping_at
 
 
 def ignored_settings(policy: Json) -> Iterator[Finding]:
     """Yield a warning for each section of the policy's ``spec`` that has no effect as it is written."""
-    spec = policy.get("spec")
-    if not isinstance(spec, dict):
-        return
+    spec = mapping_at(policy, "spec")
     if spec.get("jobs", {}) is None:
         yield warning(
             ObjectCode.SETTING_IGNORED,
@@ -23,15 +21,12 @@ def ignored_settings(policy: Json) -> Iterator[Finding]:
             "for Jobs. To wait for Jobs with the default settings, write `jobs: {}`.",
             "spec.jobs",
         )
-    pre_pull = spec.get("prePull")
-    if isinstance(pre_pull, dict) and pre_pull.get("enabled") is None:
-        fields = [
-            key for key in ("timeout", "failurePolicy", "imagePullSecrets") if key in pre_pull
-        ]
-        if fields:
-            yield warning(
-                ObjectCode.SETTING_IGNORED,
-                f"spec.prePull sets {' and '.join(fields)}, but not enabled, so no image is pulled. "
-                "Add `enabled: true` to spec.prePull, or `enabled: false` to keep the pre-pull off.",
-                "spec.prePull.enabled",
-            )
+    pre_pull = mapping_at(spec, "prePull")
+    fields = [key for key in ("timeout", "failurePolicy", "imagePullSecrets") if key in pre_pull]
+    if fields and pre_pull.get("enabled") is None:
+        yield warning(
+            ObjectCode.SETTING_IGNORED,
+            f"spec.prePull sets {' and '.join(fields)}, but not enabled, so no image is pulled. "
+            "Add `enabled: true` to spec.prePull, or `enabled: false` to keep the pre-pull off.",
+            "spec.prePull.enabled",
+        )

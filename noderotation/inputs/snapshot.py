@@ -28,7 +28,7 @@ from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
 from hooks.rotation.steps.registration import registers_again_since
 from noderotation.console import InputError
 from noderotation.inputs.check_inputs import inputs_of, parse_document
-from noderotation.inputs.documents import Document, Json
+from noderotation.inputs.documents import Document, Json, mapping_at
 
 
 def _parse_pdb(value: Json) -> Budget:
@@ -104,7 +104,7 @@ class SnapshotBuilder:
     def add(self, document: Document) -> None:
         """Parse one object and keep the result."""
         value = document.value
-        meta, kind = _mapping_at(value, "metadata"), str(value.get("kind"))
+        meta, kind = mapping_at(value, "metadata"), str(value.get("kind"))
         name, type_key = str(meta.get("name")), (str(value.get("apiVersion")), kind)
         self._timestamps.update(_past_timestamps(value))
         key = str(meta.get("namespace") or ""), name
@@ -159,10 +159,10 @@ def _has_graceful_drain(by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> bo
 
 def _run_limit(value: Json) -> datetime | None:
     """Return when ``activeDeadlineSeconds`` stops a Job or a Pod that has started, or None."""
-    seconds = _mapping_at(value, "spec").get("activeDeadlineSeconds")
+    seconds = mapping_at(value, "spec").get("activeDeadlineSeconds")
     if not isinstance(seconds, int) or not 0 < seconds < _MAX_RUN_SECONDS:
         return None
-    started = parse_timestamp(str(_mapping_at(value, "status").get("startTime")))
+    started = parse_timestamp(str(mapping_at(value, "status").get("startTime")))
     return (
         add_clamped(started, timedelta(seconds=seconds)) if isinstance(started, datetime) else None
     )
@@ -276,19 +276,14 @@ def _missing_input_notes(
 def _past_timestamps(value: Json) -> Iterator[str]:
     """Yield the timestamps in a Kubernetes object that record past events, such as the object's creation."""
     meta, conditions = (
-        _mapping_at(value, "metadata"),
-        _mapping_at(value, "status").get("conditions"),
+        mapping_at(value, "metadata"),
+        mapping_at(value, "status").get("conditions"),
     )
     values = [
         meta.get("creationTimestamp"),
-        *map(_mapping_at(meta, "annotations").get, _TIMESTAMP_ANNOTATIONS),
+        *map(mapping_at(meta, "annotations").get, _TIMESTAMP_ANNOTATIONS),
     ]
     for condition in conditions if isinstance(conditions, list) else ():
         if isinstance(condition, dict):
             values += [condition.get("lastTransitionTime"), condition.get("lastHeartbeatTime")]
     return (text for text in values if isinstance(text, str))
-
-
-def _mapping_at(value: Json, key: str) -> Json:
-    part = value.get(key)
-    return part if isinstance(part, dict) else {}

@@ -15,6 +15,7 @@ from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.windows import HORIZON, occurrences
 from noderotation.output.consolidation_advice import Advice
+from noderotation.output.members import finding_fields
 
 _CLOCK_CHANGES: Final = 4
 """The most windows in a year whose length changes in the same way because of daylight saving time."""
@@ -45,17 +46,7 @@ _NO_ROTATION: Final = frozenset(
 def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
     """Return the report of ``noderotation check`` in its stable JSON format."""
     return {
-        "findings": [
-            {
-                "severity": row.finding.severity,
-                "code": row.finding.code,
-                "policy": row.policy,
-                "nodePool": row.pool,
-                "field": row.finding.field or None,
-                "message": row.finding.message,
-            }
-            for row in report.rows
-        ],
+        "findings": [finding_fields(row, field=row.finding.field or None) for row in report.rows],
         "pools": [
             {
                 "nodePool": entry.pool,

@@ -11,8 +11,9 @@ from forecast.model.moves import Outage
 from forecast.report import Report
 from forecast.wording import roughly
 from hooks.rotation.model.durations import format_human_duration
-from hooks.rotation.policy.windows import WEEKDAY_NAMES
+from hooks.rotation.policy.windows import day_names, format_clock
 from noderotation.output.layout import Table, table_lines
+from noderotation.output.members import node_fields
 
 MEASURES: Final = (
     ("expired", "expired", "Nodes that expire"),
@@ -115,9 +116,7 @@ def comparison_fields(report: Report) -> dict[str, object]:
             "expiries": [
                 {
                     "nodePool": drain.life.claim.pool,
-                    "nodeClaim": drain.life.claim.name,
-                    "node": drain.life.node_name or None,
-                    "generation": drain.life.generation,
+                    **node_fields(drain.life),
                     "at": drain.start,
                     "inWorkingHours": drain.life in alone.in_working_hours,
                 }
@@ -129,9 +128,9 @@ def comparison_fields(report: Report) -> dict[str, object]:
         "comparison": {
             "until": report.alone.until,
             "workingHours": {
-                "days": [WEEKDAY_NAMES[day] for day in sorted(hours.days)],
-                "start": f"{hours.start // 60:02}:{hours.start % 60:02}",
-                "end": f"{hours.end // 60:02}:{hours.end % 60:02}",
+                "days": day_names(hours.days),
+                "start": format_clock(hours.start),
+                "end": format_clock(hours.end),
                 "timezone": hours.timezone,
             },
             "total": _both_sides(alone, planned, None),

@@ -6,7 +6,7 @@ The advice is not a finding, so it does not affect the exit status.
 
 from __future__ import annotations
 
-import json
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
@@ -30,16 +30,9 @@ from hooks.rotation.policy.consolidation import (
     time_after_window,
 )
 from hooks.rotation.policy.governance import resolve_governance
+from noderotation.output.compact_yaml import yaml_line
 
-_KNOWN_WORDS: Final = (
-    "nodes",
-    "reasons",
-    "schedule",
-    "duration",
-    "Underutilized",
-    "Empty",
-    "Drifted",
-)
+_KNOWN_WORD: Final = re.compile("nodes|reasons|schedule|duration|Underutilized|Empty|Drifted")
 """The strings that are printed without quotes. YAML could take any other string for a number or a boolean."""
 
 
@@ -70,7 +63,9 @@ class Advice:
             else f'NodePool "{self.pool}"'
         )
         manifest = ["spec:", "  disruption:", "    budgets:"] if self.budgets else []
-        manifest += [f"      - {_to_yaml(budget)}" for budget in self.budgets]
+        manifest += [
+            f"      - {yaml_line(budget, _KNOWN_WORD.fullmatch)}" for budget in self.budgets
+        ]
         return [f"Advice for {subject}:", *(f"  {line}" for line in (*self.sentences, *manifest))]
 
 
@@ -150,13 +145,3 @@ def _advise(
     )
     sentences = (risk, effect, cost, replaces, *(outdated if existing else ()))
     yield Advice(policy.name, name, sentences, budgets)
-
-
-def _to_yaml(value: object) -> str:
-    """Return a JSON value as YAML on one line."""
-    if isinstance(value, dict):
-        members = (f"{_to_yaml(key)}: {_to_yaml(part)}" for key, part in value.items())
-        return f"{{{', '.join(members)}}}"
-    if isinstance(value, list):
-        return f"[{', '.join(map(_to_yaml, value))}]"
-    return str(value) if value in _KNOWN_WORDS else json.dumps(value)

@@ -9,13 +9,16 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from forecast.check_report import Row
 from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from forecast.report import Report
+from hooks.rotation.model.codes import Finding
 from hooks.rotation.state.halt import describe_halt
 from noderotation.output import closing, words
 from noderotation.output.comparison import comparison_fields
+from noderotation.output.members import finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
 
 if TYPE_CHECKING:
@@ -37,7 +40,7 @@ def plan_json(report: Report) -> JsonObject:
         for life in plan.lives
         if life.rotation
     ]
-    missed = [_node_fields(life) | _reason_fields(life) for life in plan.lives if life.missed]
+    missed = [_life_fields(life) | _reason_fields(life) for life in plan.lives if life.missed]
     early = [life for life in plan.lives if life.is_rotated_early]
     failed = [(life, attempt) for life in plan.lives for attempt in life.failures]
     failed.sort(key=lambda each: each[1].start.replace(microsecond=0))
@@ -55,7 +58,7 @@ def plan_json(report: Report) -> JsonObject:
         "rotations": rotations,
         "missed": missed,
         "staying": [
-            _node_fields(life) | _reason_fields(life) | {"expiresLater": _later_fields(life)}
+            _life_fields(life) | _reason_fields(life) | {"expiresLater": _later_fields(life)}
             for life in plan.lives
             if life.turn is None
         ],
@@ -93,19 +96,17 @@ def _cost_fields(lives: Sequence[SimulatedNode]) -> JsonObject:
     return {"lifetimeGivenUpSeconds": sum(spans)} if spans else {}
 
 
-def _node_fields(life: SimulatedNode) -> JsonObject:
+def _life_fields(life: SimulatedNode) -> JsonObject:
     return {
         "nodePool": life.claim.pool,
-        "nodeClaim": life.claim.name,
-        "node": life.node_name or None,
-        "generation": life.generation,
+        **node_fields(life),
         "created": life.claim.created,
         "deadline": life.deadline,
     }
 
 
 def _attempt_fields(life: SimulatedNode, attempt: Attempt) -> JsonObject:
-    return _node_fields(life) | {
+    return _life_fields(life) | {
         "mode": attempt.mode.value,
         "start": attempt.start,
         "drainStart": attempt.deleted,
@@ -138,38 +139,15 @@ def _later_fields(life: SimulatedNode) -> JsonObject | None:
 
 def _findings(report: Report) -> Iterator[JsonObject]:
     for row in report.findings:
-        yield {
-            "severity": row.finding.severity,
-            "code": row.finding.code,
-            "policy": row.policy,
-            "nodePool": row.pool,
-            "nodeClaim": None,
-            "node": None,
-            "message": row.finding.message,
-        }
+        yield finding_fields(row, nodeClaim=None, node=None)
     for pool in report.plan.pools:
         for obstacle in pool.obstacles:
-            yield {
-                "severity": "warning",
-                "code": obstacle.code,
-                "policy": None if pool.policy is None else pool.policy.name,
-                "nodePool": pool.pool.name,
-                "nodeClaim": obstacle.life.claim.name,
-                "node": obstacle.life.node_name or None,
-                "message": " ".join(
-                    map(
-                        causes.with_period,
-                        filter(
-                            None,
-                            (
-                                obstacle.meaning.sentence,
-                                obstacle.detail,
-                                obstacle.advice,
-                            ),
-                        ),
-                    )
-                ),
-            }
+            sentences = (obstacle.meaning.sentence, obstacle.detail, obstacle.advice)
+            message = " ".join(causes.with_period(each) for each in sentences if each)
+            policy = None if pool.policy is None else pool.policy.name
+            row = Row(Finding("warning", obstacle.code, message), policy, pool.pool.name)
+            life = obstacle.life
+            yield finding_fields(row, nodeClaim=life.claim.name, node=life.node_name or None)
 
 
 def status_json(

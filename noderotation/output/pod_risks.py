@@ -7,10 +7,13 @@ from datetime import UTC, tzinfo
 from itertools import groupby
 from typing import Final
 
+from forecast.check_report import Row
 from forecast.model.pod_risks import EXPLANATIONS, PodRisk
 from forecast.report import Report
 from forecast.wording import counted, local
+from hooks.rotation.model.codes import Finding
 from noderotation.output import words
+from noderotation.output.members import finding_fields
 
 _MAX_LISTED: Final = 5
 
@@ -53,13 +56,7 @@ def risk_findings(report: Report) -> Iterator[dict[str, object]]:
     for risk in report.risks:
         meaning, advice = EXPLANATIONS[risk.code]
         policy = report.policy_of(risk.claim.pool)
-        yield {
-            "severity": "warning",
-            "code": risk.code,
-            "policy": policy and policy.name,
-            "nodePool": risk.claim.pool,
-            "nodeClaim": risk.claim.name,
-            "node": risk.claim.node_name,
-            "pod": risk.pod.key,
-            "message": f"{meaning.sentence} {describe_risk(risk, UTC)} {advice}",
-        }
+        message = f"{meaning.sentence} {describe_risk(risk, UTC)} {advice}"
+        claim, finding = risk.claim, Finding("warning", risk.code, message)
+        row = Row(finding, None if policy is None else policy.name, claim.pool)
+        yield finding_fields(row, nodeClaim=claim.name, node=claim.node_name, pod=risk.pod.key)

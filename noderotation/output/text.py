@@ -56,15 +56,8 @@ def plan_text(report: Report, *, complete: bool = False) -> str:
     blocks = [_node_table(plan), *(_window_table(pool, plan) for pool in plan.pools)]
     blocks += [list(_problem_lines(pool)) for pool in plan.pools]
     blocks += risk_blocks(report, complete=complete)
-    blocks.append(
-        [
-            f"{row.finding.severity} {row.finding.code}"
-            f" ({f'NodePool {row.pool}' if row.pool else f'RotationPolicy {row.policy}'}):"
-            f" {row.finding.message}"
-            for row in report.findings
-        ]
-        + [f"note: {note}" for note in report.notes]
-    )
+    findings = [words.finding_line(row) for row in report.findings]
+    blocks.append(findings + [f"note: {note}" for note in report.notes])
     blocks.append(list(filter(None, [words.cost_of_rotating_ahead(plan)])))
     blocks += [comparison_lines(report), list(words.later_expiries(plan))]
     blocks.append([_SHORT_ANSWERS] if len(plan.lives) >= _LONG_PLAN else [])
@@ -164,21 +157,15 @@ def _problem_lines(pool: PoolPlan) -> Iterator[str]:
         else:
             title = trouble.title.capitalize()
             yield f'{title} in NodePool "{pool.pool.name}": {trouble.meaning.sentence}'
-        named = [(life, detail) for life, detail in trouble.nodes if detail or not trouble.fate]
-        for life, detail in named[:_MAX_LISTED]:
-            name = words.claim_and_node(life.claim.name, life.node_name)
-            yield f"  {name}{detail and f': {with_period(detail)}'}"
-        if len(named) > _MAX_LISTED:
-            yield _omitted(len(named) - _MAX_LISTED, "node", indent="  ")
+        named = [
+            words.claim_and_node(life.claim.name, life.node_name)
+            + (detail and f": {with_period(detail)}")
+            for life, detail in trouble.nodes
+            if detail or not trouble.fate
+        ]
+        yield from (f"  {line}" for line in _shortened(named, "node"))
         yield f"  What to do: {trouble.advice}"
         yield from (f"  {remedy}" for remedy in trouble.tried)
-
-
-def _omitted(count: int, noun: str, indent: str = "") -> str:
-    """Return the line that ends a shortened list."""
-    return (
-        f"{indent}This list omits {counted(count, noun)}. Use --output json to see the full list."
-    )
 
 
 def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[Note]) -> str:
@@ -215,7 +202,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
             lines += ["", *_wrap_text(f'NodePool "{status.pool}":', "")]
             lines += [line for text in details for line in _wrap_text(text, "  ")]
     lines += ["", *_STATUS_LEGEND] if pools else []
-    return "\n".join(lines + _STATUS_SCREEN.notes(notes, "  "))
+    return "\n".join(lines + _STATUS_SCREEN.notes(map(str, notes), "  "))
 
 
 def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
@@ -268,7 +255,8 @@ def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> It
 def _shortened(lines: Sequence[str], noun: str) -> Iterator[str]:
     yield from lines[:_MAX_LISTED]
     if len(lines) > _MAX_LISTED:
-        yield _omitted(len(lines) - _MAX_LISTED, noun)
+        omitted = counted(len(lines) - _MAX_LISTED, noun)
+        yield f"This list omits {omitted}. Use --output json to see the full list."
 
 
 def _format_next_time(status: PoolStatusReport, now: datetime) -> str:

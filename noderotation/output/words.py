@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import TYPE_CHECKING, Final
 
+from forecast.check_report import Row
 from forecast.model import causes
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
@@ -18,7 +19,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import AHEAD_EXPLANATION
 from hooks.rotation.policy.schedule import expected_pre_pull_time, max_pre_pull_time
-from hooks.rotation.policy.windows import WEEKDAY_NAMES
+from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import name_workloads
 
@@ -167,6 +168,12 @@ def claim_and_node(claim: str, node: str) -> str:
     return f"NodeClaim {claim}" + (f" (Node {node})" if node and node != claim else "")
 
 
+def finding_line(row: Row) -> str:
+    """Return a finding about the configuration, with its severity, its code and the object it concerns."""
+    place = f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
+    return f"{row.finding.severity} {row.finding.code} ({place}): {row.finding.message}"
+
+
 def later_expiries(plan: Plan) -> Iterator[str]:
     """Yield a sentence about the nodes that will expire after the plan ends, if there are any."""
     deadlines = [life.deadline for life in plan.lives if life.later_cause and life.deadline]
@@ -306,8 +313,8 @@ def windows_of(policy: Policy) -> Iterator[str]:
     Each window is shown in the time zone that the policy specifies for that window.
     """
     for window in policy.windows:
-        days = ", ".join(WEEKDAY_NAMES[day] for day in sorted(window.days))
-        hours = "-".join(f"{at // 60:02}:{at % 60:02}" for at in (window.start, window.end))
+        days = ", ".join(day_names(window.days))
+        hours = "-".join(format_clock(at) for at in (window.start, window.end))
         yield f"{'daily' if len(window.days) == len(WEEKDAY_NAMES) else days} {hours} {window.timezone}"
 
 

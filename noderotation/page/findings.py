@@ -15,6 +15,7 @@ from forecast.model.obstacles import SINGLE_REPLICA, SINGLE_REPLICA_ADVICE, SING
 from forecast.model.simulated_node import SimulatedNode
 from forecast.report import Report
 from forecast.wording import counted, local
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.records import Workload
 from noderotation.output import words
 from noderotation.page.levels import ALONE, FATAL, LEVELS, WARNING
@@ -131,9 +132,7 @@ def group_by_cause(report: Report, pools: Sequence[PoolRow]) -> list[CauseGroup]
 def first_few(names: Iterable[str]) -> str:
     """Return a short list of the distinct names, such as "a, b, c and 2 more"."""
     names = list(dict.fromkeys(names))
-    shown = names if len(names) <= _MAX_NAMED + 1 else names[:_MAX_NAMED]
-    rest = f" and {len(names) - len(shown)} more" if shown != names else ""
-    return ", ".join(shown) + rest
+    return format_name_list(names, _MAX_NAMED if len(names) > _MAX_NAMED + 1 else len(names))
 
 
 class _Groups:

@@ -52,12 +52,12 @@ def body(reason: str, details: dict[str, Any], message: str = "words\n of the se
     ],
 )
 def test_each_status_is_one_error(code: int, answer: bytes, expected: type[ClusterError]) -> None:
-    assert type(error_of("/api/v1/nodes/n", code, {}, answer)) is expected
+    assert type(error_of("/api/v1/nodes/n", code, answer)) is expected
 
 
 def test_a_refusal_keeps_status_message_and_the_fields_that_were_named() -> None:
     details = {"name": "c1", "causes": [{"field": "metadata.labels"}, {"field": "spec"}, "odd"]}
-    error = error_of("/x", 422, {}, body("Invalid", details))
+    error = error_of("/x", 422, body("Invalid", details))
     assert isinstance(error, Refused)
     assert (error.status, error.message, error.fields) == (
         422,
@@ -68,34 +68,26 @@ def test_a_refusal_keeps_status_message_and_the_fields_that_were_named() -> None
 
 
 def test_details_of_another_shape_are_no_trouble() -> None:
-    error = error_of("/x", 422, {}, json.dumps({"details": ["odd"], "message": 7}).encode())
+    error = error_of("/x", 422, json.dumps({"details": ["odd"], "message": 7}).encode())
     assert isinstance(error, Refused)
     assert (error.message, error.fields) == ("7", ())
 
 
 def test_a_missing_kind_is_named_by_its_path() -> None:
-    error = error_of("/apis/karpenter.sh/v1/nodepools/p", 404, {}, b"404 page not found\n")
+    error = error_of("/apis/karpenter.sh/v1/nodepools/p", 404, b"404 page not found\n")
     assert str(error) == (
         "the API server does not serve /apis/karpenter.sh/v1/nodepools/p: 404 page not found"
     )
 
 
-@pytest.mark.parametrize(
-    ("header", "seconds"),
-    [("3", 3), (" 10 ", 10), ("0", None), ("-1", None), ("Wed, 21 Oct 2026", None), (None, None)],
-)
-def test_only_a_positive_number_of_seconds_is_a_wait(
-    header: str | None, seconds: int | None
-) -> None:
-    headers = {} if header is None else {"Retry-After": header}
-    error = error_of("/x", 429, headers, b"slow down")
+def test_a_busy_server_is_unavailable() -> None:
+    error = error_of("/x", 429, b"slow down")
     assert isinstance(error, Unavailable)
-    assert error.retry_after == seconds
     assert str(error) == "the API server is not available (429): slow down"
 
 
 def test_a_long_message_is_one_line_of_bounded_length() -> None:
-    error = error_of("/x", 500, {}, b"a\n" * 10_000)
+    error = error_of("/x", 500, b"a\n" * 10_000)
     assert "\n" not in str(error)
     assert len(str(error)) < 600
 

@@ -60,9 +60,8 @@ def test_an_unavailable_server_is_left_alone(
     server: StandIn, connection: Connection, verb: str, call: Call, code: int
 ) -> None:
     counting(server, Reply(code, b"later", {"Retry-After": "1"}), times=9)
-    with pytest.raises(Unavailable) as raised:
+    with pytest.raises(Unavailable):
         call(connection)
-    assert raised.value.retry_after == 1
     assert [seen.method for seen in server.seen] == [verb]
 
 

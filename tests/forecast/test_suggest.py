@@ -14,7 +14,7 @@ from click.testing import Result
 
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
-from noderotation.output.suggest.compact_yaml import yaml_lines
+from noderotation.output.compact_yaml import yaml_lines
 from noderotation.output.suggest.manifest import manifest_of
 from tests.forecast.dumps import (
     EXAMPLE,

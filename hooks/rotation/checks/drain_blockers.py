@@ -17,6 +17,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.budgets import is_replaced_by_rollout, is_role_pdb, read_budgets
 from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, parse_duration
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
@@ -52,8 +53,7 @@ def describe_blocking_pods(
 
 def join_first(parts: Collection[str], count: int = MAX_PODS_NAMED) -> str:
     """Return the first ``count`` parts joined by semicolons, followed by "and N more" if there are more."""
-    more = (f"and {len(parts) - count} more",) if len(parts) > count else ()
-    return "; ".join((*islice(parts, count), *more))
+    return format_name_list(list(parts), count, separator="; ")
 
 
 def join_for_event(parts: Collection[str]) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from typing import Final
 
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.images import PrePull
@@ -100,6 +101,10 @@ class Policy:
     def may_forgo_successor(self) -> bool:
         """Whether the policy ever allows a node to be deleted before its replacement is ready."""
         return self.fallback or self.recreate
+
+
+DEFAULT_POLICY: Final = Policy("", Selector(), ())
+"""A policy with the default of every setting, for a NodePool to which no valid policy applies."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 
 from hooks.rotation.model.codes import Code, Finding, warning
 from hooks.rotation.model.durations import add_clamped, format_human_duration, format_timestamp
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
@@ -21,7 +22,6 @@ from hooks.rotation.policy.chances import (
     time_outside_exclusions,
     usable_windows,
 )
-from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.schedule import Schedule, duration_or_none, max_rotation_time
 from hooks.rotation.policy.windows import HORIZON, Occurrence
 

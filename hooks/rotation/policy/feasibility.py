@@ -15,6 +15,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.codes import Code, Finding, fatal, warning
 from hooks.rotation.model.durations import ZERO, format_human_duration, format_manifest_duration
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
@@ -390,9 +391,3 @@ def _exhausted_limits(pool: Pool) -> Iterator[str]:
         is_relevant = used > 0 or resource in _RESOURCES_OF_EVERY_NODE
         if used + 1 > limit if resource == _NODES else is_relevant and used >= limit:
             yield resource
-
-
-def format_name_list(items: list[str], limit: int = 5) -> str:
-    """Return the first ``limit`` items as a comma-separated list for a message, as in "a, b and 3 more"."""
-    more = f" and {len(items) - limit} more" if len(items) > limit else ""
-    return ", ".join(items[:limit]) + more

@@ -214,3 +214,13 @@ def _occurrence_on_day(window: Window, ordinal: int) -> Occurrence:
     # The hour skipped for daylight saving time can contain the whole window. Keep the window's normal
     # length in that case, so that a weekly window does not miss a week.
     return Occurrence(opens, closes if closes > opens else opens + (end - start))
+
+
+def day_names(days: frozenset[int]) -> list[str]:
+    """Return the names of the weekdays as a RotationPolicy spells them, beginning with Monday."""
+    return [WEEKDAY_NAMES[day] for day in sorted(days)]
+
+
+def format_clock(minutes: int) -> str:
+    """Format a time of day, given in minutes since midnight, as HH:MM."""
+    return f"{minutes // 60:02}:{minutes % 60:02}"

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.reports.ready_condition import (
     CONDITION_TRUE,
     MAX_MESSAGE_LENGTH,

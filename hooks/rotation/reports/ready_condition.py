@@ -14,11 +14,11 @@ from enum import StrEnum
 from typing import Final
 
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import matches
 from hooks.rotation.policy.due import active_exclusion
-from hooks.rotation.policy.feasibility import format_name_list
 from hooks.rotation.policy.findings import fatal_findings, policy_findings
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule

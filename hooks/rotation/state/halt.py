@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import accumulate
 from typing import Final
 
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import Failures, Revision, Workload
@@ -23,12 +25,9 @@ def halt_of(pool: Pool, policy: Policy) -> Failures | None:
 
 def name_workloads(workloads: Sequence[Workload]) -> str:
     """Return the workloads' names for a message, followed by "and N more" if there are many."""
-    titles: list[str] = []
-    for workload in workloads:
-        if titles and sum(map(len, (*titles, workload.title))) > _MAX_NAMES_LENGTH:
-            return f"{', '.join(titles)} and {len(workloads) - len(titles)} more"
-        titles.append(workload.title)
-    return ", ".join(titles)
+    titles = [workload.title for workload in workloads]
+    fitting = sum(length <= _MAX_NAMES_LENGTH for length in accumulate(map(len, titles)))
+    return format_name_list(titles, max(fitting, 1))
 
 
 def name_image(revision: Revision | None) -> str:

@@ -12,13 +12,13 @@ from forecast.model.simulated_node import SimulatedNode
 from forecast.report import JOB_NOTE, Report
 from forecast.wording import counted, local
 from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.records import Workload
 from noderotation.output import words
 from noderotation.output.layout import Block, Items, Table
 from noderotation.output.pod_risks import risk_blocks, risk_summaries
 
 SUGGEST: Final = "No RotationPolicy applies to these nodes. To get one, run `noderotation suggest`."
-_MAX_NAMED: Final = 3
 _DAYS_WITHOUT_YEAR: Final = 300
 
 
@@ -31,12 +31,6 @@ def when(report: Report, at: datetime | None, pool: str = "") -> str:
 def period(report: Report) -> str:
     """Return a phrase for the period of the plan, such as "in the next 30d"."""
     return f"in the next {format_human_duration(report.alone.assumed.span)}"
-
-
-def some(names: Sequence[str]) -> str:
-    """Return the first few names, followed by the number of the others."""
-    rest = len(names) - _MAX_NAMED
-    return ", ".join(names[:_MAX_NAMED]) + (f" and {rest} more" if rest > 0 else "")
 
 
 def expected_lives(report: Report) -> list[SimulatedNode]:
@@ -73,7 +67,9 @@ def outage_sentence(outages: Sequence[Outage]) -> str:
     titles = [group[0].workload.title for group in by_workload(outages)]
     if not titles:
         return "No workload loses all its replicas."
-    return f"{counted(len(titles), 'workload')} will lose all replicas: {some(titles)}."
+    return (
+        f"{counted(len(titles), 'workload')} will lose all replicas: {format_name_list(titles, 3)}."
+    )
 
 
 def fatal_findings(report: Report) -> Items:
@@ -82,10 +78,7 @@ def fatal_findings(report: Report) -> Items:
 
 
 def _findings(report: Report, severity: str) -> Iterator[str]:
-    for row in report.findings:
-        if row.finding.severity == severity:
-            place = f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
-            yield f"{severity} {row.finding.code} ({place}): {row.finding.message}"
+    return (words.finding_line(row) for row in report.findings if row.finding.severity == severity)
 
 
 def late_nodes(report: Report) -> Items:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from forecast.report import Report
 from forecast.selection import Selection
 from forecast.wording import counted, local
+from hooks.rotation.model.name_lists import format_name_list
 from noderotation.output import words
 from noderotation.output.answers import parts
 from noderotation.output.layout import Block, Items
@@ -62,7 +63,7 @@ def window_sentences(report: Report, selection: Selection) -> Iterator[str]:
         window, zone = selection.windows[names[0]], report.zone_of(names[0])
         count = sum(by_pool[name] for name in names)
         state = "open window" if window.start <= report.plan.now else "next window"
-        owner = f" of {parts.some(names)}" if len(pools) > 1 or selection.pool else ""
+        owner = f" of {format_name_list(names, 3)}" if len(pools) > 1 or selection.pool else ""
         hours = (
             f"{local(window.start, zone, '%a %d %b %H:%M')} to"
             f" {local(window.end, zone, '%H:%M %Z')}"

@@ -12,12 +12,14 @@ from forecast.model.replicas import Replica
 from forecast.report import Report
 from forecast.selection import Selection, pods_of
 from forecast.wording import counted, roughly
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.records import Workload
 from noderotation.output import words
 from noderotation.output.answers import parts
 from noderotation.output.answers.window import window_sentences
 from noderotation.output.comparison import hours_sentence
 from noderotation.output.layout import Block, Items, Table
+from noderotation.output.members import node_fields
 
 
 def one_workload(
@@ -128,7 +130,7 @@ def _protection(replicas: Sequence[Replica]) -> str:
     ready, nodes = sum(r.pod.ready for r in replicas), {r.pod.node_name for r in replicas} - {""}
     budgets = sorted({budget.name for replica in replicas for budget in replica.budgets})
     if budgets:
-        guard = f"PodDisruptionBudget {parts.some(budgets)} limits the evictions."
+        guard = f"PodDisruptionBudget {format_name_list(budgets, 3)} limits the evictions."
     else:
         guard = "No PodDisruptionBudget delays an eviction."
     return (
@@ -187,9 +189,7 @@ def workload_fields(report: Report, workload: Workload) -> dict[str, object]:
         return [
             {
                 "pod": move.replica.pod.name,
-                "nodeClaim": move.drain.life.claim.name,
-                "node": move.drain.life.node_name or None,
-                "generation": move.drain.life.generation,
+                **node_fields(move.drain.life),
                 "how": _how(report, move),
                 "stops": (stop := _stop(report, move)),
                 "readyAgain": stop and move.back,

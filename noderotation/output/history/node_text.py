@@ -13,6 +13,7 @@ from forecast.history.selection import History
 from forecast.history.unknowns import ATTEMPT_NOT_RECORDED
 from forecast.wording import counted, local
 from hooks.history.model import RotationRecord
+from hooks.rotation.model.name_lists import format_name_list
 from noderotation.output.layout import Screen
 
 _LABEL_WIDTH: Final = 13
@@ -86,26 +87,26 @@ def _record_lines(
         record.policy and f"policy {record.policy}",
     )
     title = f"Attempt {record.attempt}: {record.outcome}" if record.attempt else record.outcome
-    new, blocker = record.successor, record.blocked_by
-    more = f" and {record.more_workloads:,} more" if record.more_workloads else ""
+    blocker = record.blocked_by
+    workloads = format_name_list(
+        record.workloads, len(record.workloads), omitted=record.more_workloads
+    )
     details = (
         ("Message", record.message),
         ("Blocked", f"{describe_blocker(blocker.reason)} {blocker.message}" if blocker else ""),
         ("Phases", _join(*_phases(record, period))),
-        (
-            "Successor",
-            _join(
-                new.node_claim,
-                new.name and f"Node {new.name}",
-                new.image_id and f"image {new.image_id}",
-            )
-            if new
-            else "",
-        ),
-        ("Workloads", _join(*record.workloads) + more if with_workloads else ""),
+        ("Successor", _successor(record)),
+        ("Workloads", workloads if with_workloads else ""),
     )
     heading = screen.wrap(f"{title} ({remarks})" if remarks else title)
     return ["", *heading, *_labelled(iter(details), screen)]
+
+
+def _successor(record: RotationRecord) -> str:
+    if (new := record.successor) is None:
+        return ""
+    image = new.image_id and f"image {new.image_id}"
+    return _join(new.node_claim, new.name and f"Node {new.name}", image)
 
 
 def _phases(record: RotationRecord, period: Period) -> Iterator[str]:

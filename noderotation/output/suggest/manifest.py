@@ -6,13 +6,12 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any, TypeAlias
 
-from forecast.suggest.needs import DEFAULTS
 from hooks import names
 from hooks.rotation.model.durations import format_manifest_duration, format_timestamp
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.policy import Jobs, Policy
+from hooks.rotation.model.policy import DEFAULT_POLICY, Jobs, Policy
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.windows import WEEKDAY_NAMES
+from hooks.rotation.policy.windows import day_names, format_clock
 
 Fields: TypeAlias = dict[str, Any]
 
@@ -24,13 +23,13 @@ def manifest_of(policy: Policy) -> Fields:
         "maintenanceWindows": [
             {
                 "timezone": window.timezone,
-                "days": [WEEKDAY_NAMES[day] for day in sorted(window.days)],
-                "start": _clock(window.start),
-                "end": _clock(window.end),
+                "days": day_names(window.days),
+                "start": format_clock(window.start),
+                "end": format_clock(window.end),
             }
             for window in policy.windows
         ],
-        **_differences(_settings(policy), _settings(DEFAULTS)),
+        **_differences(_settings(policy), _settings(DEFAULT_POLICY)),
     }
     if policy.jobs is not None:
         spec["jobs"] = _differences(_jobs(policy.jobs), _jobs(Jobs()))
@@ -125,7 +124,3 @@ def _selector(selector: Selector) -> Fields:
     ]
     fields = {"matchLabels": dict(selector.match_labels), "matchExpressions": expressions}
     return {name: value for name, value in fields.items() if value}
-
-
-def _clock(minutes: int) -> str:
-    return f"{minutes // 60:02}:{minutes % 60:02}"

@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from forecast.model import causes
-from forecast.model.simulated_node import SimulatedNode
 from forecast.suggest.drafts import Draft
 from forecast.suggest.needs import DEFAULT_WINDOW
 from forecast.suggest.problems import MORE_HOURS, Problem
@@ -16,10 +15,11 @@ from forecast.suggest.tuning import SLOWDOWN
 from forecast.wording import counted, local
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_human_duration
-from hooks.rotation.policy.feasibility import format_name_list
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from noderotation.output.compact_yaml import yaml_lines
 from noderotation.output.layout import SCREEN, printable
-from noderotation.output.suggest.compact_yaml import yaml_lines
+from noderotation.output.members import finding_fields, node_fields
 from noderotation.output.suggest.manifest import manifest_of
 from noderotation.output.words import zone_of
 
@@ -197,33 +197,15 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
                 "reason": problem.code,
                 "message": causes.as_sentence(problem.meaning),
                 "advice": problem.advice,
-                "nodes": list(map(_node_fields, problem.nodes)),
+                "nodes": [node_fields(n) | {"deadline": n.deadline} for n in problem.nodes],
             }
             for problem in suggestion.problems
         ],
-        "findings": [
-            {
-                "severity": row.finding.severity,
-                "code": row.finding.code,
-                "policy": row.policy,
-                "nodePool": row.pool,
-                "message": row.finding.message,
-            }
-            for row in suggestion.findings
-        ],
+        "findings": [finding_fields(row) for row in suggestion.findings],
         "margin": {
             "provisioningSeconds": slow.provisioning or ZERO,
             "drainSeconds": slow.drain or ZERO,
             "failureRate": slow.failure_rate,
         },
         "notes": [*filter(None, map(_jobs_caveat, suggestion.drafts)), *suggestion.notes],
-    }
-
-
-def _node_fields(node: SimulatedNode) -> dict[str, object]:
-    return {
-        "nodeClaim": node.claim.name,
-        "node": node.node_name or None,
-        "generation": node.generation,
-        "deadline": node.deadline,
     }

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from typing import Final
 
 from noderotation.output.layout import SCREEN
@@ -17,24 +18,30 @@ _KEYWORDS: Final = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false
 def yaml_lines(fields: Mapping[str, object], indent: str = "") -> Iterator[str]:
     """Yield the lines of a YAML mapping."""
     for key, value in fields.items():
-        head = f"{indent}{_flow(key)}:"
-        line = f"{head} {_flow(value)}"
+        head = f"{indent}{yaml_line(key)}:"
+        line = f"{head} {yaml_line(value)}"
         is_long = len(line) > SCREEN.width
         if isinstance(value, dict) and (is_long or key == "spec"):
             yield head
             yield from yaml_lines(value, f"{indent}  ")
         elif isinstance(value, list) and (is_long or key == "maintenanceWindows"):
             yield head
-            yield from (f"{indent}- {_flow(item)}" for item in value)
+            yield from (f"{indent}- {yaml_line(item)}" for item in value)
         else:
             yield line
 
 
-def _flow(value: object) -> str:
+def _is_plain(text: str) -> bool:
+    return bool(_PLAIN.fullmatch(text)) and text.lower() not in _KEYWORDS
+
+
+def yaml_line(value: object, is_plain: Callable[[str], object] = _is_plain) -> str:
+    """Return a JSON value as YAML on one line. ``is_plain`` selects the strings that need no quotes."""
+    line = partial(yaml_line, is_plain=is_plain)
     if isinstance(value, dict):
-        return "{" + ", ".join(f"{_flow(key)}: {_flow(part)}" for key, part in value.items()) + "}"
+        return "{" + ", ".join(f"{line(key)}: {line(part)}" for key, part in value.items()) + "}"
     if isinstance(value, list):
-        return f"[{', '.join(map(_flow, value))}]"
-    if isinstance(value, str) and _PLAIN.fullmatch(value) and value.lower() not in _KEYWORDS:
+        return f"[{', '.join(map(line, value))}]"
+    if isinstance(value, str) and is_plain(value):
         return value
     return json.dumps(value, ensure_ascii=not str(value).isprintable())
