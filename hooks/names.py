@@ -389,56 +389,10 @@ NORMAL_EVENTS: Final = frozenset(
         PRE_PULL_COMPLETED,
     }
 )
-"""Those of ``EVENTS`` that have type Normal. The others are Warnings."""
+"""The Events above that have type Normal. The table of reasons has the types of its own Events."""
 
 NODEPOOL_KIND: Final = "NodePool"
 NODECLAIM_KIND: Final = "NodeClaim"
-EVENTS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
-    dict.fromkeys(
-        (
-            RENEWAL_COMPLETED,
-            "KBelowTwo",
-            "AVeryAggressive",
-            "TGPUnset",
-            "HardCapExceeded",
-            "RetryBackoffShort",
-            "DrainEstimateAboveTGP",
-            "ProvisioningEstimateAboveReadyTimeout",
-            "PrePullIneffective",
-            "ThroughputBelowArrival",
-            "ThroughputBurstShortfall",
-            "RotationSpansNextWindow",
-            "OverrideGBelowK",
-            "ZoneNotReplicated",
-            "NoHeadroom",
-            "ExclusionShortensLead",
-            VERIFICATION_HAS_FAILED,
-            WORKLOAD_NOT_RECOVERED,
-            ROTATION_HALTED,
-            ROTATION_RESUMED,
-            PRE_PULL_UNAVAILABLE,
-            HISTORY_UNAVAILABLE,
-        ),
-        (NODEPOOL_KIND,),
-    )
-    | dict.fromkeys(
-        (
-            "ShortLead",
-            PODS_MAY_WAIT,
-            ROTATION_POSTPONED,
-            SURGE_CLAMPED,
-            SURGE_CLAMP_REFUSED,
-            SURGE_CLAMP_BAND_EXCEEDED,
-            PRE_PULL_COMPLETED,
-            PRE_PULL_SKIPPED,
-            NODE_CLOSED,
-            NODE_REOPENED,
-            LAST_CHANCE_TAKEN,
-        ),
-        (NODECLAIM_KIND,),
-    )
-)
-"""Maps each rotation Event that the table of reasons does not declare to the kinds of its objects."""
 
 DRAIN_TRIGGERED: Final = "GracefulDrainTriggered"
 DRAIN_COMPLETED: Final = "GracefulDrainCompleted"

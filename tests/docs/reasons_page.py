@@ -1,4 +1,4 @@
-"""Generates the rows of docs/reasons.md that follow from the table of reasons (``make reasons``).
+"""Reads docs/reasons.md, and generates the rows that follow from the table of reasons (``make reasons``).
 
 The manual can say more than the commands do. The generator keeps what follows ``<br>`` in a reason's row, and
 the description in an Event's row.
@@ -10,10 +10,28 @@ import re
 from collections.abc import Callable, Sequence
 
 from forecast.model.causes import as_sentence
+from hooks import names
 from hooks.rotation.model.reason_traits import On, Topic
 from hooks.rotation.model.reasons import Reason
 from tests.docs.pages import ROOT
-from tests.support.event_kinds import EVENTS_OF_REASONS
+
+PATH = ROOT / "docs" / "reasons.md"
+REASONS = PATH.read_text(encoding="utf-8")
+_KINDS = {
+    names.NODEPOOL_KIND: On.POOL | On.BLOCKED_POOL,
+    names.NODECLAIM_KIND: On.CLAIM | On.SKIPPED_CLAIM | On.SLOW_SURGE,
+}
+
+
+def subsection(heading: str) -> str:
+    """Return the text below a third-level heading of docs/reasons.md."""
+    return REASONS.split(f"\n### {heading}\n")[1].split("\n##", maxsplit=1)[0]
+
+
+def rows(text: str) -> list[list[str]]:
+    """Return the cells of every table row in ``text``, without headers, backticks and bold marks."""
+    lines = re.findall(r"^\| (.*) \|\n(?!\|---)", text, re.MULTILINE)
+    return [re.sub(r"[`*]", "", line).split(" | ") for line in lines]
 
 
 def generate(page: str) -> str:
@@ -50,9 +68,9 @@ def _event_cells(reason: Reason, old: str) -> str:
         else "When"
     )
     description = old.rpartition(" | ")[2] or f"{when} {traits.meaning}."
-    return f"{', '.join(EVENTS_OF_REASONS[reason])} | {traits.event.type} | {description}"
+    kinds = (kind for kind, on in _KINDS.items() if on & traits.event.on)
+    return f"{', '.join(kinds)} | {traits.event.type} | {description}"
 
 
 if __name__ == "__main__":
-    path = ROOT / "docs" / "reasons.md"
-    path.write_text(generate(path.read_text(encoding="utf-8")), encoding="utf-8")
+    PATH.write_text(generate(REASONS), encoding="utf-8")

@@ -20,21 +20,8 @@ from hooks.rotation.reports.events import NORMAL_EVENTS
 from hooks.rotation.reports.ready_condition import ReadyReason
 from hooks.telemetry import drainlog
 from tests.docs.pages import ROOT, section
-from tests.docs.reasons_page import generate
-from tests.support.event_kinds import EVENTS_OF_REASONS
-
-REASONS = (ROOT / "docs" / "reasons.md").read_text()
-
-
-def subsection(heading: str) -> str:
-    """Return the text below a third-level heading of docs/reasons.md."""
-    return REASONS.split(f"\n### {heading}\n")[1].split("\n##", maxsplit=1)[0]
-
-
-def rows(text: str) -> list[list[str]]:
-    """Return the cells of every table row in ``text``, without headers, backticks and bold marks."""
-    lines = re.findall(r"^\| (.*) \|\n(?!\|---)", text, re.MULTILINE)
-    return [re.sub(r"[`*]", "", line).split(" | ") for line in lines]
+from tests.docs.reasons_page import REASONS, generate, rows, subsection
+from tests.support.event_kinds import EVENT_KINDS
 
 
 def first_cells(text: str) -> list[str]:
@@ -74,19 +61,15 @@ def test_every_finding_is_listed_in_the_order_of_the_code() -> None:
     assert {row[1] for row in findings} == {"fatal", "warning"}
     # A finding about the schedule is an Event exactly if it is a warning.
     for code, severity, _ in findings[len(ObjectCode) :]:
-        assert (severity == "warning") == (code in names.EVENTS), code
+        assert (severity == "warning") == (code in EVENT_KINDS), code
 
 
-def test_every_event_is_listed_once_with_its_object_and_type() -> None:
-    listed = [row[:3] for row in rows(section(REASONS, "Events"))]
-    listed += [
-        [code, "NodeClaim" if code == Code.SHORT_LEAD else "NodePool", "Warning"]
-        for code in first_cells(subsection("Warnings about the schedule"))
-    ]
-    assert sorted(listed) == sorted(
-        [reason, ", ".join(kinds), "Normal" if reason in NORMAL_EVENTS else "Warning"]
-        for reason, kinds in (*names.EVENTS.items(), *EVENTS_OF_REASONS.items())
-    )
+def test_every_event_is_listed_once_with_its_type() -> None:
+    # tests/sync/test_transitions.py compares the listed Events and their objects with those of the fixtures.
+    listed = rows(section(REASONS, "Events"))
+    assert len(listed) == len({row[0] for row in listed})
+    assert {row[0] for row in listed if row[2] != "Warning"} == NORMAL_EVENTS
+    assert {row[2] for row in listed} == {"Normal", "Warning"}
 
 
 def test_an_event_that_is_named_after_a_reason_is_not_explained_again() -> None:

@@ -1,18 +1,13 @@
-"""The kinds of object that each rotation Event can be about."""
+"""The kinds of object that each rotation Event can be about, according to docs/reasons.md."""
 
 from __future__ import annotations
 
 from hooks import names
-from hooks.rotation.model.reason_traits import On
-from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.codes import Code
+from tests.docs.pages import section
+from tests.docs.reasons_page import REASONS, rows, subsection
 
-_KINDS = {
-    names.NODEPOOL_KIND: On.POOL | On.BLOCKED_POOL,
-    names.NODECLAIM_KIND: On.CLAIM | On.SKIPPED_CLAIM | On.SLOW_SURGE,
-}
-EVENTS_OF_REASONS = {
-    reason.value: tuple(kind for kind, on in _KINDS.items() if on & event.on)
-    for reason in Reason
-    if (event := reason.traits.event)
-}
-EVENT_KINDS = {**names.EVENTS, **EVENTS_OF_REASONS}
+EVENT_KINDS = {
+    code: [names.NODECLAIM_KIND if code == Code.SHORT_LEAD else names.NODEPOOL_KIND]
+    for code, *_ in rows(subsection("Warnings about the schedule"))
+} | {event: kinds.split(", ") for event, kinds, *_ in rows(section(REASONS, "Events"))}

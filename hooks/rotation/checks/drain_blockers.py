@@ -24,6 +24,7 @@ from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
 from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 MAX_PODS_NAMED: Final = 10
 """The maximum number of Pods to name in one message, so that the log line stays short and readable."""
@@ -35,7 +36,6 @@ TERMINATION_CONDITIONS: Final = ("Drained", "VolumesDetached", "InstanceTerminat
 _WAIT_AFTER_GRACE: Final = timedelta(minutes=1)
 """How long Karpenter still waits for a terminating Pod after the Pod's grace period has ended."""
 _MAX_PDBS_NAMED: Final = 3
-_FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
 _TRUE: Final = "True"
 
 
@@ -112,7 +112,7 @@ def pods_to_drain(pods: Iterable[Pod]) -> list[Pod]:
     remaining = (
         pod
         for pod in pods
-        if not (pod.phase in _FINISHED_PHASES or pod.mirror or pod.outlives_drain)
+        if not (pod.phase in FINISHED_PHASES or pod.mirror or pod.outlives_drain)
     )
     return sorted(remaining, key=lambda pod: (pod.namespace, pod.name))
 

@@ -6,7 +6,7 @@ Event with the same name, which is why an outcome is reported and counted in the
 
 To add an Event:
 
-1. Add its reason to ``EVENTS`` in :mod:`hooks.names`, and to ``NORMAL_EVENTS`` unless it is a Warning.
+1. Add its reason to :mod:`hooks.names`, and to ``NORMAL_EVENTS`` unless it is a Warning.
    An Event that is named after a :class:`Reason` is declared in that reason's entry instead.
 2. Build the Event here. :func:`attempt_event` makes one Event for each rotation attempt. Otherwise use
    :func:`pool_event` or :func:`claim_event`, with a name made from values that are stored in the cluster.
