@@ -38,7 +38,7 @@ test: $(VENV)/.wheel ## build the wheel and run the tests against it (needs only
 	$(TESTS) $(QUICK) $(ARGS)
 
 test-slow: $(VENV)/.wheel ## run the exhaustive tests, of which `make test` runs at most a sample
-	$(TESTS) -m slow $(ARGS)
+	$(TESTS) --dist=worksteal -m slow $(ARGS)
 
 test-rest: $(VENV)/.wheel ## like `make test`, but skip the tests that `make coverage` runs
 	@$(TESTS) $(QUICK) $(ARGS) \

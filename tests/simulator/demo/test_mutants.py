@@ -26,14 +26,7 @@ def demo(mutant: Mutant, folder: Path) -> Ran:
     return run(folder, "--output", "json", package=faulty, until=[mutant.found_by])
 
 
-@pytest.mark.slow
-def test_without_a_fault_nothing_ends_it_early(tmp_path: Path) -> None:
-    """So what is found of a mutant comes of its fault, not of a history that is cut short."""
-    ran = run(tmp_path, "--output", "json", until={one.found_by for one in (*EVERY, RESTLESS)})
-    assert (ran.status, ran.said["violations"]) == (0, [])
-
-
-@pytest.mark.slow_except("the-cordon-is-left-out", "every-eviction-is-allowed")
+@pytest.mark.slow_except("the-cordon-is-left-out", "the-placeholder-asks-for-nothing")
 @pytest.mark.parametrize("mutant", EVERY, ids=lambda mutant: mutant.name.replace(" ", "-"))
 def test_it_is_found(mutant: Mutant, tmp_path: Path) -> None:
     ran = demo(mutant, tmp_path)

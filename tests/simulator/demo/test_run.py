@@ -48,8 +48,12 @@ from tests.compatibility.releases import files
 from tests.compatibility.surface.outputs import shape
 from tests.simulator.demo.consoles import console, written
 from tests.simulator.demo.runs import LONGEST, Ran, run
+from tests.simulator.demo.test_mutants import EVERY, RESTLESS
 
 pytestmark = pytest.mark.timeout(2 * LONGEST)
+WATCHED = {mutant.found_by for mutant in (*EVERY, RESTLESS)}
+"""One run is watched like those of the mutants. It must not end early, which shows that what is found in a
+mutant comes of its fault, and not of a history that is cut short."""
 
 
 @pytest.fixture(scope="module")
@@ -57,7 +61,7 @@ def both(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Ran, Ran]]:
     folder = tmp_path_factory.mktemp("demo")
     with ThreadPoolExecutor(2) as pool:
         text = pool.submit(run, folder / "text", chance="1")
-        data = pool.submit(run, folder / "json", "--output", "json", chance="2")
+        data = pool.submit(run, folder / "json", "--output", "json", chance="2", until=WATCHED)
         yield text.result(), data.result()
 
 

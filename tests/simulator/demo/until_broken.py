@@ -39,9 +39,5 @@ def play(*promises: str) -> None:
                     return True
             return super()._is_over()
 
-        @override
-        def _compare(self) -> None:
-            """Skip the run with Karpenter alone, which has no effect on the verdict."""
-
     with patch("simulator.demo.command.Demo", Watched):
         main()
