@@ -93,7 +93,7 @@ bench-plane: bench-webhook bench-share ## measure latencies on a real control pl
 bench-webhook: $(VENV)/.wheel ## measure how long an eviction waits for the webhook (part of bench-plane)
 	$(RUN) pytest benchmarks/test_eviction.py -s $(ARGS)
 
-bench-share: $(VENV)/.wheel ## measure how much of a rotation's duration is due to noderotation (part of bench-plane)
+bench-share: $(VENV)/.wheel ## bound the syncs and API calls that a rotation waits for, and print their time (part of bench-plane)
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
 .PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-jobs bench-metacontroller bench-scale bench-fleet soak-tests soak-lanes soak-safety

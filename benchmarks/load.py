@@ -21,7 +21,7 @@ from typing_extensions import override
 Answer = TypeVar("Answer")
 
 AT_ONCE: Final = 256
-"""Calls under way at the most: at 50 a second, five seconds' worth, which is when a webhook is given up."""
+"""Calls under way at the most: more than any load has, unless its backlog keeps growing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +77,24 @@ def run(calls: Sequence[Callable[[], Answer]], a_second: float) -> list[Timed[An
             time.sleep(max(0.0, due - time.monotonic()))
             under_way.append(threads.submit(partial(_timed, call, due)))
         return [one.result() for one in under_way]
+
+
+def highest_rate(calls: Sequence[Callable[[], object]], seconds: float) -> float:
+    """Return how many calls end in a second if each of ``calls`` is repeated as soon as it has ended.
+
+    A higher rate cannot be sustained, because the calls would then arrive faster than they end.
+    """
+
+    def repeat(call: Callable[[], object]) -> int:
+        count = 0
+        while time.monotonic() < begin + seconds:
+            call()
+            count += 1
+        return count
+
+    with ThreadPoolExecutor(len(calls)) as threads:
+        begin = time.monotonic()
+        return sum(threads.map(repeat, calls)) / (time.monotonic() - begin)
 
 
 def _timed(call: Callable[[], Answer], due: float) -> Timed[Answer]:

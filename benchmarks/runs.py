@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from statistics import median
 from typing import Final
 
@@ -13,14 +13,24 @@ BUILDING: Final = 3600
 
 def median_of_runs(measure: Callable[[], Mapping[str, float]]) -> dict[str, float]:
     """Call ``measure`` three times, and return the median of each figure. Print every run too."""
-    runs = [measure() for _ in range(RUNS)]
+    return _medians([measure() for _ in range(RUNS)])
+
+
+def require_below(bounds: Mapping[str, float], measure: Callable[[], Mapping[str, float]]) -> None:
+    """Assert that the median of three runs is below its bound for each figure.
+
+    If the first two runs are below all bounds, so is the median, and the third run is skipped.
+    """
+    runs = [measure(), measure()]
+    if any(run[name] >= bound for run in runs for name, bound in bounds.items()):
+        runs.append(measure())
+    medians = _medians(runs)
+    assert {name: medians[name] for name, bound in bounds.items() if medians[name] >= bound} == {}
+
+
+def _medians(runs: Sequence[Mapping[str, float]]) -> dict[str, float]:
     medians = {name: median(run[name] for run in runs) for name in runs[0]}
     for name, value in medians.items():
         single = ", ".join(f"{run[name]:.3g}" for run in runs)
         print(f"{name}: median {value:.3g} of {single}")
     return medians
-
-
-def leeway(*, brief: bool) -> float:
-    """Return the factor on a bound in seconds. A brief run has few samples, on a machine of any speed."""
-    return 2 if brief else 1

@@ -1,4 +1,4 @@
-"""Measures the eviction webhook on the real API server, at 50 evictions a second.
+"""Measures the eviction webhook on the real API server, at a rate that suits the machine.
 
 The Pods of 1,000 Deployments are evicted in three rounds. In the first round the webhook reads four objects
 and patches the Deployment. In the other rounds it only reads. No controller runs, so every eviction must be
@@ -6,8 +6,8 @@ denied.
 
 The benchmark posts reviews to the webhook as the API server does, and compares their latency with that of
 the same API calls made directly, at the same rate. It also measures whole evictions through the API server.
-A latency counts from the time at which the call was due. With ``--brief`` there are a tenth as many
-Deployments at half the rate. The p99 of so few calls is chance, so its ratios are only printed.
+That rate is half of the highest rate that the direct reads and patches sustain. A latency counts from the
+time at which the call was due. ``--brief`` uses fewer Deployments and two rounds, with the same bounds.
 """
 
 from __future__ import annotations
@@ -17,14 +17,15 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import islice
 from typing import Final
 from uuid import uuid4
 
 import pytest
 
-from benchmarks.load import Latencies, Timed, run
+from benchmarks.load import Latencies, Timed, highest_rate, run
 from benchmarks.plane import BarePlane
-from benchmarks.runs import BUILDING, median_of_runs
+from benchmarks.runs import BUILDING, require_below
 from benchmarks.singletons import NAMESPACE, NODE, PODS, Singleton, create
 from hooks import names
 from hooks.cluster.connection import Connection
@@ -35,12 +36,20 @@ from tests.support.singleton import review
 from tests.support.waiting import wait_until
 
 DEPLOYMENTS: Final = 1000
-BRIEFLY: Final = 100
-A_SECOND: Final = 50
 ROUNDS: Final = 3
-P50_FACTOR: Final = 3.0
-P99_FACTOR: Final = 2.0
-MILLISECONDS: Final = 250.0
+BRIEF_DEPLOYMENTS: Final = 200
+BRIEF_ROUNDS: Final = 2
+CALLERS: Final = (4, 16)
+"""The numbers of concurrent callers with which the highest rate is measured."""
+SATURATED_SECONDS: Final = 2.0
+WARM_UP: Final = 16
+"""The number of reviews, and of evictions, that open the connections before anything is measured."""
+BOUNDS: Final = {
+    "p50 / reads": 3.0,
+    "p99 / direct, reading": 2.0,
+    "p99 / direct, patching": 2.0,
+    "p99 of evictions (ms)": 250.0,
+}
 
 EVICTED: Final = "evicted"
 DENIED: Final = (
@@ -87,18 +96,29 @@ def read(connection: Connection, one: Singleton) -> str:
 def read_and_patch(connection: Connection, one: Singleton) -> str:
     """Read the same, and write one annotation if the Deployment is still as it was read."""
     version = {"op": "test", "path": "/metadata/resourceVersion", "value": read(connection, one)}
-    change = {"op": "add", "path": "/metadata/annotations/benchmark", "value": "patched"}
+    change = {"op": "add", "path": "/metadata/annotations/benchmark", "value": str(uuid4())}
     patched = DrainApiClient(connection).patch_deployment(
         NAMESPACE, one.deployment, [version, change]
     )
     return str(patched["metadata"]["resourceVersion"])
 
 
+def rate_for(connection: Connection, spare: Sequence[Singleton]) -> float:
+    """Return half of the highest rate at which the direct reads and patch can be made."""
+    calls = [partial(read_and_patch, connection, one) for one in spare]
+    highest = max(highest_rate(calls[:callers], SATURATED_SECONDS) for callers in CALLERS)
+    print(f"The direct calls sustain {highest:.0f} a second, so all loads have {highest / 2:.0f}.")
+    return highest / 2
+
+
 def in_rounds(
-    plane: BarePlane, call: Callable[[Singleton], str], singletons: Sequence[Singleton], rounds: int
+    plane: BarePlane,
+    rate: float,
+    call: Callable[[Singleton], str],
+    singletons: Sequence[Singleton],
+    rounds: int,
 ) -> list[Timed[str]]:
-    """Make the call for each Deployment, ``rounds`` times, at the rate of the benchmark."""
-    rate = A_SECOND if len(singletons) == DEPLOYMENTS else A_SECOND // 2
+    """Make the call for each Deployment, ``rounds`` times, with ``rate`` calls a second."""
     timed: list[Timed[str]] = []
     for _ in range(rounds):
         plane.collect_garbage()
@@ -160,34 +180,41 @@ class Measured:
         return "\n".join([*table, f"CPU time for each eviction: {of_each}"])
 
 
-def measure(plane: BarePlane, deployments: int) -> Measured:
+def measure(plane: BarePlane, deployments: int, rounds: int) -> Measured:
     """Install, fill, and run all four loads; half of the Deployments are for the reviews."""
-    # The direct reads are as many as the reviews that only read, so that their p99 can be compared.
-    read_rounds = ROUNDS - 1 if deployments == DEPLOYMENTS else 1
     with (
         plane.serving(),
         plane.as_administrator() as admin,
         plane.as_eviction_server() as reader,
         plane.as_api_server() as post,
     ):
-        singletons = create(admin, 2 * deployments)
-        evicted, reviewed = singletons[:deployments], singletons[deployments:]
+        singletons = iter(create(admin, 2 * deployments + 2 * WARM_UP + max(CALLERS)))
+        evicted, reviewed, first_evicted, first_reviewed, spare = (
+            [*islice(singletons, count)]
+            for count in (deployments, deployments, WARM_UP, WARM_UP, max(CALLERS))
+        )
         wait_until("the webhook is called", lambda: is_asked(plane, admin, evicted[0]), 30)
         print(f"\nload average before: {os.getloadavg()[0]:.1f}")
-        reads = in_rounds(plane, partial(read, reader), evicted, read_rounds)
-        reviews = in_rounds(plane, partial(ask, post), reviewed, ROUNDS)
+        rate = rate_for(reader, spare)
+        load = partial(in_rounds, plane, rate)
+        # The direct calls have just opened their connections. A burst does the same for the other loads.
+        run([partial(ask, post, one) for one in first_reviewed], 2 * rate)
+        run([partial(evict, admin, one) for one in first_evicted], 2 * rate)
+        # The direct reads are as many as the reviews that only read, so that their p99 can be compared.
+        reads = load(partial(read, reader), evicted, rounds - 1)
+        reviews = load(partial(ask, post), reviewed, rounds)
         start = plane.processor_seconds()
-        evictions = in_rounds(plane, partial(evict, admin), evicted, ROUNDS)
+        evictions = load(partial(evict, admin), evicted, rounds)
         end = plane.processor_seconds()
-        patches = in_rounds(plane, partial(read_and_patch, reader), evicted, 1)
+        patches = load(partial(read_and_patch, reader), evicted, 1)
     spent = {name: end[name] - start[name] for name in end}
     return Measured(reviews, evictions, reads, patches, spent)
 
 
-def run_once(deployments: int) -> Measured:
+def run_once(deployments: int, rounds: int) -> Measured:
     """One run on a plane of its own; fails for any answer that isn't ours."""
     with BarePlane(programs()) as plane:
-        measured = measure(plane, deployments)
+        measured = measure(plane, deployments, rounds)
         waited = plane.reviews()
     print(measured.report())
     print(f"reviews by the API server's own histogram (seconds): {waited}")
@@ -204,8 +231,5 @@ def run_once(deployments: int) -> Measured:
 @pytest.mark.timeout(BUILDING)
 def test_evictions_in_their_time(*, brief: bool) -> None:
     """Prints the quantiles; fails above the bounds."""
-    medians = median_of_runs(lambda: run_once(BRIEFLY if brief else DEPLOYMENTS).figures())
-    assert medians["p50 / reads"] < P50_FACTOR
-    assert brief or medians["p99 / direct, reading"] < P99_FACTOR
-    assert brief or medians["p99 / direct, patching"] < P99_FACTOR
-    assert medians["p99 of evictions (ms)"] < MILLISECONDS
+    size = (BRIEF_DEPLOYMENTS, BRIEF_ROUNDS) if brief else (DEPLOYMENTS, ROUNDS)
+    require_below(BOUNDS, lambda: run_once(*size).figures())

@@ -1,6 +1,7 @@
-"""Our share of the time that a rotation takes, on a real control plane that has nothing else to do.
+"""Bounds the work that noderotation adds to a rotation, and prints how long that work takes.
 
-It is what hook and controller take together; the rest is Karpenter's and the Pods'.
+The bounds are counts, because the seconds depend mostly on the machine. The seconds are measured on a real
+control plane, and include Metacontroller's time.
 """
 
 from __future__ import annotations
@@ -9,7 +10,8 @@ from typing import Final
 
 import pytest
 
-from benchmarks.runs import BUILDING, leeway, median_of_runs
+from benchmarks.critical_path import Count, count_critical_path
+from benchmarks.runs import BUILDING, median_of_runs
 from simulator.verdict.rotations import medians, rotations
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
@@ -18,8 +20,24 @@ from tests.e2e.programs import programs
 from tests.e2e.story import Story
 from tests.e2e.world import World
 
-OUR_SHARE: Final = 0.48
-"""Seconds, the median."""
+BOUNDS: Final = {
+    "anchor to cordon": [Count(syncs=1, calls=6), Count(1, 9), Count(1, 9)],
+    "ready to delete": [Count(syncs=2, calls=29), Count(2, 30), Count(2, 30)],
+    "gone to next anchor": [Count(syncs=2, calls=12), Count(2, 13)],
+}
+"""The most work in each interval, for each of three rotations. Lower a bound when you save some work."""
+
+
+def test_no_sync_and_no_api_call_is_added_to_the_critical_path() -> None:
+    counted = count_critical_path()
+    print("\nsyncs and API calls in each rotation:")
+    for name, counts in counted.items():
+        print(f"{name:20}", "   ".join(f"{each.syncs} and {each.calls:2}" for each in counts))
+    assert counted.keys() == BOUNDS.keys()
+    for name, bounds in BOUNDS.items():
+        for count, bound in zip(counted[name], bounds, strict=True):
+            assert 0 < count.syncs <= bound.syncs, name
+            assert 0 < count.calls <= bound.calls, name
 
 
 def our_share(nodes: int) -> float:
@@ -40,6 +58,9 @@ def our_share(nodes: int) -> float:
 
 
 @pytest.mark.timeout(BUILDING)
-def test_little_of_a_rotation_is_ours(*, brief: bool) -> None:
-    share = median_of_runs(lambda: {"seconds": our_share(2 if brief else 5)})
-    assert share["seconds"] < OUR_SHARE * leeway(brief=brief)
+def test_all_nodes_are_rotated_on_a_real_control_plane(*, brief: bool) -> None:
+    """Prints the seconds, which have no bound."""
+    if brief:
+        our_share(2)
+    else:
+        median_of_runs(lambda: {"seconds": our_share(5)})

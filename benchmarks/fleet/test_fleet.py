@@ -18,7 +18,8 @@ from benchmarks.fleet.observer import Figures
 Runs: TypeAlias = Mapping[str, Sequence[Figures]]
 
 SHARE_OF_UNSCHEDULED_SECONDS: Final = 0.25
-NEW_NODES_PER_NODE: Final = 1.1
+EXTRA_NODES: Final = 1
+"""During a graceful drain, Karpenter can provision a spare node for a Pod that is already being replaced."""
 EVICTIONS_PER_POD: Final = 1.05
 TIMES_THE_DURATION: Final = 1.5
 
@@ -89,9 +90,9 @@ def test_pods_wait_for_a_node_at_most_a_quarter_as_long_as_with_karpenter(runs: 
     assert ours.unscheduled_seconds <= SHARE_OF_UNSCHEDULED_SECONDS * karpenters.unscheduled_seconds
 
 
-def test_about_one_node_is_created_for_each_old_node(runs: Runs) -> None:
-    ours = of_arm(runs, NODEROTATION)
-    assert ours.new_nodes <= NEW_NODES_PER_NODE * ours.old_nodes
+def test_at_most_one_more_node_is_created_than_with_karpenter(runs: Runs) -> None:
+    ours, karpenters = of_arm(runs, NODEROTATION), of_arm(runs, KARPENTER)
+    assert ours.new_nodes <= karpenters.new_nodes + EXTRA_NODES
 
 
 def test_each_pod_is_evicted_about_once(runs: Runs) -> None:

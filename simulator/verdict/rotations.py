@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from statistics import median
+from typing import TypeAlias
 
 from simulator.verdict.history import Change, Moment, replay
 from simulator.verdict.queries import (
@@ -19,6 +20,9 @@ from simulator.verdict.queries import (
     node_of,
     placeholders,
 )
+
+Interval: TypeAlias = tuple[Change | None, Change | None]
+"""The first and the last change of a phase. A change that has not happened is None."""
 
 
 @dataclass(slots=True)
@@ -148,18 +152,25 @@ class Medians:
         )
 
 
+def own_intervals(found: Sequence[Rotation]) -> dict[str, list[Interval]]:
+    """Return the three kinds of interval in which the rotations waited only for noderotation."""
+    return {
+        "anchor to cordon": [(one.anchored, one.cordoned) for one in found],
+        "ready to delete": [(one.initialized or one.ready, one.deleted) for one in found],
+        "gone to next anchor": [(one.gone, after.anchored) for one, after in successions(found)],
+    }
+
+
 def medians(found: Sequence[Rotation]) -> Medians:
     """Return the medians of the finished rotations. Raise ``StatisticsError`` if there are none."""
     whole = [_between(one.anchored, one.cleared) for one in found]
-    cordon = [_between(one.anchored, one.cordoned) for one in found]
-    delete = [_between(one.initialized or one.ready, one.deleted) for one in found]
-    following = [_between(one.gone, after.anchored) for one, after in successions(found)]
+    own = ([_between(*interval) for interval in each] for each in own_intervals(found).values())
     # From the cordon to the successor, and from the delete to the end of the claim.
     karpenter = [
         _between(one.cordoned, one.initialized or one.ready) + _between(one.deleted, one.gone)
         for one in found
     ]
-    return Medians(*map(median, (whole, karpenter, cordon, delete, following)))
+    return Medians(*map(median, (whole, karpenter, *own)))
 
 
 def _between(earlier: Change | None, later: Change | None) -> float:
