@@ -17,6 +17,7 @@ from noderotation import LANDMARKS
 CHECKOUT = Path(__file__).parents[1]
 PACKAGES = ("hooks", "forecast", "noderotation", "simulator")
 LAYERS = "Each layer imports only those below it"
+PURE_FORECAST = "The forecast computes from values alone"
 PACKAGE_LAYERS = "Each package imports only those below it"
 CORE_LAYERS = "Each part of the rotation core imports only the parts below it"
 PURE = sorted(
@@ -83,14 +84,14 @@ def copy_of_the_package(folder: Path) -> Path:
         (
             "hooks/rotation/model/durations.py",
             "import kubernetes",
-            ["Only hooks.cluster uses", "The rotation and the drain decide"],
+            ["Only hooks.cluster uses", PURE_FORECAST, "The rotation and the drain decide"],
         ),
         (
             "hooks/rotation/model/durations.py",
             "import pydantic",
             ["The rotation and the drain decide"],
         ),
-        ("hooks/rotation/model/durations.py", "import hooks.settings", [LAYERS]),
+        ("hooks/rotation/model/durations.py", "import hooks.settings", [LAYERS, PURE_FORECAST]),
         ("hooks/drain/verdict.py", "import structlog", ["The rotation and the drain decide"]),
         ("hooks/drain/verdict.py", "import hooks.rotation.model.nodes", [LAYERS]),
         ("hooks/rotation/reconcile.py", "import hooks.drain.model", [LAYERS]),
@@ -108,7 +109,7 @@ def copy_of_the_package(folder: Path) -> Path:
         ("hooks/app/routes.py", "import simulator.cluster.clock", [PACKAGE_LAYERS]),
         ("noderotation/commands/serve.py", "import forecast.wording", ["The servers load neither"]),
         ("noderotation/output/text.py", "import noderotation.flags.shared", ["A command takes"]),
-        ("forecast/report.py", "import click", ["The forecast computes from values alone"]),
+        ("forecast/report.py", "import click", [PURE_FORECAST]),
     ],
 )
 def test_an_import_against_the_layers_is_found(
@@ -120,7 +121,7 @@ def test_an_import_against_the_layers_is_found(
     outcome = lint_imports(checkout)
     found = [line for line in outcome.stdout.splitlines() if " BROKEN" in line]
     assert outcome.returncode == 1, outcome.stdout
-    assert sorted(line[: len(name)] for line, name in zip(found, broken, strict=True)) == broken
+    assert [line[: len(name)] for line, name in zip(sorted(found), broken, strict=True)] == broken
 
 
 def test_the_imports_follow_the_layers(tmp_path: Path) -> None:

@@ -16,11 +16,11 @@ from typing import Any, Final
 import pytest
 import yaml
 from jsonschema import Draft202012Validator
-from noderotation.output.suggest.compact_yaml import yaml_lines
 
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import Selector
+from noderotation.output.compact_yaml import yaml_lines
 from noderotation.output.suggest.manifest import manifest_of
 from tests.docs.pages import PAGES
 from tests.protocol.policies import FORMATS, Json, schema

@@ -5,11 +5,15 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
+from typing import Final
 
 from typing_extensions import override
 
 from forecast.wording import local
 from hooks.rotation.model.durations import format_human_duration
+
+EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+"""The earliest start of a period."""
 
 
 @dataclass(frozen=True, slots=True)

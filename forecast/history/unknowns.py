@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from forecast.history.archive import Archive
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
-from forecast.history.period import Period, format_age
+from forecast.history.period import EPOCH, Period, format_age
 from forecast.model.causes import with_period
 from forecast.wording import counted
 from hooks import names
@@ -30,7 +30,6 @@ ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"
 MISSING_INPUT: Final = "MissingInput"
 NO_INVENTORY: Final = "NoInventory"
 NO_POLICY: Final = "NoPolicy"
-_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _WRITE_DELAY: Final = timedelta(minutes=5)
 """How long after its creation a new node may be missing from the inventory although all is well."""
 _MAX_NAMES: Final = 3
@@ -128,7 +127,7 @@ def _pools_without_inventory(archive: Archive, period: Period) -> Iterator[Unkno
     present = {*archive.fleet.node_pools, *(c.pool for c in archive.fleet.claims.values())} - {""}
     by_code: dict[str, list[PoolGap]] = defaultdict(list)
     for pool in sorted(present - set(archive.inventories)):
-        created = archive.pools_created.get(pool, _EPOCH)
+        created = archive.pools_created.get(pool, EPOCH)
         code = NO_INVENTORY if archive.is_governed(pool) else NO_POLICY
         if created <= period.until:
             by_code[code].append(PoolGap(pool, created, period.until))
@@ -174,7 +173,7 @@ def _gaps_of(
 ) -> Iterator[tuple[str, PoolGap]]:
     """Yield the gaps with their real starts, because a hidden node can be older than the period."""
     pool, pruned = inventory.node_pool, inventory.pruned_before
-    for gap in declared_gaps(inventory, _EPOCH, period.until):
+    for gap in declared_gaps(inventory, EPOCH, period.until):
         since, until = gap.since, gap.until or period.until
         if gap.cause == model.NOT_RECORDING:
             # Before any history began, NodePools that no longer exist may also have had nodes.
@@ -187,12 +186,12 @@ def _gaps_of(
         yield gap.cause, PoolGap(pool, since, until)
     # The retention can also delete records that are older than an inventory that was created again.
     if pruned is not None and pruned <= inventory.recording_since:
-        yield model.PRUNED, PoolGap(pool, _EPOCH, min(pruned, period.until))
+        yield model.PRUNED, PoolGap(pool, EPOCH, min(pruned, period.until))
 
 
 def _with_earlier_outage(gap: PoolGap, archive: Archive) -> PoolGap:
     """Extend a gap without a policy by an outage that led into it, whose new nodes were never listed."""
-    earlier = declared_gaps(archive.inventories[gap.pool], _EPOCH, gap.since)
+    earlier = declared_gaps(archive.inventories[gap.pool], EPOCH, gap.since)
     outages = (
         each.since
         for each in earlier
@@ -290,8 +289,8 @@ def _missing_attempts(archive: Archive, period: Period) -> Iterator[Unknown]:
         own = archive.records_of(node.node_claim, node.uid)
         numbers = {each.attempt for each in own if each.attempt}
         # The first attempts of a node that is older than the history were never expected to have records.
-        begins = inventory and max(inventory.recording_since, inventory.pruned_before or _EPOCH)
-        lowest = 1 if begins and (node.created_at or _EPOCH) >= begins else min(numbers)
+        begins = inventory and max(inventory.recording_since, inventory.pruned_before or EPOCH)
+        lowest = 1 if begins and (node.created_at or EPOCH) >= begins else min(numbers)
         if len(numbers) <= max(numbers) - lowest:
             incomplete.append(node.node_claim)
     if incomplete:

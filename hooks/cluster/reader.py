@@ -19,7 +19,7 @@ from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused, TooManyObjects
 from hooks.cluster.lists import ListQuery, SharedLists
 from hooks.cluster.parsing import parse_api_object
-from hooks.cluster.resources import Resource, escape_field_value
+from hooks.cluster.resources import UNFINISHED, Resource, escape_field_value
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
 from hooks.drain.facts import is_opted_out
@@ -52,7 +52,6 @@ _CONTROLLERS: Final = {
     "StatefulSet": resources.STATEFULSETS,
     "Job": resources.JOBS,
 }
-_UNFINISHED: Final = "status.phase!=Succeeded,status.phase!=Failed"
 _UNSCHEDULED: Final = "spec.nodeName=,status.phase=Pending"
 WHOLE_LIST_LIMIT: Final = 5000
 """The limit of the lists that no selector can narrow: NodePools, DaemonSets and the PDBs of a namespace."""
@@ -143,7 +142,7 @@ class ApiReader:
 
         Raise ListTooLongError if there are ``most`` or more.
         """
-        query = ListQuery(resources.PODS, most, namespace, _UNFINISHED, format_selector(selector))
+        query = ListQuery(resources.PODS, most, namespace, UNFINISHED, format_selector(selector))
         pods = self._list(parse_pod_leniently, "a Pod", query)
         return tuple(pod for pod in pods if matches(selector, pod.labels))
 

@@ -72,6 +72,8 @@ NODEINVENTORIES: Final = Resource(POLICIES, "nodeinventories")
 DECORATORCONTROLLERS: Final = Resource(
     "/apis/metacontroller.k8s.io/v1alpha1", "decoratorcontrollers"
 )
+UNFINISHED: Final = "status.phase!=Succeeded,status.phase!=Failed"
+"""The field selector for the Pods that have not finished."""
 
 
 def event_resource_of(api_version: str) -> Resource:

@@ -6,9 +6,7 @@ import click
 
 from forecast.check_report import build_check_report
 from noderotation.console import print_result
-from noderotation.flags.shared import (
-    input_flags,
-)
+from noderotation.flags.shared import input_flags
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag

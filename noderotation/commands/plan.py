@@ -17,9 +17,7 @@ from noderotation.console import to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
-from noderotation.flags.shared import (
-    output_flag,
-)
+from noderotation.flags.shared import output_flag
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.output.json_output import plan_json

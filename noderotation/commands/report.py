@@ -16,9 +16,7 @@ from forecast.history.node_ages import Verdict
 from hooks.history.model import BlockedBy
 from noderotation.console import print_note, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags
-from noderotation.flags.shared import (
-    output_flag,
-)
+from noderotation.flags.shared import output_flag
 from noderotation.flags.values import SECOND, duration_flag
 from noderotation.inputs.cluster_reading import OnDemandReader
 from noderotation.inputs.forecast_source import open_listing

@@ -24,14 +24,7 @@ from hooks.cluster.preflight import connection_error_of
 from hooks.server.certificates import CertificateError, Certificates, certificate_files
 from hooks.server.listening import ListenError
 from hooks.server.process import run
-from hooks.settings import (
-    Only,
-    Option,
-    Settings,
-    SettingsError,
-    options_of,
-    read_settings,
-)
+from hooks.settings import Only, Option, Settings, SettingsError, options_of, read_settings
 from hooks.telemetry.log import configure
 from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster
 from noderotation.console import InputError

@@ -27,9 +27,7 @@ from hooks.rotation.model.nodepool import Pool
 from noderotation.console import to_json
 from noderotation.flags.forecast import forecast_flags
 from noderotation.flags.pool_argument import file_hint, split_arguments
-from noderotation.flags.shared import (
-    output_flag,
-)
+from noderotation.flags.shared import output_flag
 from noderotation.inputs.cluster_reading import OnDemandReader
 from noderotation.inputs.forecast_source import open_listing, read_snapshot
 from noderotation.inputs.source import Source

@@ -10,11 +10,7 @@ from hooks.protocol.suggestions import closest_names
 from noderotation.console import to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
-from noderotation.flags.shared import (
-    grouped,
-    output_flag,
-    source_flags,
-)
+from noderotation.flags.shared import grouped, output_flag, source_flags
 from noderotation.flags.values import SECOND, duration_flag
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source

@@ -11,10 +11,7 @@ from typing import Final
 
 import click
 
-from hooks.rotation.model.durations import (
-    add_clamped,
-    format_human_duration,
-)
+from hooks.rotation.model.durations import add_clamped, format_human_duration
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.chances import merge_exclusions
 from hooks.rotation.policy.due import active_exclusion
@@ -27,9 +24,7 @@ from hooks.rotation.policy.windows import (
 )
 from hooks.rotation.policy.zones import load_zone
 from noderotation.console import print_note, print_result
-from noderotation.flags.shared import (
-    input_flags,
-)
+from noderotation.flags.shared import input_flags
 from noderotation.flags.values import duration_flag
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source

@@ -14,13 +14,7 @@ from hooks.cluster.responses import Json
 from noderotation.doctor import required_permissions as required
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.required_permissions import Permission
-from noderotation.doctor.results import (
-    CannotCheck,
-    Outcome,
-    failed,
-    passed,
-    warning,
-)
+from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 

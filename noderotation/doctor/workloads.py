@@ -8,7 +8,7 @@ from typing import Final
 from hooks import settings
 from hooks.cluster.dry_run import DryRunClient
 from hooks.cluster.errors import NotFound, NotServed
-from hooks.cluster.resources import PODS, Resource
+from hooks.cluster.resources import PODS, UNFINISHED, Resource
 from hooks.cluster.responses import Json
 from hooks.lazy import lazy
 from hooks.rotation.model.selectors import Requirement, Selector, format_selector
@@ -83,7 +83,7 @@ class Workload:
             PODS.collection_path(self.namespace),
             MAX_PODS,
             labels=selector_text(self.manifest["spec"]["selector"]),
-            fields="status.phase!=Succeeded,status.phase!=Failed",
+            fields=UNFINISHED,
         )
         return [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
 

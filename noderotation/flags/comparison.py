@@ -10,9 +10,7 @@ import click
 from forecast.model.working_hours import WorkingHours
 from hooks.protocol.suggestions import format_value
 from hooks.protocol.weekdays import parse_weekdays
-from noderotation.flags.shared import (
-    combined,
-)
+from noderotation.flags.shared import combined
 from noderotation.flags.values import duration_flag, zone_flag
 
 _TIME: Final = r"(\d\d?)(?::([0-5]\d))?"

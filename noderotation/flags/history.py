@@ -7,22 +7,17 @@ import sys
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta, tzinfo
+from datetime import datetime, timedelta, tzinfo
 from typing import Final
 
 import click
 
 from forecast.history.archive import Archive
-from forecast.history.period import Period
+from forecast.history.period import EPOCH, Period
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.durations import ZERO, parse_flag_duration
 from hooks.rotation.policy.zones import load_zone
-from noderotation.flags.shared import (
-    Flags,
-    combined,
-    grouped,
-    source_flags,
-)
+from noderotation.flags.shared import Flags, combined, grouped, source_flags
 from noderotation.flags.values import zone_flag
 from noderotation.inputs.history_source import DUMP_COMMAND
 from noderotation.inputs.times import parse_time_flag
@@ -31,7 +26,6 @@ from noderotation.output.layout import Screen
 EPILOG: Final = (
     f"\b\nTo read a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}"
 )
-_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MIN_WIDTH: Final = 80
 _MAX_WIDTH: Final = 100
 _TIME_FORMS: Final = (
@@ -132,4 +126,4 @@ def _parse_bound(text: str | None, flag: str, zone: tzinfo) -> datetime | timede
 
 
 def _resolve(bound: datetime | timedelta | None, now: datetime) -> datetime | None:
-    return max(now - bound, _EPOCH) if isinstance(bound, timedelta) else bound
+    return max(now - bound, EPOCH) if isinstance(bound, timedelta) else bound

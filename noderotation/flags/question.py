@@ -7,9 +7,7 @@ from typing import Final
 
 import click
 
-from noderotation.flags.shared import (
-    combined,
-)
+from noderotation.flags.shared import combined
 
 
 def _only_once(_: click.Context, _flag: click.Parameter, values: Sequence[str]) -> str | None:

@@ -12,9 +12,7 @@ from typing_extensions import override
 
 from noderotation.inputs.access import Access
 from noderotation.inputs.source import Source
-from noderotation.inputs.times import (
-    note_missing_zone,
-)
+from noderotation.inputs.times import note_missing_zone
 
 Callback: TypeAlias = Callable[..., None]
 Flags: TypeAlias = Callable[[Callback], Callback]

@@ -19,6 +19,7 @@ from typing_extensions import override
 from forecast.model.fleet import Fleet
 from forecast.snapshot import Snapshot
 from hooks import names
+from hooks.cluster.resources import UNFINISHED
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
@@ -26,7 +27,7 @@ from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
 from hooks.rotation.state.lanes import lanes_of
-from noderotation.inputs.listing import KINDS, UNFINISHED, Listing, Query, pods_on_query
+from noderotation.inputs.listing import KINDS, Listing, Query, pods_on_query
 
 Answer = TypeVar("Answer")
 

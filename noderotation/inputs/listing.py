@@ -44,7 +44,6 @@ KINDS: Final = {
     "DecoratorController": resources.DECORATORCONTROLLERS,
 }
 REQUIRED_KINDS: Final = frozenset({names.POLICY_KIND, "NodePool", "NodeClaim"})
-UNFINISHED: Final = "status.phase!=Succeeded,status.phase!=Failed"
 _NOT_INSTALLED: Final = "noderotation is not installed: the cluster has no RotationPolicy CRD."
 _REQUEST_COST: Final = 5_000
 """What one more request is considered to cost, in bytes on the wire."""

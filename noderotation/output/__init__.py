@@ -1,1 +1,1 @@
-"""This package formats a rotation forecast as terminal text and as JSON."""
+"""This package formats the results of the commands as text, Markdown, JSON, CSV and YAML."""

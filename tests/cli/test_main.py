@@ -61,6 +61,26 @@ def test_the_help_loads_none_of_them() -> None:
     assert ran.stdout.splitlines()[-1] == "['noderotation.commands', 'noderotation.commands.main']"
 
 
+@pytest.mark.parametrize(
+    ("name", "unwanted"),
+    [
+        ("serve", ("forecast", "simulator", "noderotation.inputs", "noderotation.output")),
+        ("check", ("forecast.model", "simulator", "jinja2", "kubernetes")),
+        ("abort", ("forecast", "simulator", "noderotation.output")),
+    ],
+)
+def test_a_subcommand_loads_only_what_it_needs(name: str, unwanted: tuple[str, ...]) -> None:
+    script = f"import sys, noderotation.commands.{name}; print(*sys.modules)"
+    ran = subprocess.run(
+        [sys.executable, "-P", "-c", script],
+        env={"PYTHONPATH": str(CLI.parents[1])},
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    assert [each for each in ran.stdout.split() if each.startswith(unwanted)] == []
+
+
 def test_the_version_is_the_distributions(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "argv", ["noderotation", "--version"])
     result = CliRunner().invoke(group, ["--version"])
