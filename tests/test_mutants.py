@@ -15,6 +15,7 @@ from tests.support.mutants import (
     Mutant,
     MutantError,
     Substitution,
+    changed_files,
     mutate,
 )
 
@@ -22,12 +23,12 @@ EVERY = (*MUTANTS, *MORE_MUTANTS, *DRAIN_MUTANTS, *BROKEN_PROMISES)
 
 
 @pytest.mark.parametrize("mutant", EVERY, ids=lambda mutant: mutant.name.replace(" ", "-"))
-def test_each_mutant_can_be_made(mutant: Mutant, tmp_path: Path) -> None:
-    copy = mutate(mutant, tmp_path)
-    for file in {one.file for one in mutant.substitutions}:
-        compile((copy / file).read_text(), file, "exec")
+def test_each_mutant_can_be_made(mutant: Mutant) -> None:
+    texts = changed_files(mutant)
+    for file, text in texts.items():
+        compile(text, file, "exec")
     for one in mutant.substitutions:
-        changed = (copy / one.file).read_text()
+        changed = texts[one.file]
         assert one.old not in changed if one.new == "" else one.new in changed
 
 

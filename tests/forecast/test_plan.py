@@ -124,6 +124,9 @@ UNUSABLE: dict[str, Callable[[], str]] = {
 }
 
 
+@pytest.mark.slow_except(
+    "No NodePool was found in", "is not a Kubernetes object", "Node : metadata", "Pod : "
+)
 @pytest.mark.parametrize("said", UNUSABLE)
 def test_files_that_give_no_plan(said: str) -> None:
     done = plan("-", text=UNUSABLE[said]())

@@ -137,6 +137,7 @@ def expired(stage: EmbeddedStage) -> dict[str, str]:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_node_expires_unless_suggest_said_so(seed: int) -> None:
     chance = Random(seed)

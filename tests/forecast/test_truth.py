@@ -35,7 +35,7 @@ KNOWN_FAILURES = {
         r"rotation 3 was planned as \('(w0-\w+)', 'surge'\), but (?s:.*) \1 forceful-fallback",
     ),
 }
-USUAL_SEEDS = sized((1,), soak=(0, 1, 2, 4, 11, 14, 19, *KNOWN_FAILURES))
+USUAL_SEEDS = sized((0, 19), soak=(0, 1, 2, 4, 11, 14, 19, *KNOWN_FAILURES))
 """Together they have all modes, lanes, two pools, misses and a workload that is still recovering."""
 SEEDS = range(int(os.environ.get("NODEROTATION_FORECASTS", "0"))) or USUAL_SEEDS
 MINUTE = timedelta(minutes=1)
@@ -98,6 +98,7 @@ def share_a_budget(stage: EmbeddedStage, one: World, other: World) -> None:
     stage.api.patch("PodDisruptionBudget", one.name, everybody, NAMESPACE)
 
 
+@pytest.mark.slow_except("0")
 @pytest.mark.parametrize("seed", seed_cases(SEEDS, KNOWN_FAILURES))
 def test_same_order_same_modes_same_misses_and_starts_within_a_minute(seed: int) -> None:
     chance = Random(seed)
@@ -111,6 +112,7 @@ def test_same_order_same_modes_same_misses_and_starts_within_a_minute(seed: int)
         compare(stage, worlds, ASSUMED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("choice", "rotated"), [("Rotate", 2), ("Expire", 0)])
 def test_nodes_under_a_closed_pdb_wait_for_their_last_chance(choice: str, rotated: int) -> None:
     with EmbeddedStage("w") as stage:
@@ -128,6 +130,7 @@ def test_nodes_under_a_closed_pdb_wait_for_their_last_chance(choice: str, rotate
     assert forced == [True] * rotated
 
 
+@pytest.mark.slow
 def test_the_rotation_after_a_canary_waits_for_the_soak() -> None:
     with EmbeddedStage("w") as stage:
         world = World(stage, "w0", Shape(stateful=0, stateless=3))
@@ -143,6 +146,7 @@ def test_the_rotation_after_a_canary_waits_for_the_soak() -> None:
     assert rotations[1].start - rotations[0].start > 8 * MINUTE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("ahead", "missed"), [(True, 0), (False, 2)])
 def test_nodes_that_expire_together_are_saved_by_rotating_ahead(
     *, ahead: bool, missed: int

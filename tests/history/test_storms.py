@@ -32,7 +32,7 @@ UNSEEN_CONSOLIDATION = KnownFailure(
     r"brief-\w+  Consolidated at [\d:]+: the outcome is wrong: .* 'outcome': 'Deleted', 'node'",
 )
 KNOWN_FAILURES = dict.fromkeys((104, 116, 122), UNSEEN_CONSOLIDATION)
-USUAL_SEEDS = sized((102,), soak=(1, 102, *KNOWN_FAILURES))
+USUAL_SEEDS = sized((1, 102), soak=(1, 102, *KNOWN_FAILURES))
 """In storm 102, a node ends unseen while the observed periods have no hole."""
 SEEDS = range(int(FIRST), int(LAST or FIRST) + 1) if FIRST else USUAL_SEEDS
 BRIEF = "brief"
@@ -95,6 +95,7 @@ def add_brief_pool(stage: HistoryStage) -> None:
     stage.api.apply_objects(node_class(BRIEF), pool, lodgers(BRIEF, "0", "2500m", 1), policy(BRIEF))
 
 
+@pytest.mark.slow_except("1")
 @pytest.mark.parametrize("seed", seed_cases(SEEDS, KNOWN_FAILURES))
 def test_the_records_match_the_observer(
     seed: int, record_property: Callable[[str, object], None]

@@ -109,6 +109,7 @@ def test_wherever_a_fault_strikes_the_end_is_the_same(journey: Journey) -> None:
     assert [line for fault in faults for line in strike(*fault)] == []
 
 
+@pytest.mark.slow
 @every_journey
 def test_replicas_that_take_turns_report_and_count_the_same(journey: Journey) -> None:
     run = Run(journey)

@@ -38,6 +38,7 @@ def test_a_pod_that_is_made_anew_still_waits_for_the_replacement(stage: Pools) -
     assert name_of(stage.pods("Pending")[0]) in warning
 
 
+@pytest.mark.slow
 def test_a_pod_that_left_early_in_a_long_drain_is_waited_for(stage: Pools) -> None:
     stage.pool(Shape(grace=None))
     stage.app("a", "3")
@@ -75,6 +76,7 @@ def test_nobody_waits_for_a_pod_whose_only_node_is_gone(stage: Pools) -> None:
     assert len(stage.told("RotationCompleted")) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("strategy", "cores", "limit", "refusal"),
     [
@@ -102,6 +104,7 @@ def test_the_next_node_is_as_large_as_the_template_says(
     assert stage.told(refusal or "RotationCompleted")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("strategy", "renewed"), [("Surge", 0), ("Recreate", 1)])
 def test_pods_that_need_two_of_the_new_nodes(stage: Pools, strategy: str, renewed: int) -> None:
     world = stage.pool(Shape(cpu="8"))
@@ -112,6 +115,7 @@ def test_pods_that_need_two_of_the_new_nodes(stage: Pools, strategy: str, renewe
     assert (len(stage.pods("Running")), len(stage.told("NoSuccessorPossible"))) == (6, 1 - renewed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("zones", "renewed"), [(ZONES, 0), (ZONES[:1], 1)])
 def test_a_static_pool_brings_its_node_in_any_zone(
     stage: Pools, zones: tuple[str, ...], renewed: int
@@ -126,6 +130,7 @@ def test_a_static_pool_brings_its_node_in_any_zone(
     assert (len(stage.pods("Running")), len(stage.told("NoSuccessorPossible"))) == (1, 1 - renewed)
 
 
+@pytest.mark.slow
 def test_a_node_too_large_for_the_limit_holds_no_smaller_one(stage: Pools) -> None:
     world = stage.pool(Shape(allowed={CPU: ["2", "8"]}))
     stage.app("big", "7500m")
@@ -139,6 +144,7 @@ def test_a_node_too_large_for_the_limit_holds_no_smaller_one(stage: Pools) -> No
     assert stage.told("NoHeadroom")
 
 
+@pytest.mark.slow
 def test_the_lanes_of_another_pool_make_way_for_an_earlier_deadline(stage: Pools) -> None:
     urgent = stage.pool(Shape(lifetime="3h", limits={"cpu": "4"}), "pb")
     for name in "ab":
@@ -161,6 +167,7 @@ def test_the_lanes_of_another_pool_make_way_for_an_earlier_deadline(stage: Pools
     assert names.PREFIX + "awaited" not in urgent.pool()["metadata"]["annotations"]
 
 
+@pytest.mark.slow
 def test_to_wait_for_another_lanes_cooldown_is_no_failure(stage: Pools) -> None:
     """The small Pod comes to the second candidate before that is cordoned."""
     stage.pool(Shape(zones=ZONES[:1]))
@@ -184,6 +191,7 @@ def test_a_replacement_that_never_comes_is_told_though_no_node_is_next(stage: Po
     assert len(stage.told("AwaitingReplacement")) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "cpu", "renewed"), [(None, "100", 2), ("8", "3800m", 1)])
 def test_a_pod_without_a_node_holds_other_workloads_only_where_it_would_take_their_room(
     stage: Pools, limit: str | None, cpu: str, renewed: int

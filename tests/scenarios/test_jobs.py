@@ -44,6 +44,7 @@ def _closed(stage: Pools) -> list[Object]:
     return stage.api.find("Node", labelSelector=names.CLOSED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("surge", [{}, {"cordon": "WhenReady"}], ids=["AtOnce", "WhenReady"])
 def test_a_pool_with_a_stream_of_jobs_is_rotated_and_no_job_is_killed(
     stage: Pools, surge: Object
@@ -82,6 +83,7 @@ def test_a_node_is_closed_ahead_of_the_window_and_rotated_when_it_opens(stage: P
     assert outcome_of(stage.changes).killed == 0
 
 
+@pytest.mark.slow
 def test_an_endless_job_does_not_keep_the_other_nodes_from_closing(stage: Pools) -> None:
     world = stage.pool()
     stage.api.apply_objects(job("pa", "3"))

@@ -14,14 +14,16 @@ EACH = [
 ]
 
 
-@pytest.mark.slow_except(one_in=12)
+@pytest.mark.slow_except(
+    "an-abort", "due-before", "killed-while-rolling-back", "many-small-pods", "one-lane-is-aborted"
+)
 @pytest.mark.parametrize("scenario", EACH)
 def test_it_plays_as_told(scenario: Scenario) -> None:
     with EmbeddedStage(scenario.name) as stage:
         scenario.play(stage)
 
 
-@pytest.mark.slow_except("one-claim-is-due")
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["a-freeze-in-each-phase", "a-window-closes-in-flight", "one-claim-is-due"]
 )

@@ -14,11 +14,13 @@ from tests.scenarios.signals.embedded import EmbeddedListeningStage
 from tests.scenarios.signals.scraping import SYNC
 
 
+@pytest.mark.slow
 def test_it_leaves_its_signals_and_repeating_it_leaves_no_others() -> None:
     with EmbeddedListeningStage("signals") as stage:
         check_and_repeat(stage)
 
 
+@pytest.mark.slow
 def test_a_node_too_many_changes_no_signal() -> None:
     with Crowded("signals") as stage, stage.losing_each_race():
         check(stage)
@@ -33,6 +35,7 @@ def second_answer_lost(again: Callable[[Sent], None]) -> Rule:
     return Rule("POST", SYNC, after=again, times=sys.maxsize)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", [first_answer_lost, second_answer_lost])
 def test_each_call_made_twice_leaves_the_same_signals(
     rule: Callable[[Callable[[Sent], None]], Rule],

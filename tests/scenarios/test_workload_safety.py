@@ -98,6 +98,7 @@ def test_a_bad_image_costs_one_node_and_a_fixed_image_ends_the_halt(stage: Pools
     assert [is_ready(pod) for pod in stage.pods("Running")] == [True] * 4
 
 
+@pytest.mark.slow
 def test_successors_that_turn_not_ready_after_four_minutes_halt_the_pool(stage: Pools) -> None:
     world = stage.pool()
     for name in "abcd":
@@ -124,6 +125,7 @@ def _fail_after_four_minutes(stage: Pools, claim: Object) -> None:
         stage.api.patch("Node", name_of(node), not_ready(node), subresource="status")
 
 
+@pytest.mark.slow
 def test_the_second_replica_stays_while_the_first_one_pulls_its_image(stage: Pools) -> None:
     world = stage.pool()
     stage.app("a", "3", 2)
@@ -136,6 +138,7 @@ def test_the_second_replica_stays_while_the_first_one_pulls_its_image(stage: Poo
     assert [is_ready(pod) for pod in _pods(stage, "a")] == [True, True]
 
 
+@pytest.mark.slow
 def test_nodes_under_a_closed_budget_are_rotated_only_on_their_last_chance(stage: Pools) -> None:
     world = stage.pool(Shape(lifetime="4h", grace="5m"))
     _members(stage)
@@ -158,6 +161,7 @@ def test_nodes_under_a_closed_budget_are_rotated_only_on_their_last_chance(stage
     assert stage.told("RotationExpired") == []
 
 
+@pytest.mark.slow
 def test_each_member_waits_until_the_operator_opens_its_budget_again(stage: Pools) -> None:
     stage.pool(Shape(grace="1h"))
     _members(stage)
@@ -182,6 +186,7 @@ def test_each_member_waits_until_the_operator_opens_its_budget_again(stage: Pool
     assert (moved(), len(stage.told("RotationCompleted"))) == (3, 3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protection", ["true", "4h"])
 def test_a_protected_job_finishes_while_the_other_nodes_are_rotated(
     stage: Pools, protection: str
@@ -204,6 +209,7 @@ def test_a_protected_job_finishes_while_the_other_nodes_are_rotated(
     assert of_the_job not in world.claims()
 
 
+@pytest.mark.slow
 def test_nodes_of_mixed_sizes_get_one_new_node_each(stage: Pools) -> None:
     world = stage.pool(Shape(allowed={CPU: ["2", "4", "8"]}, zones=ZONES[:1]))
     for number, cpu in enumerate(["1500m", "7500m", "7500m", "3500m"] * 2):
@@ -341,6 +347,7 @@ def _set_ready(stage: Pools, pod: Object, *, ready: bool) -> None:
         )
 
 
+@pytest.mark.slow
 def test_a_crash_looping_pod_neither_passes_the_soak_nor_ends_the_halt(stage: Pools) -> None:
     world = stage.pool(Shape(grace="2m"))
     for app in "ab":

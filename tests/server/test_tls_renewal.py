@@ -102,6 +102,7 @@ def test_clients_show_a_certificate_of_the_authorities_of_that_day(tmp_path: Pat
     assert unexpected(server) == []
 
 
+@pytest.mark.slow
 def test_connections_and_swaps_leave_nothing_behind(tmp_path: Path) -> None:
     with serving(tmp_path) as server, ThreadPoolExecutor(4) as peers:
 

@@ -210,6 +210,7 @@ def test_peers_that_do_nothing_keep_nobody_out(
         assert unexpected(server) == []
 
 
+@pytest.mark.slow
 def test_those_of_the_plain_port_take_room_of_each_other_only(tmp_path: Path) -> None:
     with serving(tmp_path, *PATIENT) as server, ExitStack() as peers:
         secure = peers.enter_context(closing(kept(server.connect())))

@@ -270,22 +270,34 @@ DRAIN_MUTANTS = (
 """Faults of the graceful drain; the second one is of the installation."""
 
 
-def mutate(mutant: Mutant, folder: Path) -> Path:
-    """Put a copy of the installed packages with the fault into ``folder``; returns ``folder``.
+def _installed(package: str) -> Path:
+    spec = importlib.util.find_spec(package)
+    if spec is None or spec.origin is None:
+        message = f"the package {package} isn't installed"
+        raise MutantError(message)
+    return Path(spec.origin).parent
+
+
+def changed_files(mutant: Mutant) -> dict[str, str]:
+    """Return the text of each installed file that the fault changes.
 
     Raises :class:`MutantError` when a text to be replaced isn't found exactly once.
     """
-    for package in PACKAGES:
-        spec = importlib.util.find_spec(package)
-        if spec is None or spec.origin is None:
-            message = f"the package {package} isn't installed"
-            raise MutantError(message)
-        shutil.copytree(Path(spec.origin).parent, folder / package)
+    texts: dict[str, str] = {}
     for one in mutant.substitutions:
-        file = folder / one.file
-        text = file.read_text()
+        package, _, path = one.file.partition("/")
+        text = texts.get(one.file) or (_installed(package) / path).read_text()
         if text.count(one.old) != 1:
             message = f"{mutant.name}: {one.file} has {text.count(one.old)} times {one.old!r}"
             raise MutantError(message)
-        file.write_text(text.replace(one.old, one.new))
+        texts[one.file] = text.replace(one.old, one.new)
+    return texts
+
+
+def mutate(mutant: Mutant, folder: Path) -> Path:
+    """Put a copy of the installed packages with the fault into ``folder``; returns ``folder``."""
+    for package in PACKAGES:
+        shutil.copytree(_installed(package), folder / package)
+    for file, text in changed_files(mutant).items():
+        (folder / file).write_text(text)
     return folder

@@ -50,7 +50,7 @@ from tests.simulator.demo.consoles import console, written
 from tests.simulator.demo.runs import LONGEST, Ran, run
 from tests.simulator.demo.test_mutants import EVERY, RESTLESS
 
-pytestmark = pytest.mark.timeout(2 * LONGEST)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(2 * LONGEST)]
 WATCHED = {mutant.found_by for mutant in (*EVERY, RESTLESS)}
 """One run is watched like those of the mutants. It must not end early, which shows that what is found in a
 mutant comes of its fault, and not of a history that is cut short."""

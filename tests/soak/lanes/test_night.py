@@ -107,6 +107,7 @@ def _canaries(driver: RotationDriver) -> set[str]:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60 * NODES)
 @pytest.mark.parametrize("kind", [DirectStage, Failing], ids=["plain", "failing"])
 def test_a_fleet_is_renewed_in_one_window(kind: type[DirectStage]) -> None:
