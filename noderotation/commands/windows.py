@@ -30,6 +30,7 @@ from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import parse_at_flag
 
+_DEFAULT_LOOKAHEAD: Final = timedelta(days=30)
 _SECOND: Final = timedelta(seconds=1)
 _MINUTE: Final = timedelta(minutes=1)
 
@@ -39,15 +40,14 @@ _MINUTE: Final = timedelta(minutes=1)
 @duration_flag(
     "--for",
     "ahead",
-    default="30d",
     least=timedelta.resolution,
     most=timedelta(days=3660),
     problem="The duration must be greater than zero and at most ten years.",
     help="How far ahead to list windows. The default is 30d.",
 )
-def command(*, source: Source, ahead: timedelta, output: str) -> None:
+def command(*, source: Source, ahead: timedelta | None, output: str) -> None:
     """Show when the maintenance windows of each RotationPolicy are open."""
-    now = parse_at_flag(source.at)
+    now, ahead = parse_at_flag(source.at), ahead or _DEFAULT_LOOKAHEAD
     policies = read_inputs(source, print_note).policies
     valid = [policy for policy in policies if isinstance(policy, Policy)]
     text = "\n\n".join(_format_policy(policy, now, ahead) for policy in valid)
