@@ -132,46 +132,6 @@ AHEAD_UNTIL: Final = PREFIX + "ahead-until"
 ``rotateAhead`` keeps its margin for the nodes that expire by then. No step removes this annotation.
 """
 
-ACTIVE_ROTATION_KEYS: Final = (
-    ACTIVE_ROTATION,
-    ACTIVE_ROTATION_UID,
-    ACTIVE_ROTATION_STATE,
-    DRAINING_AT,
-    SURGE_WAIT,
-    ROTATION_MODE,
-    WORKLOADS,
-    ABORT,
-    REFUSED,
-    MOVING,
-    LAST_CHANCE,
-    FOR_DRIFT,
-    SUCCESSOR_SIZE,
-)
-"""The NodePool annotations that are removed when a rotation ends."""
-PER_LANE_KEYS: Final = (*ACTIVE_ROTATION_KEYS, LAST_ROTATION_AT, LAST_WORKLOADS, VERIFYING)
-"""The NodePool annotations of which each concurrent rotation (lane) has its own copy.
-
-:func:`lane_key` returns the key that a lane uses.
-"""
-MAX_LANES: Final = 50
-
-
-def lane_key(lane: int, key: str) -> str:
-    """Return the annotation key to use for one of a NodePool's concurrent node rotations.
-
-    Each rotation runs in a numbered slot, called a lane, and has its own NodePool annotations. From lane 2
-    on, the result is ``key`` with the prefix ``lane-N.``.
-    """
-    # The key is unchanged for lane 1, and for annotations that all lanes share.
-    return f"lane-{lane}.{key}" if lane > 1 and key in PER_LANE_KEYS else key
-
-
-LANE_KEYS: Final[Mapping[str, tuple[int, str]]] = MappingProxyType(
-    {lane_key(lane, key): (lane, key) for lane in range(2, MAX_LANES + 1) for key in PER_LANE_KEYS}
-)
-"""Maps each ``lane-N.`` annotation key to its lane number and to the key without that prefix."""
-
-
 DRAINING: Final = "draining"
 
 # --- Annotations on the NodeClaim being rotated. Written and removed by direct API calls. ---

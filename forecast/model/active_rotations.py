@@ -6,11 +6,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import ParsedTime
-from hooks.rotation.state.lanes import active_lanes_of, is_rotating_claim
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,8 +20,8 @@ class ActiveRotation:
     """
 
     claim: Claim
-    lane: Pool
-    """The NodePool, with the rotation state of the lane that runs this rotation."""
+    lane: Lane
+    """The lane that records the rotation. It is empty for a drain that no lane records."""
     start: datetime
     deleted: datetime | None
     successor: Claim | None
@@ -36,15 +35,15 @@ class ActiveRotation:
 
 def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
     """Return the NodePool's rotations that are in progress, ordered by start time."""
-    lanes, rotations = {lane.anchor: lane for lane in active_lanes_of(obs.pool)}, []
+    lanes, rotations = {lane.anchor: lane for lane in obs.pool.active_lanes}, []
     for claim in obs.claims:
-        lane, deleted = lanes.get(claim.name, obs.pool), claim.deleting_since
+        lane, deleted = lanes.get(claim.name) or Lane(), claim.deleting_since
         # A NodeClaim is being rotated if one of the NodePool's active-rotation annotations names it. A
         # NodeClaim that noderotation has deleted also counts while it drains, even without the annotation.
         if (
             claim.state is ClaimState.DRAINING
             if deleted
-            else is_rotating_claim(lane, claim.name, claim.uid)
+            else lane.is_rotating(claim.name, claim.uid)
         ):
             if deleted is None and lane.delete_decided:
                 deleted = _time_or(lane.draining_at, obs.now)

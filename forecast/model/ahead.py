@@ -8,18 +8,19 @@ from datetime import date, datetime, timedelta
 from typing import Final
 
 from forecast.model import causes
-from forecast.model.lanes import SimulatedLanes
+from forecast.model.cluster import SimulatedPool
 from forecast.model.simulated_node import SimulatedNode
-from hooks.rotation.checks.hazards import blocking_hazard
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import Exclusion, Policy
+from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.policy import Exclusion
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, plan_ahead, turns_with
 from hooks.rotation.policy.backlog import Backlog, DemandBuilder, paced_by_jobs
 from hooks.rotation.policy.capacity import Demand
 from hooks.rotation.policy.due import OrderKey, active_exclusion, order_key
-from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.policy.schedule import Schedule, expected_rotation_time
 
 _NEVER_ROTATED: Final = frozenset({Reason.OPTED_OUT, causes.NOT_READY, Reason.MALFORMED_STATE})
 """The causes for which the controller knows that a node needs no time in a window."""
@@ -31,9 +32,9 @@ _MAX_PLAN_AGE: Final = timedelta(hours=6)
 class AheadPredictor:
     """Tracks the plan for the early rotations of one simulated NodePool that has ``rotateAhead``."""
 
-    def __init__(self, pool: Pool, policy: Policy, lanes: SimulatedLanes, *, quick: bool) -> None:
+    def __init__(self, state: SimulatedPool, *, quick: bool) -> None:
         self.plan, self._quick = NOTHING_AHEAD, quick
-        self._policy, self._lanes, self._until = policy, lanes, pool.ahead_until
+        self._state, self._policy, self._until = state, state.policy, state.pool.ahead_until
         self._nodes: dict[str, SimulatedNode] = {}
         self._demands: dict[str, tuple[Claim, OrderKey, Demand]] = {}
         self._demands_of: tuple[date, Exclusion | None] | None = None
@@ -45,16 +46,14 @@ class AheadPredictor:
         if node.skip_cause is None or node.skip_cause.code not in _NEVER_ROTATED:
             self._nodes[node.claim.name] = node
 
-    def due_nodes(self, lane: Pool, schedule: Schedule, now: datetime) -> list[SimulatedNode]:
+    def due_nodes(self, schedule: Schedule, now: datetime) -> list[SimulatedNode]:
         """Update the plan, and return the nodes that may be rotated early now."""
         if self._reusable_until is None or self._reusable_until <= now:
-            self._replan(replace(lane, ahead_until=self._until), schedule, now)
+            self._replan(replace(self._state.pool, ahead_until=self._until), schedule, now)
         due = self._waiting(name for name, at in self.plan.times.items() if at <= now)
-        reserves = iter(self._waiting(self.plan.reserves))
-        # The loop also visits the nodes that it appends, because those may be skipped too.
-        for node in due:
-            if blocking_hazard(node.load.hazards_at(now), self._policy.safety, last_chance=False):
-                due += filter(None, [next(reserves, None)])
+        reserves = [node.claim.name for node in self._waiting(self.plan.reserves)]
+        if len(reserves) < len(self.plan.reserves):
+            self.plan = replace(self.plan, reserves=reserves)
         return [node for node in due if node.skip_cause is None]
 
     def record_start(self, node: SimulatedNode, now: datetime) -> None:
@@ -66,7 +65,7 @@ class AheadPredictor:
 
     def _waiting(self, names: Iterable[str]) -> list[SimulatedNode]:
         nodes = (self._nodes[name] for name in names)
-        return [node for node in nodes if node.turn is None and node not in self._lanes.in_progress]
+        return [node for node in nodes if node.turn is None and node not in self._state.in_progress]
 
     def _replan(self, pool: Pool, schedule: Schedule, now: datetime) -> None:
         policy = self._policy
@@ -75,7 +74,7 @@ class AheadPredictor:
         present = (now.date(), active_exclusion(policy, now))
         known, self._demands = self._demands if present == self._demands_of else {}, {}
         self._demands_of, builder = present, DemandBuilder(policy, pool, schedule, now)
-        rotating = self._lanes.in_progress
+        rotating = self._state.in_progress
         for claim in (node.claim for node in self._nodes.values() if node not in rotating):
             entry = known.get(claim.name)
             if entry is None or entry[0] is not claim:
@@ -83,9 +82,21 @@ class AheadPredictor:
             self._demands[claim.name] = entry
         demands = [entry[2] for entry in sorted(self._demands.values(), key=lambda entry: entry[1])]
         demands = paced_by_jobs(policy, demands)
-        backlog = Backlog(policy, pool, now, demands, self._lanes.expected_free_times(now))
+        backlog = Backlog(policy, pool, now, demands, self._expected_free_times(now))
         self.plan, self._reusable_until = plan_ahead(backlog), None
         if self._quick or len(demands) > _LARGE_POOL:
             times = self.plan.times
             self._turns = turns_with(backlog, times) if times else backlog.turns
             self._reusable_until = now + _MAX_PLAN_AGE
+
+    def _expected_free_times(self, now: datetime) -> list[datetime]:
+        """Return when the controller expects each lane to be free, going by the policy's estimates."""
+        policy, state = self._policy, self._state
+        ends: dict[int | None, ParsedTime] = {n: e.last_rotation_at for n, e in state.lanes.items()}
+        for node, number in state.in_progress.items():
+            expected = expected_rotation_time(policy, node.claim.termination_grace_period)
+            ends[number] = max(add_clamped(node.attempts[-1].start, expected), now)
+        return [
+            add_clamped(end, policy.cooldown_after) if isinstance(end, datetime) else now
+            for end in map(ends.get, range(1, policy.parallelism + 1))
+        ]

@@ -17,7 +17,7 @@ from hooks.rotation.checks.guards import cancellation
 from hooks.rotation.checks.hazards import blocking_hazard, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reason_traits import Harm
@@ -42,6 +42,7 @@ class AttemptPredictor:
         # No predicted end is earlier than the start of the forecast, even for an overdue attempt.
         self._policy, self._assumptions, self._forecast_start = policy, assumed, obs.now
         self._freeze_end = obs.pool.freeze if isinstance(obs.pool.freeze, datetime) else obs.now
+        self._obs = obs
         self._random = Random(f"{assumed.seed} {obs.pool.name}")
 
     def predict_new(self, node: SimulatedNode, mode: Mode, now: datetime) -> Attempt:
@@ -60,9 +61,8 @@ class AttemptPredictor:
 
     def is_cancelled(self, rotation: ActiveRotation) -> bool:
         """Return whether a rotation in progress is rolled back without a failure, as it is after a halt."""
-        situation = Situation(
-            self._forecast_start, rotation.lane, self._policy, suspended=False, still_drains=None
-        )
+        obs = replace(self._obs, lane_number=rotation.lane.number)
+        situation = Situation(obs, self._policy)
         return not rotation.claim.deleting and cancellation(situation, rotation.claim) is not None
 
     def _continue(self, node: SimulatedNode, rotation: ActiveRotation) -> Attempt:

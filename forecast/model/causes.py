@@ -66,14 +66,7 @@ EXPLANATIONS: Final = MappingProxyType(
 
 The explanation is a clause that fits into a table cell or after "because". The advice is a full sentence.
 """
-_CAUSES: Final = {
-    Delay.QUEUE: Cause(WINDOWS_FULL),
-    Delay.FAILURES: Cause(ATTEMPTS_FAILED),
-    Delay.LIMITS: Cause(
-        Reason.NO_HEADROOM,
-        "The NodePool's spec.limits do not allow a new node for every parallel rotation.",
-    ),
-}
+_CAUSES: Final = {Delay.QUEUE: Cause(WINDOWS_FULL), Delay.FAILURES: Cause(ATTEMPTS_FAILED)}
 
 
 class Meaning(NamedTuple):

@@ -16,7 +16,6 @@ from forecast.model.simulated_node import Attempt, SimulatedNode
 from hooks.rotation.checks.closing import can_add_nodes
 from hooks.rotation.checks.hazards import find_hazards
 from hooks.rotation.checks.jobs import awaited_pods, is_awaited
-from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Jobs, Policy
@@ -60,16 +59,14 @@ class ClosingPredictor:
         since = {node.name: closed_since(node) for node in obs.nodes if begin == obs.now}
         self._closed = {c.name: at for c in obs.claims if (at := since.get(c.node_name))}
 
-    def blocker(self, node: SimulatedNode, now: datetime) -> StartBlocker | None:
-        """Return a blocker if the node's Jobs cannot have finished by ``now``, and otherwise None."""
-        reason = node.load.job_wait
-        if reason is None or (finished := self._finished_at(node)) <= now:
-            return None
-        return StartBlocker(reason, None if finished == NEVER else finished)
+    def waits_until(self, node: SimulatedNode, now: datetime) -> datetime | None:
+        """Return when the node's Jobs can have finished, or None if nothing is left to wait for."""
+        finished = now if node.load.job_wait is None else self._finished_at(node)
+        return finished if finished > now else None
 
     def record(self, node: SimulatedNode, attempt: Attempt) -> Attempt:
         """Return the attempt with the time at which its node was closed, and take a place until its end."""
-        forced = attempt.start >= self._now and self.blocker(node, attempt.start) is not None
+        forced = attempt.start >= self._now and self.waits_until(node, attempt.start) is not None
         closed = self._closed.pop(node.claim.name, None)
         if closed is None and node.load.job_wait and self._is_closable(node):
             earliest = max(self._places[0], node.claim.created)

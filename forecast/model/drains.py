@@ -10,7 +10,7 @@ from typing import NamedTuple
 from forecast.model.attempts import TICK
 from forecast.model.plan import Plan
 from forecast.model.simulated_node import SimulatedNode
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.policy.schedule import duration_or_none
 

@@ -13,17 +13,22 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from forecast.model.closing import ClosingPredictor
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import ExpectedHazard, SimulatedNode
-from hooks.rotation.checks.hazards import Hazard, find_hazards
+from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, find_hazards
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.capacity import NEVER
 from hooks.rotation.policy.last_chance import Queued, last_chances
 
 _LONGEST_PROTECTION: Final = range(1100 * 24 * 60 * 60)
 """The seconds in which the end of a timed ``do-not-disrupt`` is searched. No plan looks further ahead."""
+_AFTER_EXPIRY: Final = Hazard(
+    Reason.WORKLOAD_DEGRADED, "The Pods of an expired node still wait for a new node"
+)
 _PROTECTIONS: Final = frozenset({Reason.JOB_PROTECTED, Reason.POD_PROTECTED})
 
 
@@ -94,34 +99,60 @@ def _end_of(hazard: Hazard, fleet: Fleet, claim: Claim, now: datetime) -> dateti
     return add_clamped(now, timedelta(seconds=bisect_left(_LONGEST_PROTECTION, 1, key=is_over)))
 
 
-class LastChances:
-    """Computes when the skipped nodes of one NodePool have their last chance, and caches the result."""
+class HazardPredictor:
+    """Predicts which hazards each node of one simulated NodePool has, and when its last chance begins."""
 
-    def __init__(self, policy: Policy) -> None:
-        self._policy = policy
-        self._cache: dict[
-            object, tuple[list[tuple[SimulatedNode, Reason]], dict[str, datetime]]
-        ] = {}
+    def __init__(self, policy: Policy, closing: ClosingPredictor | None) -> None:
+        self._policy, self._closing = policy, closing
+        self._degraded: list[tuple[frozenset[str], datetime]] = []
+        self._last_chances: dict[object, tuple[Sequence[Queued], dict[str, datetime]]] = {}
 
-    def of(
-        self,
-        skipped: Sequence[tuple[SimulatedNode, Reason]],
-        now: datetime,
-        rival: Claim | None = None,
-    ) -> dict[SimulatedNode, datetime]:
-        """Return when the last chance of each node begins. The nodes must be in the order of rotation.
+    def record_expiry(self, node: SimulatedNode, now: datetime, ready_at: datetime) -> None:
+        """Record that an expired node's workloads lack Pods until its replacement is Ready."""
+        self._degraded = [each for each in self._degraded if each[1] > now]
+        if self._policy.safety.enforce and node.load.moved:
+            self._degraded.append((node.load.workloads, ready_at))
 
-        ``rival`` is a less urgent NodeClaim that would otherwise take the last free lane.
-        """
-        key = None if rival is None else (rival.termination_grace_period,)
-        known, begins = self._cache.get(key, ([], {}))
+    def at(self, node: SimulatedNode, now: datetime) -> list[Hazard]:
+        """Return the node's hazards at the simulated time, most serious first."""
+        found = (each.hazard for each in self._expected(node, now))
+        return sorted(found, key=lambda hazard: HAZARD_REASONS.index(hazard.reason))
+
+    def next_change(self, node: SimulatedNode, now: datetime) -> datetime | None:
+        """Return when the next of the node's hazards ends, or None if none has an end."""
+        return min(filter(None, (each.until for each in self._expected(node, now))), default=None)
+
+    def _expected(self, node: SimulatedNode, now: datetime) -> list[ExpectedHazard]:
+        load = node.load
+        found = [each for each in load.hazards if each.until is None or now < each.until]
+        for workloads, until in () if found else reversed(self._degraded):
+            if until > now and not workloads.isdisjoint(load.workloads):
+                found.append(ExpectedHazard(_AFTER_EXPIRY, until))
+                break
+        end = self._closing and self._closing.waits_until(node, now)
+        if end and load.job_wait:
+            jobs = Hazard(load.job_wait, "The node's Jobs have not finished")
+            found.append(ExpectedHazard(jobs, None if end == NEVER else end))
+        return found
+
+    def is_last_chance(self, claim: Claim, now: datetime) -> bool:
+        """Return whether the NodeClaim is on its last chance even if no other node waits."""
+        return self._begins(claim.name, [Queued(claim)], now, None).get(claim.name, NEVER) <= now
+
+    def last_chances(
+        self, queue: Sequence[Queued], now: datetime, rival: Claim | None
+    ) -> dict[str, datetime]:
+        """Return the result of :func:`hooks.rotation.policy.last_chance.last_chances`, from a cache."""
+        begins = self._begins(rival and (rival.termination_grace_period,), queue, now, rival)
+        return {e.claim.name: begins[e.claim.name] for e in queue if e.claim.name in begins}
+
+    def _begins(
+        self, key: object, queue: Sequence[Queued], now: datetime, rival: Claim | None
+    ) -> dict[str, datetime]:
+        known, begins = self._last_chances.get(key, ((), {}))
         # A node's last chance depends only on the nodes behind it, so the result stays valid while nodes
         # leave the front of the queue.
-        if skipped and known[-len(skipped) :] != list(skipped):
-            queue = (
-                Queued(node.claim, workloads=node.load.workloads, evictable=why.traits.evictable)
-                for node, why in skipped
-            )
+        if known[-len(queue) :] != queue:
             begins = last_chances(self._policy, queue, now, rival)
-            self._cache[key] = list(skipped), begins
-        return {node: begins[node.claim.name] for node, _ in skipped if node.claim.name in begins}
+            self._last_chances[key] = queue, begins
+        return begins

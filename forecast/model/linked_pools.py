@@ -14,7 +14,6 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import budgets_of
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.workloads import is_disrupted, workloads_of, workloads_on
 
 
@@ -45,9 +44,7 @@ def linked_pools(fleet: Fleet, pool: Pool, now: datetime) -> frozenset[str]:
 
 
 def _reserved_by(pool: Pool) -> frozenset[str]:
-    return frozenset[str]().union(
-        *(lane.workloads | lane.last_workloads for lane in lanes_of(pool))
-    )
+    return frozenset[str]().union(*(lane.workloads | lane.last_workloads for lane in pool.lanes))
 
 
 def _related_pods(fleet: Fleet, pods: Iterable[Pod]) -> Iterator[Pod]:

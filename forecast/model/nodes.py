@@ -11,11 +11,11 @@ from typing import Final
 from forecast.model import causes
 from forecast.model.active_rotations import active_rotations_of
 from forecast.model.closing import job_waits, without_awaited_pods
+from forecast.model.cluster import without_rotations
 from forecast.model.fleet import Fleet
 from forecast.model.hazards import expected_hazards, with_job_ends
 from forecast.model.job_ends import expected_end
 from forecast.model.simulated_node import Cause, ExpectedHazard, NodeLoad, SimulatedNode
-from forecast.model.start_checks import SNAPSHOT_CHECKS
 from hooks.rotation.checks.budgets import read_budgets
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.drain_blockers import (
@@ -24,10 +24,11 @@ from hooks.rotation.checks.drain_blockers import (
     pdbs_after_cordon,
 )
 from hooks.rotation.checks.hazards import Hazard
-from hooks.rotation.checks.start import candidate_blocker
-from hooks.rotation.health.controllers import ready_pods_to_move
+from hooks.rotation.checks.start import NODE_CHECKS
+from hooks.rotation.health.controllers import ready_pods_to_move, workloads_of_pods
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
@@ -36,7 +37,6 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.successor.nodepool_limits import instance_capacity, limits_blocking_successor
 from hooks.rotation.successor.pod_requests import sum_resources
 from hooks.rotation.successor.size_class import size_class
@@ -48,6 +48,11 @@ The forecast assumes that a younger node that is not Ready is still starting.
 """
 _BEING_REMOVED: Final = frozenset({SkipReason.DELETING, SkipReason.DISRUPTED})
 _NOT_RUNNING: Final = frozenset({SkipReason.NOT_READY, SkipReason.NO_NODE})
+_LASTING: Final = (
+    frozenset({SkipReason.OPTED_OUT, SkipReason.NO_SUCCESSOR, SkipReason.ENDLESS_DRAIN})
+    | _BEING_REMOVED
+    | _NOT_RUNNING
+)
 
 
 def existing_nodes_of(
@@ -61,16 +66,16 @@ def existing_nodes_of(
     """
     rotating = {rotation.claim.name for rotation in active_rotations_of(obs)}
     policy = resolve_governance(obs.policies, obs.pool.labels).policy or DEFAULT_POLICY
-    situation = Situation(obs.now, obs.pool, policy, obs.suspended, None)
+    situation = Situation(replace(obs, pool=without_rotations(obs.pool)), policy)
     waits = job_waits(snapshot, obs, policy)
     snapshot = without_awaited_pods(snapshot, policy, waits)
-    reservations, surging = Reservations(obs, snapshot), not policy.recreate
+    reservations, surging = Reservations(situation, snapshot), not policy.recreate
     nodes, moving = [], _workloads_in_motion(snapshot)
     for claim in obs.claims:
         fleet = snapshot.with_pdbs_for_node(claim.node_name)
         mode = Mode.SURGE if surging else Mode.RECREATE
-        candidate = Candidate(obs, situation, fleet, reservations, claim, mode)
-        blocker = candidate_blocker(candidate, SNAPSHOT_CHECKS)
+        candidate = Candidate(situation, fleet, reservations, claim, mode)
+        blocker = _lasting_blocker(candidate)
         being_removed = blocker is not None and blocker.skip in _BEING_REMOVED
         # Leave out the NodeClaims that a user or another controller is removing.
         if (claim.deleting or being_removed) and claim.name not in rotating:
@@ -83,14 +88,12 @@ def existing_nodes_of(
             candidate.workloads,
             describe_unevictable_pods(lasting, budgets, fleet.is_rolled, deadline(claim)),
             limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
-            {**instance_capacity(claim), "nodes": Fraction(1)},
             size_class=size_class(policy, claim, candidate.node, pods) if surging else "",
             hazards=expected_hazards(fleet, policy.safety, claim, obs.now, disturbed=disturbed),
-            has_ready_workloads=any(pod.controller_kind for pod in ready_pods_to_move(pods)),
+            moved=tuple(workloads_of_pods(ready_pods_to_move(pods))),
             job_wait=waits.get(claim.node_name),
         )
-        if arriving := _arriving_workloads(obs.pool, claim):
-            load = replace(load, workloads=load.workloads | arriving, has_ready_workloads=True)
+        load = load if claim.ready else _with_arriving_workloads(load, obs.pool, claim)
         jobs = {
             pod.key: (pod, expected_end(fleet, pod, obs.now, job_time))
             for pod in pods
@@ -106,22 +109,26 @@ def existing_nodes_of(
         node = SimulatedNode(ready_claim, claim.name, deadline(claim), load, skip_cause=skip_cause)
         node.node_name = claim.node_name
         if policy.fallback and surging and skip_cause is None:
-            fallback_blocker = candidate_blocker(
-                replace(candidate, mode=Mode.FALLBACK), SNAPSHOT_CHECKS
-            )
+            fallback_blocker = _lasting_blocker(replace(candidate, mode=Mode.FALLBACK))
             node.fallback_skip_cause = _skip_cause(obs, claim, fallback_blocker, load)
         nodes.append(node)
     return tuple(nodes)
 
 
-def _arriving_workloads(pool: Pool, claim: Claim) -> frozenset[str]:
-    """Return the workloads whose Pods wait for this NodeClaim, after a rotation without a successor."""
-    return frozenset(
-        workload
-        for lane in (() if claim.ready else lanes_of(pool))
-        if lane.verifying and not lane.verifying.surge and lane.verifying.started <= claim.created
-        for workload in lane.last_workloads
-    )
+def _lasting_blocker(candidate: Candidate) -> StartBlocker | None:
+    """Return the first problem of the Node or its Pods that the simulation cannot find by itself."""
+    blockers = (check.run(candidate) for check in NODE_CHECKS)
+    return next((each for each in blockers if each and each.skip in _LASTING), None)
+
+
+def _with_arriving_workloads(load: NodeLoad, pool: Pool, claim: Claim) -> NodeLoad:
+    """Add the workloads whose Pods wait for this NodeClaim, after a rotation without a successor."""
+    for lane in pool.lanes:
+        move = lane.verifying
+        if move and not move.surge and move.started <= claim.created and lane.last_workloads:
+            workloads = load.workloads | lane.last_workloads
+            load = replace(load, workloads=workloads, moved=load.moved + move.workloads)
+    return load
 
 
 def _with_jobs(
@@ -155,7 +162,7 @@ def _with_jobs(
 def _workloads_in_motion(fleet: Fleet) -> frozenset[str]:
     """Return the workloads whose Pods a rotation in any NodePool is evicting, or has yet to see recover."""
     moving: set[str] = set()
-    for lane in (lane for pool in fleet.pools() for lane in lanes_of(pool)):
+    for lane in (lane for pool in fleet.pools() for lane in pool.lanes):
         if lane.anchor is not None and lane.delete_decided:
             moving |= lane.workloads
         if lane.pending_verification:
@@ -176,6 +183,11 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
         registered=True,
         node_name=name,
         pool=pool.name,
+        instance_type=old.claim.instance_type,
+        allocatable=old.claim.allocatable,
+        capacity=old.claim.capacity,
+        zone=old.claim.zone,
+        capacity_type=old.claim.capacity_type,
         expire_after=pool.expire_after,
         termination_grace_period=pool.termination_grace_period,
     )

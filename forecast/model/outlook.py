@@ -19,7 +19,6 @@ from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
-from hooks.rotation.state.lanes import active_lanes_of
 
 _VERIFYING: Final = frozenset({Reason.AWAITING_REPLACEMENT, Reason.AWAITING_CANARY})
 
@@ -64,7 +63,7 @@ def outlook_of(
     now = lane.now
     if governed is None:
         return Outlook(_first_after(now, timers.phase_limits))
-    rotating = {each.anchor for each in (lane.pool, *lane.pool.siblings)}
+    rotating = {each.anchor for each in lane.pool.lanes}
     waiting = [node for node in left if node.claim.name not in rotating and not node.skip_cause]
     attempts = (node.attempts[0] for node in waiting if node.attempts)
     first = min(attempts, key=lambda attempt: attempt.start, default=None)
@@ -88,7 +87,7 @@ def outlook_of(
         )
     )
     times: Sequence[datetime | None]
-    if lane.pool.anchor is not None:
+    if lane.lane.anchor is not None:
         times = timers.phase_limits
     elif blocker is not None and blocker.until is not None:
         times = [blocker.until]
@@ -108,7 +107,7 @@ def outlook_of(
 def stuck_workloads(fleet: Fleet, now: datetime) -> frozenset[str]:
     """Return the workloads of the drains that have lasted longer than their ``terminationGracePeriod``."""
     stuck: set[str] = set()
-    for lane in (lane for pool in fleet.pools() for lane in active_lanes_of(pool)):
+    for lane in (lane for pool in fleet.pools() for lane in pool.active_lanes):
         claim = fleet.claim(lane.anchor or "")
         grace = claim and duration_or_none(claim.termination_grace_period)
         if claim and grace and claim.deleting_since and now - claim.deleting_since > grace:

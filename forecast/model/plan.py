@@ -83,7 +83,7 @@ def initial_states_of(
             obs = without_surge_usage(fleet.observation(pool, now))
             policy, nodes = governance.policy, existing_nodes_of(fleet, obs, job_time)
             evidence = Evidence() if policy is None else read_evidence(fleet, obs, policy)
-            states.append(InitialPoolState(obs, governance, nodes, evidence))
+            states.append(InitialPoolState(obs, governance, nodes, evidence, fleet))
     return states
 
 

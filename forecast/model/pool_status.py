@@ -109,11 +109,12 @@ def pool_status_of(
     safety, ahead, next_due = SafetyStatus(), NOTHING_AHEAD, None
     if governed is not None:
         opted_out = {
-            n.claim.name for n in nodes if n.skip_cause and n.skip_cause.code == Reason.OPTED_OUT
+            n.claim.node_name
+            for n in nodes
+            if n.skip_cause and n.skip_cause.code == Reason.OPTED_OUT
         }
-        claims = tuple(claim for claim in obs.claims if claim.name not in opted_out)
-        situation = replace(governed.situation, claims=claims)
-        due, _, next_due = rotation_queue(obs, situation)
+        situation = governed.situation.without_nodes(opted_out)
+        due, _, next_due = rotation_queue(situation)
         ahead = situation.ahead
         eligible = {claim.name for claim in due} - {
             rotation.rotation.claim.name for rotation in rotations

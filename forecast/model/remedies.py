@@ -98,7 +98,7 @@ def linked_groups(states: Sequence[InitialPoolState]) -> list[list[InitialPoolSt
     groups: list[tuple[set[str], set[int]]] = []
     for index, state in enumerate(states):
         workloads, members = set[str]().union(*(n.load.workloads for n in state.lives)), {index}
-        for lane in (state.obs.pool, *state.obs.pool.siblings):
+        for lane in state.obs.pool.lanes:
             workloads |= lane.workloads | lane.last_workloads
         for group in [group for group in groups if not workloads.isdisjoint(group[0])]:
             groups.remove(group)

@@ -8,7 +8,6 @@ from datetime import datetime
 
 from forecast.model import causes
 from forecast.model.fleet import Fleet
-from forecast.model.hazards import LastChances
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.model.verification import PendingVerification, pending_verifications
 from hooks.rotation.checks.hazards import blocking_hazard
@@ -17,6 +16,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import DriftProbe, Failures
 from hooks.rotation.policy.due import has_drift_loop, order_key
+from hooks.rotation.policy.last_chance import Queued, last_chances
 from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.halt import halt_of
 
@@ -79,14 +79,17 @@ def _skipped_nodes(
         if node.skip_cause is None and (found := node.load.hazards_at(now))
     }
     forcible = [
-        (node, found[0].reason)
+        Queued(
+            node.claim, workloads=node.load.workloads, evictable=found[0].reason.traits.evictable
+        )
         for node, found in hazards.items()
         if blocking_hazard(found, policy.safety, last_chance=True) is None
     ]
     # A halted NodePool starts no rotation, not even on a last chance.
-    begins = {} if halted else LastChances(policy).of(forcible, now)
+    begins = {} if halted else last_chances(policy, forcible, now)
     for node, found in hazards.items():
         # The simulation also knows the other nodes, which can move the start by minutes either way.
         forced = (attempt.start for attempt in node.attempts if attempt.last_chance)
-        last_chance = next(forced, begins.get(node)) if node in begins else None
+        begin = begins.get(node.claim.name)
+        last_chance = None if begin is None else next(forced, begin)
         yield SkippedNode(node.claim.name, causes.cause_of_hazards(found), last_chance)

@@ -10,12 +10,12 @@ from typing import Literal
 from forecast.model.working_hours import WorkingHours
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.schedule import (
     duration_or_none,
     expected_drain_time,
@@ -98,16 +98,14 @@ class NodeLoad:
     """A description of each Pod that cannot be evicted and never finishes, by ``namespace/name``."""
     exceeded_limits: tuple[str, ...] = ()
     """The names of the NodePool limits that a successor node would exceed."""
-    size: Resources = field(default_factory=dict)
-    """The resources that a successor node counts towards the NodePool limits."""
     size_class: str = ""
     """The zone and rough size of the successor. See :mod:`hooks.rotation.successor.size_class`."""
     hazards: tuple[ExpectedHazard, ...] = ()
     """The reasons to skip the node for the sake of its Pods. Empty under ``workloadChecks: Warn``."""
     jobs_end: datetime | None = None
     """When the last Pod that cannot be evicted but runs to completion finishes, or None if there is none."""
-    has_ready_workloads: bool = False
-    """Whether a drain moves Ready Pods, whose recovery is verified afterwards."""
+    moved: tuple[Workload, ...] = ()
+    """The workloads with Ready Pods that a drain moves, and whose recovery is verified afterwards."""
     job_wait: Reason | None = None
     """Why the node is skipped until the Pods that ``spec.jobs`` waits for end, or None if it runs none."""
 

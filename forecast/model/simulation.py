@@ -12,13 +12,15 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from forecast.model.cluster import SimulatedCluster
 from forecast.model.event_queue import (
     MAX_ATTEMPTS_AND_EXPIRIES,
     EventQueue,
     ForecastTooLarge,
     ProgressCallback,
 )
-from forecast.model.pool_simulator import PoolSimulator
+from forecast.model.fleet import Fleet
+from forecast.model.pool_simulator import PoolSimulator, World
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
 from forecast.model.verification import Evidence
 from hooks.rotation.model.observation import Observation
@@ -37,6 +39,7 @@ class InitialPoolState:
     governance: Governance
     lives: tuple[SimulatedNode, ...]
     evidence: Evidence
+    fleet: Fleet
 
 
 def simulate(
@@ -50,6 +53,8 @@ def simulate(
     ``initial_states`` is not modified. Raise :class:`ForecastTooLarge` if there are too many rotations and
     expiries to simulate.
     """
+    if not initial_states:
+        return {}
     # Reject a forecast that is too large without simulating it first.
     if (
         sum(_min_replacements(state, assumed.span) for state in initial_states)
@@ -58,6 +63,7 @@ def simulate(
         raise ForecastTooLarge
     events, until = EventQueue(now), now + assumed.span
     simulators: list[PoolSimulator] = []
+    world = World(events, SimulatedCluster(initial_states[0].fleet), simulators)
     nodes_by_pool = {}
     for state in initial_states:
         nodes = [replace(node, attempts=[]) for node in state.lives]
@@ -67,9 +73,7 @@ def simulate(
             # rotations to simulate.
             _mark_expiring_nodes(nodes, state.governance, until)
         else:
-            simulators.append(
-                PoolSimulator(state.obs, policy, state.evidence, assumed, events, simulators)
-            )
+            simulators.append(PoolSimulator(state.obs, policy, state.evidence, assumed, world))
             simulators[-1].begin(nodes)
             nodes = simulators[-1].lives
         nodes_by_pool[state.obs.pool.name] = nodes

@@ -21,7 +21,6 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ListTooLongError
 from hooks.rotation.model.records import Move, Revision, Workload
 from hooks.rotation.policy.last_chance import Queued, last_chances
-from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.records import blocks_lane
 
 
@@ -85,7 +84,7 @@ def pending_verifications(
 ) -> tuple[PendingVerification, ...]:
     """Return the verifications that block a lane of the NodePool, in the order of the lanes."""
     pending, safety, now = [], policy.safety, obs.now
-    for lane in lanes_of(obs.pool):
+    for lane in obs.pool.lanes:
         move = lane.verifying
         if move is None or not blocks_lane(move, policy):
             continue
@@ -101,7 +100,7 @@ def pending_verifications(
                 recovered if awaited else move.recovered or now, safety.canary_soak
             )
             until = max(min(soaked, proof or soaked), recovered)
-        pending.append(PendingVerification(lane.lane, move, awaited, recovered, until))
+        pending.append(PendingVerification(lane.number, move, awaited, recovered, until))
     return tuple(pending)
 
 
@@ -125,11 +124,11 @@ class CanaryPredictor:
     def is_canary(self, node: SimulatedNode, now: datetime) -> bool:
         """Return whether a rotation of ``node`` that starts at ``now`` must run alone."""
         unproven = self._has_failed or self._proven is None or self._proven > now
-        return unproven and node.load.has_ready_workloads and self._policy.safety.enforce
+        return unproven and bool(node.load.moved) and self._policy.safety.enforce
 
     def record_new_node(self, node: SimulatedNode, ready_at: datetime) -> None:
         """Record that the Pods of ``node`` run on a new node from ``ready_at`` on."""
-        if node.load.has_ready_workloads:
+        if node.load.moved:
             self._prove(add_clamped(ready_at, self._policy.safety.canary_soak))
 
     def verify(

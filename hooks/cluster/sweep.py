@@ -51,7 +51,6 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import ClaimState, Node
 from hooks.rotation.state.annotations import record_attempt_end
 from hooks.rotation.state.closed_nodes import reopen_change
-from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.node_marks import unprotect_change
 from hooks.rotation.successor.placeholder import label_value
 
@@ -193,11 +192,7 @@ def _delete_placeholder(editor: BulkEditor, pod: Json) -> None:
 
 def _parse_pools(editor: BulkEditor, objects: Sequence[Json]) -> list[Pool] | None:
     try:
-        return [
-            lane
-            for pool in objects
-            for lane in lanes_of(parse_named(parse_nodepool, "NodePool", pool))
-        ]
+        return [parse_named(parse_nodepool, "NodePool", pool) for pool in objects]
     except MalformedObject as error:
         editor.failures.append(Failure(NODEPOOL.name, "*", str(error)))
         return None
@@ -273,7 +268,7 @@ def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
 
 def _fail_if_orphaned_patch(obj: Json, pools: Sequence[Pool], now: datetime) -> list[Json]:
     claim = parse_named(parse_nodeclaim, "NodeClaim", obj)
-    if not is_orphaned_claim(claim, pools):
+    if not is_orphaned_claim(claim, (lane for pool in pools for lane in pool.lanes)):
         return []
     return build_patch(obj, annotations=record_attempt_end(ClaimState.FAILED, now))
 

@@ -14,7 +14,8 @@ from typing import Final
 from hooks import names
 from hooks.history.model import Attempt, Outcome, Successor
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Lane, Mode, lane_key
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
@@ -23,7 +24,6 @@ from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import is_due, is_requested
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.windows import open_occurrence
-from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 
 MAX_WORKLOADS: Final = 30
 MAX_MESSAGE: Final = 1024
@@ -46,14 +46,14 @@ _WITHOUT_DETAILS: Final = {
 }
 
 
-def lane_rotating(pool: Pool, claim: Claim) -> Pool | None:
+def lane_rotating(pool: Pool, claim: Claim) -> Lane | None:
     """Return the lane of the NodePool that is rotating the NodeClaim, or None."""
-    lanes = (lane for lane in lanes_of(pool) if is_rotating_claim(lane, claim.name, claim.uid))
+    lanes = (lane for lane in pool.lanes if lane.is_rotating(claim.name, claim.uid))
     return next(lanes, None)
 
 
 def current_attempt(
-    lane: Pool, claim: Claim, policy: Policy | None, claims: Mapping[str, Claim]
+    pool: Pool, lane: Lane, claim: Claim, policy: Policy | None, claims: Mapping[str, Claim]
 ) -> Attempt | None:
     """Return the attempt that ``lane`` is making on the NodeClaim, or None if none has begun.
 
@@ -71,7 +71,7 @@ def current_attempt(
     attempt = replace(
         attempt_of_lane(lane, started, policy),
         number=number,
-        reason=_why_started(lane, claim, policy, started),
+        reason=_why_started(pool, claim, policy, started),
     )
     new = next((other for other in claims.values() if other.name == claim.surge_claim), None)
     if new is None:
@@ -79,7 +79,7 @@ def current_attempt(
     return replace(attempt, successor=Successor(new.name, new.node_name, new.revision.image))
 
 
-def attempt_of_lane(lane: Pool, started: datetime, policy: Policy | None) -> Attempt:
+def attempt_of_lane(lane: Lane, started: datetime, policy: Policy | None) -> Attempt:
     """Return what the NodePool's annotations alone say about the lane's attempt."""
     move, decided = lane.moving, lane.draining_at
     chosen = move.started if move and abs(started - move.started) <= _START_DELAY else started
@@ -108,15 +108,15 @@ def attempt_of_move(move: Move) -> Attempt:
     )
 
 
-def _why_started(lane: Pool, claim: Claim, policy: Policy | None, started: datetime) -> str:
-    if lane.for_drift == claim.name:
+def _why_started(pool: Pool, claim: Claim, policy: Policy | None, started: datetime) -> str:
+    if pool.lane_of(claim.name).for_drift == claim.name:
         return "Drift"
-    if is_requested(lane, claim):
+    if is_requested(pool, claim):
         return "Requested"
     if policy is None:
         return ""
-    schedule = compute_schedule(policy, lane, started)
-    old_enough = is_due(policy, lane, replace(claim, drifted=False), schedule, started)
+    schedule = compute_schedule(policy, pool, started)
+    old_enough = is_due(policy, pool, replace(claim, drifted=False), schedule, started)
     return "Ahead" if policy.rotate_ahead and not old_enough else "Age"
 
 
@@ -156,7 +156,7 @@ def combine(old: Attempt, new: Attempt) -> Attempt:
 
 def after_decision(attempt: Attempt, decision: Decision, now: datetime) -> Attempt:
     """Return the attempt with its end, if the applied decision ends the attempt and keeps the node."""
-    anchor = names.lane_key(decision.lane, names.ACTIVE_ROTATION)
+    anchor = lane_key(decision.lane, names.ACTIVE_ROTATION)
     if decision.step not in _STEPS_THAT_KEEP_THE_NODE or anchor not in decision.annotations:
         return attempt
     event = next((write for write in decision.writes if isinstance(write, EmitEvent)), None)

@@ -27,7 +27,6 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.state.lanes import active_lanes_of, in_lane, lanes_of
 
 MAX_NODES: Final = 3000
 """The most entries in an inventory, which must stay below etcd's limit of 1.5 MiB for one object."""
@@ -74,7 +73,7 @@ class Ledger:
             self._policy = governance.names[0]
             self._recording_since = self._recording_since or obs.now
         previous, self._claims = self._claims, {claim.uid: claim for claim in obs.claims}
-        anchors = {lane.anchor for lane in active_lanes_of(obs.pool)}
+        anchors = {lane.anchor for lane in obs.pool.active_lanes}
         is_full = False
         for claim in obs.claims:
             node = self._nodes.get(claim.uid)
@@ -96,7 +95,7 @@ class Ledger:
     def _update(self, claim: Claim, obs: Observation, policy: Policy | None) -> None:
         old, new = self._nodes.get(claim.uid), nodes.entry_of(claim)
         lane = attempts.lane_rotating(obs.pool, claim)
-        attempt = lane and attempts.current_attempt(lane, claim, policy, self._claims)
+        attempt = lane and attempts.current_attempt(obs.pool, lane, claim, policy, self._claims)
         if attempt and not self._recorded.get((claim.uid, attempt.started_at)):
             new = replace(new, attempts=(attempt,))
         if claim.deleting and not lane and not (old and old.deleting_since):
@@ -118,7 +117,7 @@ class Ledger:
         """Add what a decision has done, which the next request might show only to another replica."""
         if decision.claim is None or decision.step is Step.IDLE:
             return
-        lane = in_lane(obs.pool, decision.lane)
+        lane = obs.pool.lane(decision.lane)
         by_name = (uid for uid, node in self._nodes.items() if node.node_claim == decision.claim)
         uid = lane.anchor_uid or next(by_name, decision.claim)
         if decision.step in {Step.COMPLETED, Step.VANISHED} and not self._recorded.get((uid, None)):
@@ -137,7 +136,7 @@ class Ledger:
                 node = replace(node, deleting_since=obs.now, cause=Outcome.ROTATED, reason="")
             elif isinstance(write, DeleteUnusedClaim):
                 self._unused.add(write.suspect or claim.surge_claim or "")
-        current = attempts.current_attempt(lane, claim, policy, self._claims)
+        current = attempts.current_attempt(obs.pool, lane, claim, policy, self._claims)
         changed = (
             attempts.after_decision(each, decision, obs.now)
             if current and each.started_at == current.started_at and not each.outcome
@@ -214,7 +213,7 @@ class Ledger:
 
     def undecided(self, now: datetime) -> list[tuple[str, bool]]:
         """Return the UID of each node that is gone and can get its outcome, and whether it lacks a cause."""
-        lanes = () if self._last is None else active_lanes_of(self._last.pool)
+        lanes = () if self._last is None else self._last.pool.active_lanes
         anchors = {lane.anchor for lane in lanes}
         return [
             (uid, nodes.is_vague(node))
@@ -231,7 +230,7 @@ class Ledger:
     def conclude(self, uid: str, events: Sequence[tuple[str, str]]) -> None:
         """Give a node that is gone its outcome. ``events`` are the reasons and notes of its Events."""
         node, pool = self._nodes[uid], self._last.pool if self._last else None
-        moves = [] if pool is None else [pool.last_verified, *(p.verifying for p in lanes_of(pool))]
+        moves = [] if pool is None else [pool.last_verified, *(p.verifying for p in pool.lanes)]
         verified = (attempts.attempt_of_move(m) for m in moves if m and m.claim == node.node_claim)
         completed = self._completed.pop(uid, None) or next(verified, None)
         other = endings.cause_in_events(events)

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from fractions import Fraction
 from types import MappingProxyType
@@ -34,17 +34,18 @@ from hooks.protocol.karpenter_shapes import (
     ClaimDetails,
     ClaimShape,
     DisruptionBudget,
-    PoolAnnotations,
     PoolShape,
     PoolStatus,
     Template,
     TemplateSpec,
 )
-from hooks.protocol.records import Record, parse_record
+from hooks.protocol.lanes import parse_lanes
+from hooks.protocol.records import parse_record, valid_record
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_karpenter_duration, parse_timestamp
 from hooks.rotation.model.images import PullRecord
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import MAX_LANES, lane_key
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
@@ -69,9 +70,8 @@ _AUTO_MODE_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType(
 _COUNT_PATTERN: Final = re.compile(r"[0-9]{1,9}")
 _STATES: Final[dict[str, ClaimState]] = {state.value: state for state in ClaimState}
 
-_ROTATION_KEYS: Final = frozenset(names.ACTIVE_ROTATION_KEYS)
 _RECORDS: Final[Mapping[str, Any]] = {
-    **{names.lane_key(lane, names.VERIFYING): Move for lane in range(1, names.MAX_LANES + 1)},
+    **{lane_key(lane, names.VERIFYING): Move for lane in range(1, MAX_LANES + 1)},
     names.LAST_VERIFIED: Move,
     names.VERIFICATION_FAILED: Failures,
     names.DRIFT_PROBE: DriftProbe,
@@ -188,7 +188,7 @@ def _with_annotations(claim: Claim, annotations: ClaimAnnotations) -> Claim:
         waited_attempt=parse_timestamp(annotations.get("waited_attempt")),
         surge_claim=annotations.get("surge_claim") or None,
         # An invalid record is overwritten, and the pre-pull starts again.
-        pre_pull=_valid_record(PullRecord, annotations.get("pre_pull")),
+        pre_pull=valid_record(PullRecord, annotations.get("pre_pull")),
         due_requested=annotations.get("due") == names.TRUE,
         terminates_at=parse_timestamp(annotations.get("terminates_at")),
     )
@@ -207,10 +207,6 @@ def _parse_count(text: str | None) -> int | Malformed:
 def pool_from(shape: PoolShape) -> Pool:
     """Convert a NodePool that has passed schema validation to the :class:`Pool` dataclass.
 
-    A NodePool can rotate several nodes at once, and records each rotation in a numbered set of
-    annotations. The returned Pool has the rotation state from set 1. ``Pool.siblings`` holds a copy of
-    the Pool for each further set, with the rotation state from that set.
-
     Raises ShapeError if a resource quantity is invalid.
     """
     meta = shape["metadata"]
@@ -225,20 +221,21 @@ def pool_from(shape: PoolShape) -> Pool:
         meta.get("every_annotation") or {},
     )
     registered_since = parse_timestamp(annotations.get("registered_since"))
-    pool = Pool(
+    return Pool(
         name=meta["name"],
         uid=meta.get("uid") or "",
         resource_version=meta.get("resourceVersion") or "",
         labels=labels,
         deleting=bool(meta.get("deletionTimestamp")),
+        lanes=parse_lanes(every_annotation),
         freeze=parse_timestamp(annotations.get("freeze")),
         last_failure_at=parse_timestamp(annotations.get("last_failure_at")),
         due_before=parse_timestamp(annotations.get("due_before")),
         awaited=annotations.get("awaited"),
         renewed_before=annotations.get("renewed_before"),
-        last_verified=_valid_record(Move, annotations.get("last_verified")),
-        failures=_valid_record(Failures, annotations.get("failures")),
-        drift_probe=_valid_record(DriftProbe, annotations.get("drift_probe")),
+        last_verified=valid_record(Move, annotations.get("last_verified")),
+        failures=valid_record(Failures, annotations.get("failures")),
+        drift_probe=valid_record(DriftProbe, annotations.get("drift_probe")),
         registered_since=registered_since,
         ahead_until=parse_timestamp(annotations.get("ahead_until")),
         invalid_records=tuple(_invalid_records(every_annotation)),
@@ -265,17 +262,6 @@ def pool_from(shape: PoolShape) -> Pool:
         ),
         drift_is_held=any(map(_blocks_drift, (spec.get("disruption") or {}).get("budgets") or ())),
     )
-    # A lane is the numbered slot of one concurrent rotation. Each lane has its own set of annotations.
-    siblings = tuple(
-        _with_lane_state(pool, number, from_object(PoolAnnotations, lane), lane)
-        for number, lane in _extra_lane_annotations(every_annotation)
-    )
-    return _with_lane_state(pool, 1, annotations, every_annotation, siblings)
-
-
-def _valid_record(kind: type[Record], text: str | None) -> Record | None:
-    record = parse_record(kind, text)
-    return None if isinstance(record, Malformed) else record
 
 
 def _invalid_records(annotations: Mapping[str, object]) -> Iterator[tuple[str, str]]:
@@ -284,66 +270,12 @@ def _invalid_records(annotations: Mapping[str, object]) -> Iterator[tuple[str, s
             yield key, str(annotations[key])
 
 
-def _extra_lane_annotations(
-    annotations: Mapping[str, object],
-) -> list[tuple[int, dict[str, object]]]:
-    """Return the annotations of a NodePool's additional concurrent rotations, grouped by rotation.
-
-    Each concurrent rotation uses a numbered slot, called a lane. From lane 2 on, the annotation keys
-    contain the prefix ``lane-N.``. The result pairs each lane number with that lane's annotations,
-    without the prefix. Lane 1 uses no prefix and is not in the result.
-    """
-    by_lane: dict[int, dict[str, object]] = {}
-    for key, value in annotations.items():
-        if key in names.LANE_KEYS:
-            number, base_key = names.LANE_KEYS[key]
-            by_lane.setdefault(number, {})[base_key] = value
-    return sorted(by_lane.items())
-
-
-def _with_lane_state(
-    pool: Pool,
-    number: int,
-    annotations: PoolAnnotations,
-    keys: Iterable[str],
-    siblings: tuple[Pool, ...] = (),
-) -> Pool:
-    # An invalid `moving` record is replaced before the delete, and a record of another NodeClaim was left
-    # behind by an older release.
-    moving = _valid_record(Move, annotations.get("moving"))
-    return replace(
-        pool,
-        lane=number,
-        siblings=siblings,
-        anchor=annotations.get("anchor") or None,
-        anchor_uid=annotations.get("anchor_uid") or None,
-        delete_decided=annotations.get("delete_decided") == names.DRAINING,
-        draining_at=parse_timestamp(annotations.get("draining_at")),
-        surge_wait=annotations.get("surge_wait") or None,
-        mode=_parse_mode(annotations.get("mode")),
-        workloads=_split_commas(annotations.get("workloads")),
-        last_workloads=_split_commas(annotations.get("last_workloads")),
-        abort=annotations.get("abort") or None,
-        last_rotation_at=parse_timestamp(annotations.get("last_rotation_at")),
-        moving=moving if moving and moving.claim == annotations.get("anchor") else None,
-        last_chance=annotations.get("last_chance"),
-        for_drift=annotations.get("for_drift"),
-        successor_size=annotations.get("successor_size"),
-        verifying=_valid_record(Move, annotations.get("verifying")),
-        leftovers=_ROTATION_KEYS.intersection(keys),
-    )
-
-
 def _blocks_drift(budget: DisruptionBudget) -> bool:
     """Return whether a NodePool disruption budget stops Karpenter from ever replacing drifted nodes."""
     # Karpenter applies a budget without `reasons` to every reason, and one with an empty list to none.
     reasons = budget.get("reasons")
     always_applies = not budget.get("schedule") and (reasons is None or _DRIFTED in reasons)
     return always_applies and str(budget.get("nodes")) in {"0", "0%"}
-
-
-def _split_commas(text: str | None) -> frozenset[str]:
-    return frozenset(text.split(",") if text else ())
 
 
 def _has_do_not_disrupt(template: Template) -> bool:
@@ -358,10 +290,6 @@ def _template_duration(
 ) -> ParsedDuration:
     text = spec.get(field)
     return parse_karpenter_duration(defaults.get(field) if text is None else text)
-
-
-def _parse_mode(text: str | None) -> Mode:
-    return next((mode for mode in Mode if mode == text), Mode.SURGE)
 
 
 def _template_requirements(template: Template, spec: TemplateSpec) -> tuple[Requirement, ...]:

@@ -142,28 +142,13 @@ class ClaimDetails(TypedDict):
 
 
 class PoolAnnotations(TypedDict, total=False):
-    """The annotations of a NodePool that noderotation reads."""
+    """The annotations of a NodePool that noderotation reads, other than those of its lanes."""
 
-    anchor: Annotated[str, Field(alias=names.ACTIVE_ROTATION)]
-    anchor_uid: Annotated[str, Field(alias=names.ACTIVE_ROTATION_UID)]
-    delete_decided: Annotated[str, Field(alias=names.ACTIVE_ROTATION_STATE)]
-    draining_at: Annotated[str, Field(alias=names.DRAINING_AT)]
-    surge_wait: Annotated[str, Field(alias=names.SURGE_WAIT)]
-    mode: Annotated[str, Field(alias=names.ROTATION_MODE)]
-    workloads: Annotated[str, Field(alias=names.WORKLOADS)]
-    last_workloads: Annotated[str, Field(alias=names.LAST_WORKLOADS)]
-    abort: Annotated[str, Field(alias=names.ABORT)]
     freeze: Annotated[str, Field(alias=names.FREEZE)]
-    last_rotation_at: Annotated[str, Field(alias=names.LAST_ROTATION_AT)]
     last_failure_at: Annotated[str, Field(alias=names.LAST_FAILURE_AT)]
     due_before: Annotated[str, Field(alias=names.DUE_BEFORE)]
     awaited: Annotated[str, Field(alias=names.AWAITED)]
     renewed_before: Annotated[str, Field(alias=names.RENEWED_BEFORE)]
-    moving: Annotated[str, Field(alias=names.MOVING)]
-    last_chance: Annotated[str, Field(alias=names.LAST_CHANCE)]
-    for_drift: Annotated[str, Field(alias=names.FOR_DRIFT)]
-    successor_size: Annotated[str, Field(alias=names.SUCCESSOR_SIZE)]
-    verifying: Annotated[str, Field(alias=names.VERIFYING)]
     last_verified: Annotated[str, Field(alias=names.LAST_VERIFIED)]
     failures: Annotated[str, Field(alias=names.VERIFICATION_FAILED)]
     drift_probe: Annotated[str, Field(alias=names.DRIFT_PROBE)]
@@ -182,11 +167,7 @@ class PoolMeta(TypedDict):
     labels: NotRequired[dict[str, str] | None]
     annotations: NotRequired[PoolAnnotations | None]
     every_annotation: NotRequired[Annotated[Any, Field(alias="annotations")]]
-    """All annotations of the NodePool, unfiltered.
-
-    Concurrent rotations after the first store their state under keys with a ``lane-N.`` prefix, which
-    the ``annotations`` field drops.
-    """
+    """All annotations of the NodePool, unfiltered. The lanes are parsed from these."""
 
 
 class TemplateAnnotations(TypedDict, total=False):

@@ -42,6 +42,7 @@ from hooks.protocol.policy_formats import (
     is_label_key,
 )
 from hooks.protocol.suggestions import format_value
+from hooks.rotation.model.lane import MAX_LANES
 
 
 def without_nulls(value: object) -> object:
@@ -203,7 +204,7 @@ class Surge(PolicyModel):
     """The ``spec.surge`` of a RotationPolicy: how a node is replaced, and the timeouts and pauses to use."""
 
     max_unavailable: AlwaysOne = Field(default=1, alias="maxUnavailable")
-    parallelism: Annotated[int, Field(ge=1, le=names.MAX_LANES)] | None = None
+    parallelism: Annotated[int, Field(ge=1, le=MAX_LANES)] | None = None
     cordon: Literal["AtOnce", "WhenReady"] | None = None
     ready_timeout: PositiveDuration = Field(default="15m", alias="readyTimeout")
     cooldown_after: NonNegativeDuration = Field(default="10m", alias="cooldownAfter")

@@ -45,3 +45,9 @@ def _has_valid_times(value: object) -> bool:
     if is_dataclass(value):
         return all(_has_valid_times(getattr(value, field.name)) for field in fields(value))
     return not isinstance(value, datetime) or (value.tzinfo is not None and value.year in _YEARS)
+
+
+def valid_record(kind: type[Record], text: str | None) -> Record | None:
+    """Return the record that ``text`` contains, or None if the annotation is missing or invalid."""
+    record = parse_record(kind, text)
+    return None if isinstance(record, Malformed) else record

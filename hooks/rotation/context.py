@@ -16,19 +16,19 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks import names
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.guards import cancellation, delete_guard, is_frozen, surge_ready
+from hooks.rotation.checks.pool_checks import still_draining
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
-from hooks.rotation.checks.start import pool_blocker, start_blocker, still_draining
+from hooks.rotation.checks.start import pool_blocker, start_blocker
 from hooks.rotation.cleanup.orphans import OrphanCleanup, plan_orphan_cleanup
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.images import PullRecord
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
@@ -39,7 +39,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.schedule import Schedule, max_pre_pull_time
-from hooks.rotation.state.lanes import is_rotating_claim, other_rotating_claims
+from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.state.workloads import WorkloadReservation, reservations_of_others
 from hooks.rotation.successor.placeholder import placeholder_name_for
@@ -55,12 +55,13 @@ A timestamp that lies further in the future is treated as invalid.
 class View:
     """What one sync knows about a NodePool: its NodeClaims, Nodes, RotationPolicies and placeholder Pod.
 
-    If the NodePool rotates several nodes at once, the sync builds one ``View`` for each rotation.
+    If the NodePool rotates several nodes at once, the sync builds one ``View`` for each lane.
     """
 
     def __init__(self, obs: Observation, reader: Reader) -> None:
         self.obs = obs
         self.pool = obs.pool
+        self.lane = obs.lane
         self.now = obs.now
         # Reads current objects from the API server.
         self.reader = reader
@@ -92,18 +93,18 @@ class View:
     def claim(self) -> Claim | None:
         """The old NodeClaim of this rotation, or None if there is no rotation or the NodeClaim is gone."""
         # The NodePool's `active-rotation` annotation names the NodeClaim.
-        return None if self.pool.anchor is None else self._find_active_claim(self.pool.anchor)
+        return None if self.lane.anchor is None else self._find_active_claim(self.lane.anchor)
 
     def _find_active_claim(self, name: str) -> Claim | None:
         cached = self.claim_named(name)
-        if cached is not None and is_rotating_claim(self.pool, name, cached.uid):
+        if cached is not None and self.lane.is_rotating(name, cached.uid):
             return cached
         # Metacontroller's cache may lag behind, so ask the API server.
         current = self.reader.claim(name)
-        if current is None or not is_rotating_claim(self.pool, name, current.uid):
+        if current is None or not self.lane.is_rotating(name, current.uid):
             return None
         # Without a recorded UID, accept a NodeClaim of this name only if it belongs to this NodePool.
-        return current if self.pool.anchor_uid or current.pool == self.pool.name else None
+        return current if self.lane.anchor_uid or current.pool == self.pool.name else None
 
     @lazy
     def frozen(self) -> bool:
@@ -157,15 +158,8 @@ class Governed:
     @lazy
     def situation(self) -> Situation:
         """The time, NodePool, policy and other inputs for checking whether a rotation may start."""
-        obs = self.obs
-        return Situation(
-            obs.now,
-            obs.pool,
-            self.policy,
-            obs.suspended,
-            still_draining(obs.claims, other_rotating_claims(obs.pool)),
-            obs.claims,
-        )
+        tracked = other_rotating_claims(self.obs.pool, self.obs.lane)
+        return Situation(self.obs, self.policy, still_draining(self.obs.claims, tracked))
 
     @lazy
     def pool_blocker(self) -> StartBlocker | None:
@@ -178,8 +172,7 @@ class Governed:
         A ``Candidate`` gives access to the NodeClaim's Node and Pods. ``mode`` specifies whether the new
         node would be provisioned before the old node is deleted.
         """
-        reservations = Reservations(self.obs, reader)
-        return Candidate(self.obs, self.situation, reader, reservations, claim, mode)
+        return Candidate(self.situation, reader, Reservations(self.situation, reader), claim, mode)
 
 
 class Rotation:
@@ -189,23 +182,24 @@ class Rotation:
         self.view = view
         self.claim = claim
         self.pool = view.pool
+        self.lane = view.lane
         self.now = view.now
         self.reader = view.reader
 
     @property
     def is_surge(self) -> bool:
         """Whether the rotation provisions the new node before it deletes the old node (the default)."""
-        return self.pool.mode is Mode.SURGE
+        return self.lane.mode is Mode.SURGE
 
     @property
     def aborted(self) -> bool:
         """Whether this rotation has been cancelled with the NodePool's ``abort`` annotation."""
-        return self.pool.abort == self.claim.name
+        return self.lane.abort == self.claim.name
 
     @property
     def abort_reason(self) -> Reason:
         """Why an aborted rotation was cancelled: the API server refused a write, or a user asked for it."""
-        return Reason.WRITE_REFUSED if names.REFUSED in self.pool.leftovers else Reason.ABORTED
+        return Reason.WRITE_REFUSED if self.lane.refused else Reason.ABORTED
 
     @property
     def started_at(self) -> datetime | None:
@@ -360,9 +354,9 @@ class GovernedRotation(Rotation):
         """
         # The other NodePools are read from the API server.
         reservations = reservations_of_others(
-            self.reader, self.pool, self.view.obs.policies, self.now
+            self.reader, self.pool, self.lane, self.view.obs.policies, self.now
         )
-        return tuple(other for other in reservations if other.workloads & self.pool.workloads)
+        return tuple(other for other in reservations if other.workloads & self.lane.workloads)
 
     def deletion(self) -> DeleteRotatedClaim:
         """Return the request to delete the old NodeClaim. The sync sends it to the API server later."""
@@ -372,9 +366,9 @@ class GovernedRotation(Rotation):
             pool=self.pool.name,
             claim=self.claim.name,
             uid=self.claim.uid,
-            mode=self.pool.mode,
+            mode=self.lane.mode,
             policy=self.policy,
-            suspended=situation.suspended,
+            suspended=situation.obs.suspended,
             now=self.now,
             successor=self.successor,
             still_drains=situation.still_drains,
@@ -396,12 +390,12 @@ class GovernedRotation(Rotation):
 
         For example, the backoff after the failure has not ended.
         """
-        return start_blocker(self.governed.candidate(self.reader, self.claim, self.pool.mode))
+        return start_blocker(self.governed.candidate(self.reader, self.claim, self.lane.mode))
 
 
 def placeholder_of(obs: Observation) -> Pod | None:
     """Return the current rotation's placeholder Pod from the sync request, or None if there is none."""
-    anchor = obs.pool.anchor
+    anchor = obs.lane.anchor
     name = placeholder_name_for(anchor) if anchor is not None else None
     return next((pod for pod in obs.placeholders if pod.name == name), None)
 
@@ -420,7 +414,7 @@ def manifest_to_keep(pod: Pod | None) -> Manifest | None:
 
 def kept_pre_pull_pod(obs: Observation) -> Manifest | None:
     """Return the manifest that keeps the current rotation's pre-pull Pod, or None if there is no such Pod."""
-    name = pre_pull_name_for(obs.pool.anchor or "")
+    name = pre_pull_name_for(obs.lane.anchor or "")
     return manifest_to_keep(next((pod for pod in obs.pre_pull_pods if pod.name == name), None))
 
 
@@ -431,7 +425,7 @@ def stop(obs: Observation, reason: Reason) -> Decision:
     return Decision(
         Step.STOP,
         reason,
-        claim=obs.pool.anchor,
+        claim=obs.lane.anchor,
         placeholder=manifest,
         pre_pull_pod=kept_pre_pull_pod(obs),
         resync_after=SHORT_RESYNC_DELAY,

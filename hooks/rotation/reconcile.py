@@ -16,7 +16,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from hooks import names
 from hooks.rotation.checks.guards import may_delete_without_successor
-from hooks.rotation.checks.start import backoff_is_over
+from hooks.rotation.checks.node_checks import backoff_is_over
 from hooks.rotation.context import GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import Decision, Step, Upkeep
 from hooks.rotation.model.nodes import ClaimState
@@ -30,7 +30,6 @@ from hooks.rotation.reports.invalid_state import report_invalid_annotations
 from hooks.rotation.reports.pool_warnings import pool_warning_events
 from hooks.rotation.reports.request_completed import with_request_completed_event
 from hooks.rotation.state.annotations import clear_idle_lanes, clear_rotation, with_lane_keys
-from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.steps import drain, finish, rollback, wait
 from hooks.rotation.steps.closing import review_closed_nodes
 from hooks.rotation.steps.drift import review_drift_probe
@@ -128,7 +127,7 @@ def _has_not_begun(rotation: GovernedRotation) -> bool:
     # A failed NodeClaim whose retry delay is over counts like one that has no `state` annotation.
     may_retry = rotation.is_state(ClaimState.FAILED) and backoff is None
     # The NodePool must list the workloads that the rotation will move.
-    return bool(rotation.pool.workloads) and (rotation.is_state(None) or may_retry)
+    return bool(rotation.lane.workloads) and (rotation.is_state(None) or may_retry)
 
 
 def _may_decide_to_delete(rotation: GovernedRotation) -> bool:
@@ -146,19 +145,19 @@ def _needs_rollback(rotation: GovernedRotation) -> bool:
         # A rollback is the only way out of an invalid state annotation.
         waiting = not rotation.claim.deleting
     else:
-        waiting = rotation.is_state(ClaimState.PENDING) and not rotation.pool.delete_decided
+        waiting = rotation.is_state(ClaimState.PENDING) and not rotation.lane.delete_decided
     return waiting and (_is_called_off(rotation) or rotation.overdue)
 
 
 def _is_delete_decided(rotation: GovernedRotation) -> bool:
-    return rotation.pool.delete_decided and rotation.is_state(ClaimState.PENDING)
+    return rotation.lane.delete_decided and rotation.is_state(ClaimState.PENDING)
 
 
 def _already_failed(rotation: GovernedRotation) -> bool:
     """Return whether an earlier sync marked the old NodeClaim ``failed`` during this rotation."""
     # This happens when the user aborts a rotation that does not wait for a new node. The sync marks the
     # NodeClaim, but its hook response, which should end the rotation, can be lost.
-    failed_at, since = rotation.claim.failed_at, rotation.pool.draining_at
+    failed_at, since = rotation.claim.failed_at, rotation.lane.draining_at
     if not isinstance(failed_at, datetime) or not isinstance(since, datetime):
         return False
     return rotation.is_state(ClaimState.FAILED) and failed_at >= since
@@ -231,7 +230,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
         "the NodeClaim being rotated is gone",
         _if_claim_gone,
         (
-            Row(Step.COMPLETED, lambda v: v.pool.delete_decided, finish.completed),
+            Row(Step.COMPLETED, lambda v: v.lane.delete_decided, finish.completed),
             Row(Step.VANISHED, lambda _: True, finish.vanished),
         ),
     ),
@@ -276,7 +275,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
             Row(Step.WAIT_AGAIN, _is_delete_decided, wait.wait_again),
             Row(
                 Step.BEGIN_AGAIN,
-                lambda r: r.pool.delete_decided and r.is_state(None),
+                lambda r: r.lane.delete_decided and r.is_state(None),
                 wait.begin_again,
             ),
             Row(
@@ -314,7 +313,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
                 Step.DELETE_WITHOUT_SUCCESSOR,
                 lambda r: (
                     r.is_state(*STATES_BEFORE_DRAINING)
-                    and r.pool.delete_decided
+                    and r.lane.delete_decided
                     and may_delete_without_successor(r.governed.situation, r.claim)
                 ),
                 drain.delete_without_successor,
@@ -340,7 +339,7 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     view = View(obs, CachingReader(reader))
     decision = _choose_step(view)
     decision = replace(
-        decision, annotations=with_lane_keys(obs.pool, decision.annotations), lane=obs.pool.lane
+        decision, annotations=with_lane_keys(obs.lane, decision.annotations), lane=obs.lane.number
     )
     if not obs.last_turn:
         return decision
@@ -350,7 +349,7 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     pool_changes = (
         {}
         if obs.pool.deleting
-        else clear_idle_lanes(lanes_of(obs.pool), view.governance.policy, obs.now)
+        else clear_idle_lanes(obs.pool.lanes, view.governance.policy, obs.now)
     )
     if decision.awaited != obs.pool.awaited and not obs.pool.deleting:
         pool_changes[names.AWAITED] = decision.awaited
@@ -400,15 +399,12 @@ def _upkeep(view: View, decision: Decision) -> Upkeep:
 def _choose_step(view: View) -> Decision:
     if view.pool.deleting:
         return finish.stand_down(view)
-    if view.pool.anchor is None:
+    if view.lane.anchor is None:
         return begin(view)
-    if any(
-        other.anchor == view.pool.anchor and other.lane < view.pool.lane
-        for other in view.pool.siblings
-    ):
+    if view.pool.lane_of(view.lane.anchor).number < view.lane.number:
         # An earlier lane rotates the same NodeClaim. A noderotation version without lanes chose it there.
         return Decision(
-            Step.GIVE_WAY, Reason.ANCHOR_ELSEWHERE, annotations=clear_rotation(view.pool)
+            Step.GIVE_WAY, Reason.ANCHOR_ELSEWHERE, annotations=clear_rotation(view.lane)
         )
     decisions = (section.decide(view) for section in TABLE)
     return next((decision for decision in decisions if decision is not None), None) or view.stop(

@@ -168,7 +168,7 @@ class NodePoolSync:
 
         The result contains the NodePool annotations and the placeholder Pod to send to Metacontroller.
         """
-        lane_key = (lane_obs.pool.uid, lane_obs.pool.lane)
+        lane_key = (lane_obs.pool.uid, lane_obs.lane_number)
         obs = replace(lane_obs, none_missing_at=self.placeholder_not_missing_at.get(lane_key))
         decision = self.decide_and_apply(obs, api, request_id, shared)
         # Remember for later syncs which NodeClaims were skipped, and whether the placeholder Pod is
@@ -234,11 +234,11 @@ def _has_decided_enough(decisions: Sequence[Decision]) -> bool:
 
 def _is_about_to_delete(obs: Observation) -> bool:
     """Return whether the lane has decided to delete its old NodeClaim, and has not deleted it yet."""
-    pool = obs.pool
-    return pool.anchor is not None and any(
-        claim.name == pool.anchor
+    lane = obs.lane
+    return lane.anchor is not None and any(
+        claim.name == lane.anchor
         and not claim.deleting
-        and (pool.delete_decided or claim.state is ClaimState.DRAINING)
+        and (lane.delete_decided or claim.state is ClaimState.DRAINING)
         for claim in obs.claims
     )
 

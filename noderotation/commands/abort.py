@@ -15,9 +15,9 @@ from hooks.cluster.admin import AdminClient
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 from noderotation.console import print_result
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
@@ -68,7 +68,7 @@ def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> l
             for claim, lane in lanes.items()
         }
         asked = {
-            names.lane_key(lanes[claim_name].lane, names.ABORT): claim_name
+            lane_key(lanes[claim_name].number, names.ABORT): claim_name
             for claim_name in lanes
             if not too_late[claim_name]
         }
@@ -96,15 +96,13 @@ def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> l
     return list(asked.values())
 
 
-def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
+def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Lane]:
     """Return the NodePool's running rotations, keyed by the name of the NodeClaim that each one replaces.
 
     If ``only_claim`` is set, return only the rotation that replaces that NodeClaim. Raise ClickException if
     there is nothing to abort.
     """
-    # A NodePool can run several rotations at once. Each "lane" is a Pool object that describes the
-    # NodePool with the state of just one rotation.
-    lanes = {lane.anchor: lane for lane in lanes_of(pool) if lane.anchor}
+    lanes = {lane.anchor: lane for lane in pool.lanes if lane.anchor}
     if not lanes or pool.deleting:
         reason = "the NodePool is being deleted" if pool.deleting else "no rotation is in progress"
     elif only_claim is not None and only_claim not in lanes:
@@ -119,13 +117,13 @@ def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Pool]:
     )
 
 
-def _too_late_reason(claim: Claim | None, lane: Pool) -> str:
+def _too_late_reason(claim: Claim | None, lane: Lane) -> str:
     """Return why a node rotation can no longer be aborted, or an empty string if an abort is still possible.
 
     An abort is too late once ``claim``, the NodeClaim being replaced, is being deleted or is gone (None).
     ``lane`` contains what the NodePool records about this rotation.
     """
-    if claim is None or not is_rotating_claim(lane, claim.name, claim.uid):
+    if claim is None or not lane.is_rotating(claim.name, claim.uid):
         return "no longer exists."
     return "is already being deleted, and a drain cannot be rolled back." if claim.deleting else ""
 

@@ -16,11 +16,11 @@ from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.records import Failures
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.halt import describe_failure, halt_of
-from hooks.rotation.state.lanes import lanes_of
 from noderotation.console import print_result
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
@@ -106,8 +106,8 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
     causes |= {key: f"The annotation {key} was invalid." for key, _ in pool.invalid_records}
     keys = {*causes, names.VERIFICATION_FAILED, names.LAST_VERIFIED} if causes else set()
     pending = {
-        names.lane_key(lane.lane, names.VERIFYING): move.claim
-        for lane in lanes_of(pool)
+        lane_key(lane.number, names.VERIFYING): move.claim
+        for lane in pool.lanes
         if (move := lane.pending_verification)
     }
     # The other lanes moved their Pods onto the same image, so their verifications would halt the NodePool

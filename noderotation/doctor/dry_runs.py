@@ -25,7 +25,8 @@ from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
@@ -153,7 +154,7 @@ class _Trial:
         user = self.shared.impersonate(self.installation.metacontroller_user)
         client, path = self.installation.client, NODEPOOLS.object_path(self.name)
         changes = record_rotation_start(
-            self._pool, self._sample.claim, Mode.SURGE, datetime.now(UTC)
+            self._pool.lanes[0], self._sample.claim, Mode.SURGE, datetime.now(UTC)
         )
         attempts = 0
         while True:

@@ -20,7 +20,7 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.reports.held_by import SUSPEND_SETTING
+from hooks.rotation.checks.pool_checks import SUSPEND_SETTING
 from noderotation.console import InputError
 from noderotation.inputs.documents import (
     Document,

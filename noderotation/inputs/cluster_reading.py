@@ -26,7 +26,6 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
-from hooks.rotation.state.lanes import lanes_of
 from noderotation.inputs.listing import KINDS, Listing, Query, pods_on_query
 
 Answer = TypeVar("Answer")
@@ -55,7 +54,7 @@ def _finished_pod_queries(fleet: Fleet) -> Iterator[Query]:
         if budget.never_allows or (budget.min_pods and not budget.allowed):
             yield Query("Pod", budget.namespace, fields="status.phase!=Running")
     # A rotation also looks at the Pods that have failed on its nodes, and at its own placeholder.
-    for lane in (lane for pool in fleet.pools() for lane in lanes_of(pool)):
+    for lane in (lane for pool in fleet.pools() for lane in pool.lanes):
         if lane.anchor is not None:
             yield _PLACEHOLDERS
             old = fleet.claim(lane.anchor)

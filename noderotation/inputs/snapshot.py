@@ -184,8 +184,7 @@ def _with_registration(pool: Pool, claims: Iterable[Claim]) -> Pool:
     since = registers_again_since(Observation(pool.not_registering_since, pool, claims=own))
     if since is None:
         return pool
-    lanes = tuple(replace(s, not_registering=None, registered_since=since) for s in pool.siblings)
-    return replace(pool, not_registering=None, registered_since=since, siblings=lanes)
+    return replace(pool, not_registering=None, registered_since=since)
 
 
 def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> Fleet:

@@ -14,7 +14,7 @@ from forecast.model.plan import Plan, PoolPlan
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
 from forecast.wording import counted, local, roughly
 from hooks.rotation.model.durations import format_human_duration
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import AHEAD_EXPLANATION

@@ -10,6 +10,7 @@ import pytest
 
 from hooks import names
 from hooks.cluster.responses import Json
+from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
 from hooks.rotation.state.records import to_annotation
 from tests.cli.conftest import Run
@@ -27,7 +28,7 @@ MOVE = Move(
     old=Revision("ami-good"),
     new=Revision("ami-bad"),
 )
-LANE_2, LANE_3 = (names.lane_key(lane, names.VERIFYING) for lane in (2, 3))
+LANE_2, LANE_3 = (lane_key(lane, names.VERIFYING) for lane in (2, 3))
 FAILED = {names.VERIFICATION_FAILED: to_annotation(Failures(1, THEN, MOVE))}
 WATCHED = {names.LAST_VERIFIED: to_annotation(Move("api-0", THEN))}
 PENDING = {LANE_2: to_annotation(replace(MOVE, claim="api-2"))}

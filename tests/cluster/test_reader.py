@@ -44,7 +44,7 @@ def test_what_is_there_is_read(server: StandIn, reader: Reader) -> None:
     pool, claim, node = reader.pool("api"), reader.claim("api-1"), reader.node("n1")
     pod = reader.placeholder("noderotation-surge-api-1")
     assert pool is not None
-    assert pool.anchor == "api-1"
+    assert pool.lanes[0].anchor == "api-1"
     assert claim is not None
     assert (claim.state, claim.uid, claim.resource_version) == (
         ClaimState.DRAINING,

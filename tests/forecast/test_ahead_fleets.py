@@ -12,6 +12,7 @@ from random import Random
 
 import pytest
 
+from forecast.model.fleet import Fleet as Snapshot
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import InitialPoolState, simulate
 from forecast.model.verification import Evidence
@@ -104,7 +105,9 @@ def expiry_of(claim: Claim) -> datetime | None:
 def forecast(fleet: Fleet) -> list[SimulatedNode]:
     obs = Observation(fleet.now, fleet.pool, (fleet.policy,), fleet.claims)
     nodes = tuple(SimulatedNode(claim, claim.name, expiry_of(claim)) for claim in fleet.claims)
-    state = InitialPoolState(obs, resolve_governance(obs.policies, {}), nodes, Evidence())
+    state = InitialPoolState(
+        obs, resolve_governance(obs.policies, {}), nodes, Evidence(), Snapshot((), {}, {}, {})
+    )
     # Recreate also waits for the replacement of a node that has expired, which the solver does not know.
     provisioning = timedelta() if fleet.policy.recreate else None
     return simulate([state], fleet.now, Assumptions(SPAN, provisioning))["p"]

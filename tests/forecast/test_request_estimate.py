@@ -11,6 +11,7 @@ import pytest
 
 from forecast.model.fleet import Fleet
 from forecast.model.request_estimate import RequestEstimate, estimate_request
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
@@ -63,7 +64,7 @@ def _first(**changes: Any) -> Observation:
         (SEEN, "abcd", "02T02:15", 0),
         (replace(SEEN, now=NOW + 150 * MINUTE), "ab", "01T03:10", 0),
         (_first(created=NOW - 29 * DAY), "d", "01T02:40", 0),
-        (_pool(last_rotation_at=NOW + 120 * MINUTE), "a", "01T02:25", 0),
+        (_pool(lanes=(Lane(last_rotation_at=NOW + 120 * MINUTE),)), "a", "01T02:25", 0),
         (_pool(freeze=NOW + 2 * DAY), "a", "03T02:15", 1),
         (_policy(exclusions=(Exclusion(NOW, NOW + 150 * MINUTE),)), "a", "01T02:45", 1),
     ],

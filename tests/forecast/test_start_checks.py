@@ -1,4 +1,8 @@
-"""The forecast accounts for every start check, and a new check reaches it without further code."""
+"""A new start check is one function and one entry in a list. The controller and the plan both obey it.
+
+A copy of the code gets one check of each kind. It then plans and rotates a NodePool with two lanes, whose two
+due nodes are in different zones and share no workload.
+"""
 
 from __future__ import annotations
 
@@ -6,63 +10,105 @@ import json
 import os
 import subprocess
 import sys
-from pathlib import Path
+from datetime import timedelta
+from typing import Any, TypeAlias
 
 import pytest
 
-from forecast.model.start_checks import (
-    CAPACITY_MODELS,
-    HEALTH_MODELS,
-    POOL_MODELS,
-    TREATMENTS,
-    WORKLOAD_MODELS,
-    Ignored,
-    Modelled,
-)
+from forecast.model.simulated_node import Assumptions
+from hooks import names
 from hooks.rotation.checks.start import START_CHECKS
+from hooks.rotation.reports.status import status_of
+from tests.docs.pages import ROOT
+from tests.forecast.added_checks import MINUTE, ZONES
+from tests.scenarios.embedded_stage import EmbeddedStage
+from tests.scenarios.foreseen import foresee, happened, planned, snapshot_of
+from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
+from tests.scenarios.policies import policy, stamp
+from tests.scenarios.world import World
 from tests.support.mutants import Mutant, Substitution, mutate
 
-FLEET = Path(__file__).parents[2] / "examples" / "fleet"
+Starts: TypeAlias = dict[str, float]
+"""The seconds after which the rotation of each zone's node starts."""
+
+START = "hooks/rotation/checks/start.py"
+SECOND = timedelta(seconds=1)
+ADDED = {
+    "Pool": "a_request_waits_five_minutes",
+    "Claim": "a_node_lives_five_minutes",
+    "Node": "the_second_zone_is_left_alone",
+    "Workload": "never_two_zones_at_once",
+    "Health": "the_first_app_stays",
+    "Capacity": "one_new_node_at_a_time",
+}
+SURGE, DRAIN = 64, 6
+"""The seconds that the machines of the embedded cluster take."""
+A, B = ZONES
+EXPECTED: dict[str, Starts] = {
+    "none": {A: 0, B: 0},
+    "pool": {A: 300, B: 300},
+    "claim": {A: 300 - 20, B: 300 - 10},
+    "node": {A: 0},
+    "workload": {A: 0, B: SURGE + DRAIN},
+    "health": {B: 0},
+    "capacity": {A: 0, B: SURGE},
+}
 
 
-def test_the_forecast_runs_models_or_explicitly_ignores_every_start_check() -> None:
-    missing = [check.run.__name__ for check in START_CHECKS if check.run not in TREATMENTS]
-    assert not missing, "add these start checks to TREATMENTS in forecast/model/start_checks.py"
-    assert list(TREATMENTS) == [check.run for check in START_CHECKS]
+def plan_and_play(name: str) -> dict[str, object]:
+    """Return the starts in a plan and on the embedded cluster, and the policy's ``status.heldBy``."""
+    with EmbeddedStage(name) as stage:
+        stage.api.apply_objects(node_class(name), node_pool(name, Shape()))
+        for app, zone in (("first", A), ("second", B)):
+            place = {"pool": name, names.ZONE_LABEL: zone}
+            stage.api.apply_objects(lodgers(name, app, "2500m", nodeSelector=place))
+            stage.pause(10)
+        world = World(stage, name)
+        world.register_after("1m")
+        zones = {c: world.claim(c)["metadata"]["labels"][names.ZONE_LABEL] for c in world.claims()}
+        world.annotate_pool(due_before=stamp(stage.now()))
+        stage.api.apply_objects(policy(name, surge={"parallelism": 2}))
+        fleet = snapshot_of(stage).fleet
+        status = status_of(fleet.policies[0], fleet.policies, fleet.pools(), None, stage.now())
+        made = foresee(stage, Assumptions(8 * MINUTE, SURGE * SECOND, DRAIN * SECOND))
+        stage.pause(8 * 60)
+        plan, cluster = (
+            {zones[each.claim]: (each.at - made.now).total_seconds() for each in starts}
+            for starts in (planned(made), happened(stage.changes, name))
+        )
+    return {"plan": plan, "cluster": cluster, "heldBy": status.held_by}
 
 
-def test_every_model_is_called_and_every_omission_has_a_reason() -> None:
-    called = (*POOL_MODELS, *WORKLOAD_MODELS, *HEALTH_MODELS, *CAPACITY_MODELS)
-    for check in START_CHECKS:
-        treatment = TREATMENTS.get(check.run)
-        if isinstance(treatment, Modelled):
-            assert treatment.model in called
-        if isinstance(treatment, Ignored):
-            assert treatment.why
-
-
-@pytest.mark.parametrize("kind", ["Pool", "Claim", "Node", "Workload", "Health", "Capacity"])
-def test_a_new_start_check_blocks_the_nodes_of_a_plan(kind: str, tmp_path: Path) -> None:
-    last = "    CapacityCheck(limits_allow_a_new_node),\n"
-    added = f"{last}    {kind}Check(lambda *_: StartBlocker(Reason.CONFLICT)),\n"
-    mutate(
-        Mutant(kind, "", (Substitution("hooks/rotation/checks/start.py", last, added),)), tmp_path
+@pytest.fixture(scope="module")
+def seen(tmp_path_factory: pytest.TempPathFactory) -> Any:
+    last = "    CapacityCheck(annotations_have_room),\n"
+    entries = "".join(f"    {kind}Check(added.{check}),\n" for kind, check in ADDED.items())
+    future = "from __future__ import annotations\n"
+    edits = (
+        Substitution(START, last, last + entries),
+        Substitution(START, future, f"{future}from tests.forecast import added_checks as added\n"),
     )
-    done = subprocess.run(
-        [
-            sys.executable,
-            "-c",
-            "from noderotation.commands.main import main; main()",
-            "plan",
-            FLEET,
-            "--output=json",
-        ],
-        env={**os.environ, "PYTHONPATH": str(tmp_path)},
-        cwd=tmp_path,
-        capture_output=True,
-        check=False,
+    copy = mutate(Mutant("one check of each kind", "", edits), tmp_path_factory.mktemp("copy"))
+    script = (
+        "import json; from tests.forecast.test_start_checks import EXPECTED, plan_and_play;"
+        "print(json.dumps({name: plan_and_play(name) for name in EXPECTED}))"
     )
-    plan = json.loads(done.stdout)
-    today = (each for each in plan["rotations"] if each["generation"] == 0)
-    assert [each for each in today if each["start"] > plan["at"]] == []
-    assert "Conflict" in {each["reason"] for each in plan["missed"]}
+    env = os.environ | {"PYTHONPATH": f"{copy}{os.pathsep}{ROOT}"}
+    output = subprocess.check_output([sys.executable, "-P", "-c", script], env=env)
+    return json.loads(output.splitlines()[-1])
+
+
+def test_every_kind_of_check_is_added() -> None:
+    assert {type(check).__name__ for check in START_CHECKS} == {f"{kind}Check" for kind in ADDED}
+
+
+@pytest.mark.parametrize("obeyed_by", ["cluster", "plan"])
+@pytest.mark.parametrize("kind", EXPECTED)
+def test_a_new_check_is_obeyed(seen: Any, kind: str, obeyed_by: str) -> None:
+    assert seen[kind][obeyed_by] == pytest.approx(EXPECTED[kind], abs=2)
+
+
+def test_a_new_check_of_the_nodepool_appears_in_the_status_of_the_policy(seen: Any) -> None:
+    assert {name: each["heldBy"] for name, each in seen.items() if each["heldBy"]} == {
+        "pool": ["frozen"]
+    }

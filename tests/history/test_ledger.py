@@ -22,13 +22,15 @@ from hooks.history.model import Gap, Interval, NodeInventory, Outcome
 from hooks.history.retention import Retention, StoredRecord
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy, Window
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.sync.history import HistoryWriter
+from tests.support.lanes import with_lane
 
 POLICY = Policy("all", Selector(), (Window("UTC", frozenset(range(7)), 0, 1440),))
 POOL = Pool("api", "pool-uid", expire_after=timedelta(days=30))
@@ -83,7 +85,7 @@ def test_a_disruption_that_is_called_off_is_forgotten() -> None:
 
 def test_a_stale_request_ends_neither_a_node_nor_an_attempt() -> None:
     running = replace(CLAIM, state=ClaimState.PENDING, started_at=at(0))
-    pool = replace(POOL, anchor="api-a", anchor_uid="uid-a")
+    pool = with_lane(POOL, anchor="api-a", anchor_uid="uid-a")
     ledger = Ledger("api", at(0))
     ledger.observe(seen(0, running, pool=pool), ())
     store(ledger)
@@ -95,7 +97,9 @@ def test_a_stale_request_ends_neither_a_node_nor_an_attempt() -> None:
 
 
 def test_a_withdrawn_fallback_is_recorded_only_when_the_response_has_been_applied() -> None:
-    pool = replace(POOL, anchor="api-a", anchor_uid="uid-a", mode=Mode.FALLBACK, draining_at=at(0))
+    pool = with_lane(
+        POOL, anchor="api-a", anchor_uid="uid-a", mode=Mode.FALLBACK, draining_at=at(0)
+    )
     ends: dict[str, str | None] = {"noderotation.io/active-rotation": None}
     withdraw = Decision(Step.WITHDRAW_FALLBACK, Reason.FALLBACK_WITHDRAWN, "", "api-a", (), ends)
     ledger = Ledger("api", at(0))
@@ -109,7 +113,9 @@ def test_a_withdrawn_fallback_is_recorded_only_when_the_response_has_been_applie
 
 
 def test_a_long_message_is_cut_to_what_the_inventorys_schema_allows() -> None:
-    pool = replace(POOL, anchor="api-a", anchor_uid="uid-a", mode=Mode.FALLBACK, draining_at=at(0))
+    pool = with_lane(
+        POOL, anchor="api-a", anchor_uid="uid-a", mode=Mode.FALLBACK, draining_at=at(0)
+    )
     ends: dict[str, str | None] = {"noderotation.io/active-rotation": None}
     why = "x" * 2000
     withdraw = Decision(Step.WITHDRAW_FALLBACK, Reason.FALLBACK_WITHDRAWN, why, "api-a", (), ends)
@@ -119,7 +125,7 @@ def test_a_long_message_is_cut_to_what_the_inventorys_schema_allows() -> None:
 
 
 def test_a_failure_that_a_killed_process_left_behind_is_recorded_by_the_next() -> None:
-    pool = replace(POOL, anchor="api-a", anchor_uid="uid-a")
+    pool = with_lane(POOL, anchor="api-a", anchor_uid="uid-a")
     killed, ledger = Ledger("api", at(0)), Ledger("api", at(100))
     killed.observe(seen(0, replace(CLAIM, started_at=at(0)), pool=pool), ())
     failed = replace(CLAIM, state=ClaimState.FAILED, failed_at=at(50), retry_count=1)
@@ -152,7 +158,7 @@ def test_a_gap_that_a_dead_replica_left_open_is_closed() -> None:
 
 
 def test_the_gaps_and_attempts_are_bounded_and_still_cover_every_loss() -> None:
-    pool = replace(POOL, anchor="api-a", anchor_uid="uid-a")
+    pool = with_lane(POOL, anchor="api-a", anchor_uid="uid-a")
     ledger = Ledger("api", at(0))
     for second in range(0, 1200, 10):
         ledger.observe(seen(second, replace(CLAIM, started_at=at(second)), pool=pool), ())

@@ -10,7 +10,8 @@ import pytest
 from hooks import names
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, PER_LANE_KEYS, Lane, Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Taint
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.records import Move
@@ -234,26 +235,12 @@ def test_a_whole_pool() -> None:
         uid="p-1",
         resource_version="9",
         labels={"workload": "api"},
-        anchor="api-1",
-        anchor_uid="c-1",
-        delete_decided=True,
-        draining_at=AT,
-        surge_wait="25s",
-        mode=Mode.FALLBACK,
-        workloads=frozenset({"a1", "b2"}),
-        abort="api-1",
         freeze=AT,
-        last_rotation_at=AT,
         last_failure_at=AT,
         due_before=AT,
-        moving=Move("api-1", AT),
-        last_chance="api-1",
-        for_drift="api-1",
-        successor_size="a-size",
         registered_since=AT,
         ahead_until=AT,
         template_hash="42",
-        leftovers=frozenset(names.ACTIVE_ROTATION_KEYS),
         expire_after=timedelta(days=14),
         termination_grace_period=timedelta(hours=1),
         requirements=(
@@ -264,6 +251,25 @@ def test_a_whole_pool() -> None:
         taints=(Taint("dedicated", "NoSchedule", "api"), Taint("slow", "NoExecute")),
         limits={"cpu": Fraction(1000), "memory": Fraction(1000 * 2**30), "nodes": Fraction(10)},
         used={"cpu": Fraction(12), "nodes": Fraction(3)},
+        lanes=(
+            Lane(
+                anchor="api-1",
+                anchor_uid="c-1",
+                delete_decided=True,
+                draining_at=AT,
+                surge_wait="25s",
+                mode=Mode.FALLBACK,
+                workloads=frozenset({"a1", "b2"}),
+                abort="api-1",
+                refused="api-1",
+                last_rotation_at=AT,
+                moving=Move("api-1", AT),
+                last_chance="api-1",
+                for_drift="api-1",
+                successor_size="a-size",
+                leftovers=frozenset(ACTIVE_ROTATION_KEYS),
+            ),
+        ),
     )
 
 
@@ -372,17 +378,18 @@ def test_a_pool_that_is_deleted() -> None:
     ],
 )
 def test_an_annotation_of_a_pool(key: str, text: str, field: str, value: object) -> None:
-    assert getattr(parse_nodepool(pool({key: text})), field) == value
+    parsed = parse_nodepool(pool({key: text}))
+    assert getattr(parsed.lanes[0] if key in PER_LANE_KEYS else parsed, field) == value
 
 
-@pytest.mark.parametrize("key", names.ACTIVE_ROTATION_KEYS)
+@pytest.mark.parametrize("key", ACTIVE_ROTATION_KEYS)
 def test_a_rotation_scoped_key_is_left_over_even_when_it_is_empty(key: str) -> None:
-    assert parse_nodepool(pool({key: ""})).leftovers == {key}
+    assert parse_nodepool(pool({key: ""})).lanes[0].leftovers == {key}
 
 
 def test_other_keys_are_not_left_over() -> None:
     notes = {names.FREEZE: "x", names.LAST_ROTATION_AT: "x", "active-rotation": "x"}
-    assert parse_nodepool(pool(notes)).leftovers == frozenset()
+    assert parse_nodepool(pool(notes)).lanes[0].leftovers == frozenset()
 
 
 @pytest.mark.parametrize(

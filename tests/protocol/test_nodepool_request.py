@@ -13,7 +13,8 @@ from hooks import names
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.nodepool_request import parse_customize, parse_sync
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Lane, Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Container
@@ -42,8 +43,10 @@ def test_every_recorded_request_is_read(at: int) -> None:
     related = request["related"]
     read = parse_sync(body(request))
     notes = request["object"]["metadata"]["annotations"]
-    assert read.pool.anchor == notes.get(names.ACTIVE_ROTATION)
-    assert read.pool.delete_decided == (notes.get(names.ACTIVE_ROTATION_STATE) == "draining")
+    assert read.pool.lanes[0].anchor == notes.get(names.ACTIVE_ROTATION)
+    assert read.pool.lanes[0].delete_decided == (
+        notes.get(names.ACTIVE_ROTATION_STATE) == "draining"
+    )
     assert [claim.name for claim in read.claims] == list(related[names.NODECLAIM_GROUP])
     assert [node.name for node in read.nodes] == list(related[names.NODE_GROUP])
     assert [type(policy) for policy in read.policies] == [Policy]
@@ -59,20 +62,7 @@ def test_a_recorded_request_is_read_whole() -> None:
         uid="75ff670b-bc1f-4934-8e3a-c3b7e5ee519a",
         resource_version="1790",
         labels={"workload": "api"},
-        anchor="api-t77jf",
-        delete_decided=True,
-        draining_at=datetime(2026, 11, 29, 19, 58, 24, tzinfo=UTC),
-        surge_wait="25s",
-        mode=Mode.SURGE,
         template_hash="13670899223553331512",
-        leftovers=frozenset(
-            {
-                names.ACTIVE_ROTATION,
-                names.ACTIVE_ROTATION_STATE,
-                names.DRAINING_AT,
-                names.SURGE_WAIT,
-            }
-        ),
         expire_after=timedelta(hours=26),
         termination_grace_period=timedelta(minutes=2),
         requirements=(
@@ -89,6 +79,23 @@ def test_a_recorded_request_is_read_whole() -> None:
             "nodes": Fraction(5),
             "pods": Fraction(5),
         },
+        lanes=(
+            Lane(
+                anchor="api-t77jf",
+                delete_decided=True,
+                draining_at=datetime(2026, 11, 29, 19, 58, 24, tzinfo=UTC),
+                surge_wait="25s",
+                mode=Mode.SURGE,
+                leftovers=frozenset(
+                    {
+                        names.ACTIVE_ROTATION,
+                        names.ACTIVE_ROTATION_STATE,
+                        names.DRAINING_AT,
+                        names.SURGE_WAIT,
+                    }
+                ),
+            ),
+        ),
     )
     assert read.policies == (
         Policy(
@@ -398,9 +405,9 @@ UNREADABLE = [
     ("key", "of"),
     [
         (names.FREEZE, lambda pool: pool.freeze),
-        (names.LAST_ROTATION_AT, lambda pool: pool.last_rotation_at),
+        (names.LAST_ROTATION_AT, lambda pool: pool.lanes[0].last_rotation_at),
         (names.LAST_FAILURE_AT, lambda pool: pool.last_failure_at),
-        (names.DRAINING_AT, lambda pool: pool.draining_at),
+        (names.DRAINING_AT, lambda pool: pool.lanes[0].draining_at),
         (names.DUE_BEFORE, lambda pool: pool.due_before),
     ],
 )

@@ -12,6 +12,7 @@ import pytest
 from hooks import names
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.records import parse_record
+from hooks.rotation.model.lane import MAX_LANES, lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
@@ -144,10 +145,10 @@ def test_the_records_of_a_node_pool_are_read_in_every_lane() -> None:
             "noderotation.io/drift-probe": move_with(claim="api-4"),
         }
     )
-    (second,) = pool.siblings
-    assert (pool.verifying, second.verifying) == (Move("api-1", AT), Move("api-2", AT))
+    first, second = pool.lanes
+    assert (first.verifying, second.verifying) == (Move("api-1", AT), Move("api-2", AT))
     assert pool.last_verified == Move("api-3", AT)
-    assert pool.failures == second.failures == Failures(1, AT, Move("api-1", AT))
+    assert pool.failures == pool.failures == Failures(1, AT, Move("api-1", AT))
     assert pool.drift_probe == DriftProbe("api-4", AT)
     assert pool.invalid_records == ()
 
@@ -156,7 +157,7 @@ def test_the_records_of_a_node_pool_are_read_in_every_lane() -> None:
     "key",
     [
         names.VERIFYING,
-        names.lane_key(names.MAX_LANES, names.VERIFYING),
+        lane_key(MAX_LANES, names.VERIFYING),
         names.LAST_VERIFIED,
         names.VERIFICATION_FAILED,
         names.DRIFT_PROBE,
@@ -169,8 +170,8 @@ def test_an_invalid_record_is_reported_and_does_not_count_as_missing(key: str) -
 @pytest.mark.parametrize("text", ["{", move_with(claim="another")])
 def test_a_moving_record_that_is_invalid_or_of_another_claim_is_only_cleared(text: str) -> None:
     pool = pool_with({names.ACTIVE_ROTATION: "api-1", names.MOVING: text})
-    assert (pool.moving, pool.invalid_records) == (None, ())
-    assert names.MOVING in pool.leftovers
+    assert (pool.lanes[0].moving, pool.invalid_records) == (None, ())
+    assert names.MOVING in pool.lanes[0].leftovers
 
 
 class RandomRecords:

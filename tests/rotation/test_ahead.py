@@ -217,7 +217,7 @@ def test_an_early_rotation_is_retried_and_explained() -> None:
 def test_a_node_that_is_about_to_go_early_is_no_successor() -> None:
     obs, fleet = observe("50h20m", AHEAD, pool(marks=ours(active_rotation="a")), *burst(8))
     situation = situation_of(obs, fleet)
-    assert near_deadline_hosts(obs, situation, "a") == ("b", "c")
+    assert near_deadline_hosts(situation, "a") == ("b", "c")
     refused = [
         host.name
         for host in obs.claims[1:]

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
+from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS
 from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
 from tests.search import safety_judge
 from tests.search.hands import CLOCK, WORKLOADS, Hands
@@ -246,7 +247,7 @@ def counted(state: State, flight: Flight, event: tuple[str, str]) -> State:
     name, outcome = event
     if outcome not in {COMPLETED, EXPIRED, FAILED}:
         return state
-    uid = flight.plan.obs.pool.anchor_uid or ""
+    uid = flight.plan.obs.lane.anchor_uid or ""
     claim = next((one for one in state.claims if one.uid == uid), None)
     if outcome == COMPLETED:
         ours = uid in state.ours | state.decided
@@ -276,7 +277,7 @@ def left(state: State) -> list[str]:
     going = pool is None or pool.deleting
     found = safety_judge.left(state)
     if pool is not None and not going:
-        found += [key for key in pool.notes if key.endswith(names.ACTIVE_ROTATION_KEYS)]
+        found += [key for key in pool.notes if key.endswith(ACTIVE_ROTATION_KEYS)]
         found += [pod.name for pod in state.pods if not pod.deleting]
     for host in state.nodes:
         found += [f"Node {host.name}: {mark}" for mark in MARKS if host.note(mark) is not None]

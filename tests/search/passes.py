@@ -134,7 +134,7 @@ def _plan(
     rests_on = (
         decision.claim, update, decision.placeholder, observed,
         tuple(pod.name for pod in request.pods if not pod.deleting),
-        obs.pool.anchor, obs.pool.anchor_uid, obs.pool.deleting,
+        obs.lane.anchor, obs.lane.anchor_uid, obs.pool.deleting,
         _update(request, earlier), [each.placeholder for each in earlier],
         (hash(request), obs.now, obs.policies, len(later), must_end_sync(obs, decision))
         if later else None,

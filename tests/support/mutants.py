@@ -98,9 +98,9 @@ MUTANTS = (
         (
             Substitution(
                 "hooks/rotation/reconcile.py",
-                "    if view.pool.anchor is None:\n        return begin(view)\n",
+                "    if view.lane.anchor is None:\n        return begin(view)\n",
                 "    begun = begin(view)\n"
-                "    if view.pool.anchor is None or begun.step is Step.START:\n"
+                "    if view.lane.anchor is None or begun.step is Step.START:\n"
                 "        return begun\n",
             ),
         ),

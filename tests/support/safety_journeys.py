@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from hooks import names
+from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.reasons import Reason
 from tests.support import scene
 from tests.support.happenings import (
@@ -35,7 +36,7 @@ from tests.support.world import YOUNG, World, node, nodeclaim, policy
 LATER: Final = "2026-11-16T21:00:00Z"
 """A NodeClaim that was created at this time is due, but after the NodeClaim ``old``."""
 TIMES: Final = {"recoveryTimeout": "1m", "canarySoak": "30s"}
-SECOND_LANE: Final = names.lane_key(2, names.ACTIVE_ROTATION)
+SECOND_LANE: Final = lane_key(2, names.ACTIVE_ROTATION)
 
 # --- Beginnings. ---
 

@@ -16,6 +16,7 @@ from structlog.testing import capture_logs
 
 from hooks import names
 from hooks.cluster.errors import ClusterError, Unavailable
+from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS
 from hooks.sync.nodepool import NodePoolSync
 from tests.support.calls import settings_from
 from tests.support.environment import HARMFUL, HELPFUL, Around
@@ -266,9 +267,7 @@ class Walk:
 
     def left(self) -> list[str]:
         """What of a rotation is still on the cluster, apart from what only Karpenter can end."""
-        found: list[str] = [
-            key for key in names.ACTIVE_ROTATION_KEYS if key in self.cluster.notes()
-        ]
+        found: list[str] = [key for key in ACTIVE_ROTATION_KEYS if key in self.cluster.notes()]
         for name, host in self.cluster.objects[NODE].items():
             notes = self.cluster.notes(host)
             found += [f"Node {name}: {mark}" for mark in MARKS if mark in notes]

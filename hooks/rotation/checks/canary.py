@@ -7,11 +7,13 @@ either, so that few successors stand idle in the meantime.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import datetime
 
 from hooks.rotation.health.recovery import count_before_drain
 from hooks.rotation.health.revisions import expected_revision, proven_at
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Lane, Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
@@ -54,23 +56,23 @@ def plan_move(
     )
 
 
-def running_canary(pool: Pool) -> str | None:
+def running_canary(others: Iterable[Lane]) -> str | None:
     """Return the old NodeClaim's name if another lane rotates or verifies a canary, and otherwise None."""
-    moves = (move for lane in pool.siblings for move in (lane.moving, lane.verifying))
+    moves = (move for lane in others for move in (lane.moving, lane.verifying))
     return next((move.claim for move in moves if move is not None and move.canary), None)
 
 
-def canary_ahead(reader: Reader, pool: Pool) -> str | None:
+def canary_ahead(reader: Reader, pool: Pool, own: Lane) -> str | None:
     """Return the old NodeClaim's name of a rotation that must be verified before this lane's drain, or None.
 
     Every lane waits for a canary. A canary in turn waits for Pods that other lanes have moved, because those
     Pods may have landed on the unproven revision too.
     """
-    is_canary = pool.moving is not None and pool.moving.canary
-    is_decided_canary = is_canary and pool.delete_decided
+    canary = own.moving if own.moving is not None and own.moving.canary else None
+    is_decided_canary = canary is not None and own.delete_decided
     # A forceful fallback has no time to wait for a rotation that is no canary.
-    is_surging_canary = is_canary and pool.moving is not None and pool.moving.surge
-    for lane in pool.siblings:
+    is_surging_canary = canary is not None and canary.surge
+    for lane in pool.other_lanes(own):
         move = lane.verifying
         if move is not None and (move.canary or (is_surging_canary and move.pending)):
             return move.claim
@@ -78,7 +80,11 @@ def canary_ahead(reader: Reader, pool: Pool) -> str | None:
             continue
         # Two lanes can decide in the same sync. The lower lane then goes first, unless the other lane's
         # delete may have happened already.
-        if not is_decided_canary or lane.lane < pool.lane or _is_taken(reader, lane.moving.claim):
+        if (
+            not is_decided_canary
+            or lane.number < own.number
+            or _is_taken(reader, lane.moving.claim)
+        ):
             return lane.moving.claim
     return None
 

@@ -1,16 +1,22 @@
-"""Defines what the start checks in :mod:`hooks.rotation.checks.start` can read."""
+"""Defines what the start checks in :mod:`hooks.rotation.checks.start` can read.
+
+The hook server reads these values from the cluster. The forecast supplies the same values for a simulated
+cluster, and predicts those attributes of a :class:`Candidate` that would be slow to compute again and again.
+"""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from datetime import datetime
+from collections.abc import Container
+from dataclasses import dataclass, replace
+from typing import Self
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_move
-from hooks.rotation.checks.hazards import is_last_chance
-from hooks.rotation.model.blockers import NodeCheckResult
+from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
+from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Lane, Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
@@ -19,45 +25,68 @@ from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.records import Move
 from hooks.rotation.policy.ahead import Ahead, ahead_of
 from hooks.rotation.policy.due import is_due_only_to_drift
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import Schedule, compute_schedule
 from hooks.rotation.policy.windows import DAY
 from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.workloads import (
     WorkloadReservation,
+    other_pools,
+    reservations_elsewhere,
     reservations_of,
-    reservations_of_others,
     workloads_on,
 )
+from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 from hooks.rotation.successor.size_class import size_class
+from hooks.rotation.successor.template_checks import find_template_problem, find_unlisted_device
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, slots=True)
+class Running:
+    """A rotation in progress in another lane of the NodePool."""
+
+    claim: Claim
+    """The old NodeClaim, which gives the node's zone and instance type, and the attempt's start."""
+    lane: Lane
+
+    @property
+    def awaits_successor(self) -> bool:
+        """Whether the rotation is still waiting for Karpenter to provision its new node."""
+        return not self.lane.delete_decided and not self.claim.surge_claim
+
+
 class Situation:
-    """The NodePool, policy and current time from which noderotation decides whether a rotation may start.
+    """The NodePool, lane, policy and time from which noderotation decides whether a rotation may start.
 
-    ``still_drains`` is the name of a deleted NodeClaim that Karpenter is still draining, or None.
+    ``still_drains`` is the name of a deleted NodeClaim that Karpenter is still draining although no lane
+    records its rotation, or None. The Nodes named in ``opted_out`` are known to need no rotation.
     """
 
-    now: datetime
-    # The NodePool, with the annotations of only one of its concurrent rotations.
-    pool: Pool
-    policy: Policy
-    suspended: bool
-    still_drains: str | None
-    # The NodePool's NodeClaims. Only the plan for `rotateAhead` needs them.
-    claims: tuple[Claim, ...] = ()
-    # The value of `schedule`, if the caller has already computed it.
-    known_schedule: Schedule | None = None
+    def __init__(
+        self,
+        obs: Observation,
+        policy: Policy,
+        still_drains: str | None = None,
+        opted_out: Container[str] = (),
+    ) -> None:
+        self.obs, self.policy, self.still_drains = obs, policy, still_drains
+        self.now, self.pool, self.lane = obs.now, obs.pool, obs.lane
+        self._opted_out = opted_out
+
+    def without_nodes(self, opted_out: Container[str]) -> Situation:
+        """Return the situation in which the plan for ``rotateAhead`` leaves out the named Nodes."""
+        return Situation(self.obs, self.policy, self.still_drains, opted_out)
 
     @lazy
     def ahead(self) -> Ahead:
         """The plan for rotating NodeClaims before they are due. It is empty without ``rotateAhead``."""
-        return ahead_of(self.policy, self.pool, self.claims, self.schedule, self.now)
+        claims = (claim for claim in self.obs.claims if claim.node_name not in self._opted_out)
+        return ahead_of(self.policy, self.pool, claims, self.schedule, self.now)
 
     def is_due_early(self, claim: Claim) -> bool:
         """Return whether the plan for ``rotateAhead`` lets the rotation of ``claim`` start or be retried."""
         # The plan leaves out the NodeClaim that this lane has already selected.
-        return claim.name == self.pool.anchor or self.ahead.is_due(claim.name, self.now)
+        return claim.name == self.lane.anchor or self.ahead.is_due(claim.name, self.now)
 
     @lazy
     def soon_ahead(self) -> frozenset[str]:
@@ -67,12 +96,24 @@ class Situation:
     @lazy
     def schedule(self) -> Schedule:
         """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
-        return self.known_schedule or compute_schedule(self.policy, self.pool, self.now)
+        return compute_schedule(self.policy, self.pool, self.now)
+
+    @lazy
+    def other_lanes(self) -> list[Lane]:
+        """The NodePool's other lanes, including free lanes that still have annotations."""
+        return self.pool.other_lanes(self.lane)
 
     @lazy
     def claims_of_other_lanes(self) -> frozenset[str]:
         """The names of the NodeClaims that the NodePool's other rotations in progress are replacing."""
-        return other_rotating_claims(self.pool)
+        return other_rotating_claims(self.pool, self.lane)
+
+    @lazy
+    def running(self) -> list[Running]:
+        """The rotations in progress in the NodePool's other lanes."""
+        lanes = {lane.anchor: lane for lane in self.other_lanes if lane.anchor}
+        claims = self.obs.claims if lanes else ()
+        return [Running(claim, lanes[claim.name]) for claim in claims if claim.name in lanes]
 
 
 class Reservations:
@@ -81,42 +122,48 @@ class Reservations:
     A node that runs Pods of such a workload has to wait before it is rotated. The cache lasts for one sync.
     """
 
-    def __init__(self, obs: Observation, reader: Reader) -> None:
-        self._obs = obs
-        self.reader = reader
+    def __init__(self, situation: Situation, reader: Reader) -> None:
+        self._situation, self._reader = situation, reader
 
     @lazy
-    def in_pool(self) -> tuple[WorkloadReservation, ...]:
+    def in_pool(self) -> list[WorkloadReservation]:
         """One entry per other running or recent rotation in this NodePool, with the workloads it disrupts."""
-        obs = self._obs
-        return reservations_of(self.reader, obs.pool.siblings, obs.policies, obs.now)
+        own = self._situation
+        return reservations_of(self._reader, own.pool, own.other_lanes, own.policy, own.now)
 
     @lazy
-    def in_cluster(self) -> tuple[WorkloadReservation, ...]:
-        """The workloads that a new rotation must leave alone, in all NodePools of the cluster.
+    def elsewhere(self) -> list[WorkloadReservation]:
+        """The same for all other NodePools. The first access lists the NodePools from the API server."""
+        own = self._situation
+        return reservations_elsewhere(self._reader, own.pool, self._policy_of, own.now)
 
-        Each entry stands for one rotation that is in progress or in its ``cooldownAfter`` pause.
-        The first access lists the NodePools from the API server.
-        """
-        obs = self._obs
-        return reservations_of_others(self.reader, obs.pool, obs.policies, obs.now)
+    def _policy_of(self, pool: Pool) -> Policy | None:
+        return resolve_governance(self._situation.obs.policies, pool.labels).policy
+
+    @lazy
+    def waiting_pools(self) -> list[Pool]:
+        """The other NodePools that have a node waiting for its turn."""
+        return [pool for pool in other_pools(self._reader, self._situation.pool) if pool.awaited]
 
 
-@dataclass(frozen=True)
+@dataclass
 class Candidate:
     """A NodeClaim that is considered for rotation, with access to its Node, Pods and workloads."""
 
-    obs: Observation
     situation: Situation
     reader: Reader
     reservations: Reservations
     claim: Claim
     # How the node would be replaced.
     mode: Mode
-    # The Node's workloads and size class, if the caller has read them already.
-    known: NodeCheckResult | None = None
     # Whether the nodes queued behind this one put it on its last chance.
     pressed_by_queue: bool = False
+
+    def knowing(self, workloads: frozenset[str], size: str) -> Self:
+        """Return a copy with the given workloads and size class, which then need not be read."""
+        copy = replace(self)
+        copy.workloads, copy.size = workloads, size
+        return copy
 
     @lazy
     def found_node(self) -> Node | None:
@@ -136,31 +183,54 @@ class Candidate:
 
     @lazy
     def workloads(self) -> frozenset[str]:
-        """The IDs of the workloads that have Pods to evict from the Node.
+        """The short hashes that identify the workloads with Pods to evict from the Node.
 
         A workload is a group of Pods that share a controller or a PodDisruptionBudget.
         """
-        if self.known is not None:
-            return self.known.workloads
-        # Each ID is a short hash.
         return workloads_on(self.reader, self.claim.node_name)
 
     @lazy
     def size(self) -> str:
         """The size class of the successor, or "" if no other surge can run beside this one."""
-        if self.known is not None:
-            return self.known.size
-        policy = self.situation.policy
-        concurrent = self.mode is Mode.SURGE and policy.parallelism > 1
-        return size_class(policy, self.claim, self.node, self.pods) if concurrent else ""
+        concurrent = self.mode is Mode.SURGE and self.situation.policy.parallelism > 1
+        return self._size_class() if concurrent else ""
+
+    def _size_class(self) -> str:
+        return size_class(self.situation.policy, self.claim, self.node, self.pods)
+
+    def successor_problem(self) -> str | None:
+        """Return why no new node from the NodePool could run the Node's Pods, or None if one could."""
+        pool, claim, mode, reader = self.situation.pool, self.claim, self.mode, self.reader
+        problem = find_template_problem(pool, self.node, self.pods, mode, reader.daemon_sets)
+        if problem is None and mode is Mode.FALLBACK:
+            # Unlike under Recreate, this does not block the whole NodePool: the later nodes may surge.
+            problem = pool.not_registering
+        if problem is None and mode is not Mode.SURGE and not pool.static:
+            problem = find_unlisted_device(self.pods, lambda: reader.claim(claim.name) or claim)
+        return problem
+
+    def drain_problem(self) -> str | None:
+        """Return why Karpenter could never evict one of the Node's Pods, or None if the drain can end."""
+        safety, surge = self.situation.policy.safety, self.mode is Mode.SURGE
+        return why_drain_cannot_finish(self.reader, safety, self.claim, before_cordon=surge)
+
+    def hazards(self) -> list[Hazard]:
+        """Return the ways in which a drain would harm the Node's Pods now, most serious first."""
+        return hazards_under(self.situation.policy, self.reader, self.claim, self.situation.now)
+
+    def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:
+        """Return the limits of the NodePool in ``obs``, such as "cpu", that the new node would exceed."""
+        in_its_place = self.mode is not Mode.SURGE
+        return limits_blocking_successor(obs, self.reader, self.claim, in_its_place=in_its_place)
 
     @lazy
     def last_chance(self) -> bool:
         """Whether waiting longer would make this node, or a node queued behind it, miss its deadline."""
+        return self.pressed_by_queue or self._on_own_last_chance()
+
+    def _on_own_last_chance(self) -> bool:
         situation = self.situation
-        return self.pressed_by_queue or is_last_chance(
-            situation.policy, situation.pool, self.claim, situation.now
-        )
+        return is_last_chance(situation.policy, situation.lane, self.claim, situation.now)
 
     @lazy
     def only_drifted(self) -> bool:
@@ -173,4 +243,8 @@ class Candidate:
     @lazy
     def move(self) -> Move | None:
         """The record of the workloads that the rotation would move, or None if there are none to verify."""
-        return plan_move(self.obs, self.reader, self.situation.policy, self.claim, self.mode)
+        return self._plan_move()
+
+    def _plan_move(self) -> Move | None:
+        situation = self.situation
+        return plan_move(situation.obs, self.reader, situation.policy, self.claim, self.mode)

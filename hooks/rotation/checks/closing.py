@@ -12,10 +12,12 @@ from functools import partial
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks import start
+from hooks.rotation.checks import pool_checks, start
 from hooks.rotation.checks.candidate import Candidate, Situation
 from hooks.rotation.checks.hazards import blocking_hazard, find_hazards
 from hooks.rotation.checks.jobs import awaited_pods, is_awaited
+from hooks.rotation.checks.node_checks import backoff_is_over
+from hooks.rotation.checks.workload_checks import workloads_not_reserved
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
@@ -25,7 +27,6 @@ from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.policy.last_chance import Queued, last_chances
 from hooks.rotation.state.closed_nodes import closed_since
-from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.successor.nodepool_limits import exceeded_limits, with_minimum_cpus
 from hooks.rotation.successor.pod_constraints import node_constraints_of
 from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
@@ -36,12 +37,13 @@ MIN_CLOSED_TIME: Final = timedelta(minutes=5)
 """How long a Node stays closed before an unhealthy workload reopens it, because health can flicker."""
 _TAINT: Final = (Taint(names.CLOSED, "NoSchedule"),)
 _STOPPING_CHECKS: Final = (
-    start.PoolCheck(start.no_fatal_finding),
-    start.PoolCheck(start.not_suspended),
-    start.PoolCheck(start.records_are_valid),
-    start.PoolCheck(start.not_halted),
-    start.PoolCheck(start.not_frozen),
-    start.PoolCheck(start.not_a_dry_run),
+    start.PoolCheck(pool_checks.no_fatal_finding),
+    start.PoolCheck(pool_checks.server_not_suspended),
+    start.PoolCheck(pool_checks.policy_not_suspended),
+    start.PoolCheck(pool_checks.records_are_valid),
+    start.PoolCheck(pool_checks.not_halted),
+    start.PoolCheck(pool_checks.not_frozen),
+    start.PoolCheck(pool_checks.not_a_dry_run),
 )
 """The start checks with which a user or a failure stops all rotations of a NodePool."""
 
@@ -70,10 +72,12 @@ def is_at_limits(pool: Pool, node: Node) -> bool:
 def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
     """Read the candidate's Node and Pods, and return whether the Node may be closed and needs to be."""
     node = candidate.node
-    if is_at_limits(candidate.obs.pool, node):
+    if is_at_limits(candidate.situation.pool, node):
         return ClosingCheck(AT_LIMITS)
     rest = replace(candidate, reader=_WithoutAwaitedPods(candidate.reader, jobs))
-    is_rotating = any(lane.anchor == candidate.claim.name for lane in lanes_of(candidate.obs.pool))
+    is_rotating = any(
+        lane.anchor == candidate.claim.name for lane in candidate.situation.pool.lanes
+    )
     obstacle = "" if is_rotating else _rotation_obstacle(rest, jobs)
     if obstacle:
         return ClosingCheck(obstacle)
@@ -96,11 +100,11 @@ def _other_pods(reader: Reader, jobs: Jobs, node: str) -> tuple[Pod, ...]:
 
 def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     """Return why the node would be skipped even without its Jobs, or "" if it would be rotated."""
-    node, obs, safety = candidate.node, candidate.obs, candidate.situation.policy.safety
+    node, obs, safety = candidate.node, candidate.situation.obs, candidate.situation.policy.safety
     blocker = start.candidate_blocker(candidate, start.NODE_CHECKS)
     if blocker is not None:
         return f"the node is skipped for another reason ({blocker.counted_as})"
-    if candidate.claim.pre_pull and start.backoff_is_over(candidate.situation, candidate.claim):
+    if candidate.claim.pre_pull and backoff_is_over(candidate.situation, candidate.claim):
         # A missing image fails every attempt, so the Node would keep the other Nodes from being closed.
         return "the node's pre-pull has failed, and its rotation is in its backoff"
     has_placeholder = any(pod.node_name == node.name for pod in obs.placeholders)
@@ -113,14 +117,14 @@ def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     forced = bool(hazards) and _nears_last_chance(candidate, jobs)
     hazard = blocking_hazard(hazards, safety, last_chance=forced)
     # Another rotation exhausts the PodDisruptionBudgets of its workloads only until the Pods have moved.
-    if hazard is None or (since is not None and start.workloads_not_reserved(candidate)):
+    if hazard is None or (since is not None and workloads_not_reserved(candidate)):
         return ""
     return f"the node is skipped for another reason ({hazard.reason})"
 
 
 def _nears_last_chance(candidate: Candidate, jobs: Jobs) -> bool:
     """Return whether the node will be rotated within ``closeBefore``, whatever its Pods do."""
-    policy, now = candidate.situation.policy, candidate.obs.now
+    policy, now = candidate.situation.policy, candidate.situation.now
     begins = last_chances(policy, (Queued(candidate.claim),), now).values()
     soon = add_clamped(now, jobs.close_before)
     return policy.safety.rotate_on_last_chance and any(at <= soon for at in begins)
@@ -128,7 +132,7 @@ def _nears_last_chance(candidate: Candidate, jobs: Jobs) -> bool:
 
 def _busy_since(candidate: Candidate, jobs: Jobs) -> datetime | None:
     """Return when the Node's oldest awaited Pod started, or None if closing would keep no such Pod away."""
-    node, now = candidate.node, candidate.obs.now
+    node, now = candidate.node, candidate.situation.now
     pods = awaited_pods(jobs, candidate.reader.pods_on(node.name))
     kept_away = [pod for pod in pods if first_untolerated_taint(pod, _TAINT)]
     if not pods or (not node.closed and (node.unschedulable or not kept_away)):

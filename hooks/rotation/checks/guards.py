@@ -16,16 +16,18 @@ from datetime import datetime
 
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.pool_checks import not_halted, records_are_valid
 from hooks.rotation.checks.pre_delete import find_delete_objection, read_claim_of_node
-from hooks.rotation.checks.start import not_halted, pool_blocker, records_are_valid
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.checks.start import pool_blocker
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.policy.due import fallback_applies, is_due
-from hooks.rotation.state.lanes import is_rotating_claim, lane_of
 from hooks.rotation.successor import placeholder
 
 
@@ -89,7 +91,7 @@ def cancellation(situation: Situation, claim: Claim) -> Reason | None:
     if blocker is not None:
         return blocker.reason
     policy, pool = situation.policy, situation.pool
-    if pool.for_drift == claim.name and not is_due(
+    if situation.lane.for_drift == claim.name and not is_due(
         policy, pool, claim, situation.schedule, situation.now
     ):
         return Reason.NO_LONGER_DUE
@@ -112,7 +114,7 @@ def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | No
     date, for example because the NodeClaim is already gone.
     """
     reader = CachingReader(reader)
-    pool = lane_of(reader.pool(write.pool), write.claim)
+    pool = reader.pool(write.pool)
     # The order of the checks matters, because only the first refusal is returned. Refusals that only stop
     # this sync come first, such as a NodeClaim that is already gone.
     refusal = _anchor_refusal(pool, write)
@@ -132,9 +134,10 @@ def _anchor_refusal(pool: Pool | None, write: DeleteRotatedClaim) -> Reason | No
         return Reason.POOL_GONE
     if pool.deleting:
         return Reason.POOL_DELETING
-    if not is_rotating_claim(pool, write.claim, write.uid):
+    lane = pool.lane_of(write.claim)
+    if not lane.is_rotating(write.claim, write.uid):
         return Reason.ANCHOR_ELSEWHERE
-    return None if pool.mode is write.mode else Reason.MODE_CHANGED
+    return None if lane.mode is write.mode else Reason.MODE_CHANGED
 
 
 def _claim_refusal(claim: Claim | None, uid: str) -> Reason | None:
@@ -150,9 +153,11 @@ def _readiness_refusal(
 ) -> Reason | None:
     if is_frozen(pool, write.now):
         return Reason.FROZEN
-    if pool.abort == claim.name:
+    lane = pool.lane_of(claim.name)
+    if lane.abort == claim.name:
         return Reason.ABORTED
-    situation = Situation(write.now, pool, write.policy, write.suspended, write.still_drains)
+    obs = Observation(write.now, pool, suspended=write.suspended, lane_number=lane.number)
+    situation = Situation(obs, write.policy, write.still_drains)
     if write.mode is not Mode.SURGE:
         refusal = None if may_delete_without_successor(situation, claim) else Reason.FALLBACK_NOT_OK
     else:
@@ -166,7 +171,7 @@ def _readiness_refusal(
         return found.reason
     # The `active-rotation-state: draining` annotation is checked last. If only that annotation is missing,
     # the `resume-delete` step restores it.
-    return None if pool.delete_decided else Reason.DECISION_MISSING
+    return None if lane.delete_decided else Reason.DECISION_MISSING
 
 
 def claim_guard(
@@ -177,10 +182,9 @@ def claim_guard(
     ``guard`` holds the values that noderotation saw when it planned the patch, such as the ``state``
     annotation. ``pool`` and ``claim`` are the current objects from the API server, or None if not found.
     """
-    pool = lane_of(pool, name)
     if pool is None:
         return Reason.POOL_GONE
-    if is_rotating_claim(pool, name, uid) is not guard.anchored:
+    if pool.lane_of(name).is_rotating(name, uid) is not guard.anchored:
         return Reason.ANCHOR_ELSEWHERE
     if claim is None or claim.uid != uid:
         return Reason.CLAIM_GONE
@@ -197,11 +201,10 @@ def create_guard(pool: Pool | None, claim: Claim | None, name: str, uid: str) ->
     The placeholder Pod makes Karpenter provision the new node, so the NodePool must still be rotating the
     NodeClaim. ``pool`` and ``claim`` are the current objects from the API server, or None if not found.
     """
-    pool = lane_of(pool, name)
     if pool is None or pool.deleting:
         return Reason.POOL_GONE
     # The NodePool's `active-rotation` annotation must name the NodeClaim.
-    if not is_rotating_claim(pool, name, uid):
+    if not pool.lane_of(name).is_rotating(name, uid):
         return Reason.ANCHOR_ELSEWHERE
     if claim is None or claim.uid != uid:
         return Reason.CLAIM_GONE

@@ -28,7 +28,7 @@ from hooks.rotation.health.controllers import (
 )
 from hooks.rotation.health.groups import peers_of
 from hooks.rotation.model.durations import ZERO, add_clamped
-from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Policy, Safety
@@ -76,6 +76,12 @@ def job_hazards(reader: Reader, policy: Policy, claim: Claim) -> list[Hazard]:
     return [_hazard(Reason.JOB_RUNNING, pod, "has not finished") for pod in pods]
 
 
+def hazards_under(policy: Policy, reader: Reader, claim: Claim, now: datetime) -> list[Hazard]:
+    """Return the hazards for which the policy can postpone the drain of the NodeClaim's Node."""
+    found = find_hazards(reader, policy.safety, claim, now) if policy.safety.enforce else []
+    return found + job_hazards(reader, policy, claim)
+
+
 def health_unknown(subject: str, error: ReadError, pod: str = "") -> Hazard:
     """Return the hazard that reports a failed attempt to read the health of ``subject``."""
     detail = f"noderotation cannot check the health of {subject} (error: {error})"
@@ -114,10 +120,10 @@ def blocking_hazard(
     return Hazard(reason, f"{details}. {outlook}. {advice}")
 
 
-def is_last_chance(policy: Policy, pool: Pool, claim: Claim, now: datetime) -> bool:
+def is_last_chance(policy: Policy, lane: Lane, claim: Claim, now: datetime) -> bool:
     """Return whether the NodeClaim is on its last chance, now or as recorded at its start."""
     # The record also covers the queue behind the node, which only the selection can see.
-    return pool.last_chance == claim.name or bool(on_last_chance(policy, (Queued(claim),), now))
+    return lane.last_chance == claim.name or bool(on_last_chance(policy, (Queued(claim),), now))
 
 
 def _hazard(reason: Reason, pod: Pod, predicate: str) -> Hazard:

@@ -20,7 +20,7 @@ from hooks.rotation.checks.replacements import (
 )
 from hooks.rotation.health.controllers import identifying_labels, selector_of, workload_of
 from hooks.rotation.health.groups import group_labels, repelled_pods
-from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import SkipReason
@@ -45,12 +45,12 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
     # Recreate waits for unscheduled Pods whether or not the policy enforces the other safety checks.
     safety = replace(policy.safety, enforce=True)
     hazard = blocking_hazard((unknown,), safety, last_chance=candidate.last_chance)
-    return None if hazard is None else StartBlocker(hazard.reason, now + POLL_DELAY, hazard.detail)
+    return None if hazard is None else polled(hazard.reason, now + POLL_DELAY, hazard.detail)
 
 
 def _selectors(candidate: Candidate) -> Iterator[tuple[str, Selector]]:
     """Yield a namespace and a selector for each workload of the Node and of the lane's last rotation."""
-    reader, last_move = candidate.reader, candidate.situation.pool.verifying
+    reader, last_move = candidate.reader, candidate.situation.lane.verifying
     pods = reschedulable_pods(reader.pods_on(candidate.claim.node_name))
     repelled = (other for pod in pods for other in repelled_pods(reader, pod))
     moved = last_move.workloads if last_move is not None else ()
@@ -70,7 +70,7 @@ def _blocker_of_last_rotation(candidate: Candidate) -> StartBlocker | None:
     The NodePool may have only hashes of those workloads, from which no selector can be made.
     """
     situation = candidate.situation
-    others = situation.pool.last_workloads - candidate.workloads
+    others = situation.lane.last_workloads - candidate.workloads
     pods = candidate.reader.unscheduled_pods(None, Selector(), LIST_LIMIT) if others else ()
     blocker = blocker_for_unscheduled(pods, others, situation.policy, situation.now)
     return None if blocker is None else replace(blocker, skip=SkipReason.WORKLOAD_BUSY)
@@ -82,7 +82,7 @@ def _blocker_among(candidate: Candidate, namespace: str, selector: Selector) -> 
     Raise ListTooLongError if the selector matches too many Pods of other workloads to tell.
     """
     situation = candidate.situation
-    workloads = candidate.workloads | situation.pool.last_workloads
+    workloads = candidate.workloads | situation.lane.last_workloads
     # All ReplicaSets of an Argo Rollout are one workload.
     labels = tuple(each for each in selector.match_labels if each[0] != _ARGO_REVISION_LABEL)
     selector = replace(selector, match_labels=labels)

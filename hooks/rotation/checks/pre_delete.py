@@ -20,9 +20,10 @@ from datetime import datetime
 from hooks.rotation.checks.canary import canary_ahead, canary_message
 from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
-from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance, job_hazards
+from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import Reader, pods_with_volumes
@@ -106,13 +107,12 @@ def find_reason_to_wait(
     reservation = blocking_reservation(reader, pool, claim, write.policies, write.now)
     if reservation is not None:
         return Objection(Reason.WORKLOAD_BUSY, reservation.message)
-    safety = write.policy.safety
-    canary = canary_ahead(reader, pool) if safety.enforce else None
+    safety, lane = write.policy.safety, pool.lane_of(claim.name)
+    canary = canary_ahead(reader, pool, lane) if safety.enforce else None
     if canary is not None:
         return Objection(Reason.AWAITING_CANARY, canary_message(canary))
-    hazards = find_hazards(reader, safety, claim, write.now) if safety.enforce else []
-    hazards += job_hazards(reader, write.policy, claim)
-    last_chance = bool(hazards) and is_last_chance(write.policy, pool, claim, write.now)
+    hazards = hazards_under(write.policy, reader, claim, write.now)
+    last_chance = bool(hazards) and is_last_chance(write.policy, lane, claim, write.now)
     hazard = blocking_hazard(hazards, safety, last_chance=last_chance)
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
 
@@ -128,10 +128,11 @@ def blocking_reservation(
 
     Two rotations must take turns if their old nodes run Pods of the same workload, such as a Deployment.
     """
-    reservations = reservations_of_others(reader, pool, policies, now)
+    lane = pool.lane_of(claim.name)
+    reservations = reservations_of_others(reader, pool, lane, policies, now)
     # Another rotation blocks if it is evicting Pods of a workload on this Node, is about to evict them, or
     # has just evicted them.
-    blocking = [reservation for reservation in reservations if reservation.blocks_deletion_by(pool)]
+    blocking = [each for each in reservations if each.blocks_deletion_by(pool.name, lane)]
     return (
         find_overlapping_reservation(blocking, workloads_on(reader, claim.node_name))
         if blocking
@@ -142,7 +143,8 @@ def blocking_reservation(
 def _check_successor_node(
     reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim, host: Node
 ) -> Objection | None:
-    if belongs_to_other_lane(pool, host):
+    lane = pool.lane_of(claim.name)
+    if belongs_to_other_lane(pool, lane, host):
         return Objection(Reason.HOST_TAKEN, f"Node {host.name} is in use by another rotation")
     owner = read_claim_of_node(reader, host, write.successor)
     if owner is None or not owner.initialized:
@@ -156,7 +158,7 @@ def _check_successor_node(
     if not write.policy.safety.enforce:
         return None
     # The decision to delete says whether the rotation is a canary. That depends on the successor's revision.
-    if pool.delete_decided and pool.moving is not None and pool.moving.successor != host.name:
+    if lane.delete_decided and lane.moving is not None and lane.moving.successor != host.name:
         return Objection(
             Reason.HOST_LEAVING,
             "The placeholder Pod, which reserves capacity for the old node's Pods, has moved "

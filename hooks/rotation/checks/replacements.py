@@ -7,14 +7,14 @@ moved Pods are Ready, after rotations of every kind.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
@@ -22,7 +22,6 @@ from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.schedule import is_overdue, max_rotation_time
-from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
@@ -45,7 +44,7 @@ class PendingReplacement:
 
 def replacement_blocker(obs: Observation, policy: Policy) -> StartBlocker | None:
     """Return a blocker until the nodes that replace those of the latest rotations are Ready, else None."""
-    missing = (each for lane in lanes_of(obs.pool) for each in _missing_in_lane(obs, lane, policy))
+    missing = (each for lane in obs.pool.lanes for each in _missing_in_lane(obs, lane, policy))
     return _to_start_blocker(missing, policy, obs.now)
 
 
@@ -54,12 +53,11 @@ def unscheduled_pod_blocker(
 ) -> StartBlocker | None:
     """Return a reason not to rotate a node while one of its workloads has an unscheduled Pod, else None.
 
-    ``workloads`` holds the IDs of the workloads, such as Deployments, with Pods on that node. The result is
-    always None unless the policy uses the Recreate strategy, which deletes the old node first.
+    ``workloads`` holds the IDs of the workloads, such as Deployments, with Pods on that node.
     """
     # Recreate deletes a node before a new node exists. A workload with an unscheduled Pod must not lose
     # another Pod, whatever made the first Pod unschedulable.
-    pods = unscheduled_sample(reader) if policy.recreate and workloads else ()
+    pods = unscheduled_sample(reader) if workloads else ()
     return blocker_for_unscheduled(pods, workloads, policy, now)
 
 
@@ -90,18 +88,19 @@ def _to_start_blocker(
     if oldest is None:
         return None
     late = is_overdue(policy, oldest.since, now)
-    return StartBlocker(Reason.AWAITING_REPLACEMENT, now + POLL_DELAY, oldest.what, overdue=late)
+    return replace(polled(Reason.AWAITING_REPLACEMENT, now + POLL_DELAY, oldest.what), overdue=late)
 
 
-def _missing_in_lane(obs: Observation, pool: Pool, policy: Policy) -> Iterator[PendingReplacement]:
+def _missing_in_lane(obs: Observation, lane: Lane, policy: Policy) -> Iterator[PendingReplacement]:
+    pool = obs.pool
     # Also wait for a concurrent rotation that deletes its old node before a new node exists.
-    if pool.anchor is not None and pool.mode is not Mode.SURGE:
+    if lane.anchor is not None and lane.mode is not Mode.SURGE:
         yield PendingReplacement(
-            f"The next rotation waits until the rotation of NodeClaim {pool.anchor} has ended",
+            f"The next rotation waits until the rotation of NodeClaim {lane.anchor} has ended",
             obs.now,
         )
         return
-    ended = pool.last_rotation_at
+    ended = lane.last_rotation_at
     if not isinstance(ended, datetime):
         return
     began = add_clamped(ended, -max_rotation_time(policy, pool.termination_grace_period))

@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.start import not_excluded, not_frozen, window_is_open
+from hooks.rotation.checks.pool_checks import not_excluded, not_frozen, window_is_open
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
@@ -21,7 +21,6 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.workloads import other_pools, reserved_until
 
 TURN_DELAY: Final = timedelta(seconds=2)
@@ -53,10 +52,10 @@ def _wait_ends(
     pool: Pool, policy: Policy, workloads: frozenset[str], at: datetime
 ) -> Iterator[datetime | None]:
     """Yield the end of each wait that kept the NodePool from starting at ``at``, or None if it has no end."""
-    situation = Situation(at, pool, policy, suspended=False, still_drains=None)
+    situation = Situation(Observation(at, pool), policy)
     for check in (window_is_open, not_excluded, not_frozen):
         blocker = check(situation)
         yield None if blocker is None else blocker.until
-    for lane in lanes_of(pool):
+    for lane in pool.lanes:
         if lane.last_workloads & workloads:
             yield reserved_until(lane, policy, at)

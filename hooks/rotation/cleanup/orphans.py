@@ -6,10 +6,11 @@ that is still annotated as being rotated is marked as failed.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from hooks.rotation.model.decision import LogLine
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
@@ -17,19 +18,18 @@ from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import PatchClaim, UnprotectNode, Write
 from hooks.rotation.state.annotations import record_attempt_end
-from hooks.rotation.state.lanes import is_rotating_claim, lanes_of
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.state.records import protecting_claims
 
 
-def is_orphaned_claim(claim: Claim, pools: Sequence[Pool]) -> bool:
-    """Return whether the NodeClaim is annotated as being rotated, although no NodePool is rotating it."""
+def is_orphaned_claim(claim: Claim, lanes: Iterable[Lane]) -> bool:
+    """Return whether the NodeClaim is annotated as being rotated, although no lane is rotating it."""
     # The states `failed` and `expired` do not count, because they are meant to remain after a rotation.
     in_progress = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
     # A NodeClaim that is being deleted is left to Karpenter.
     if not in_progress or claim.deleting:
         return False
-    return not any(is_rotating_claim(pool, claim.name, claim.uid) for pool in pools)
+    return not any(lane.is_rotating(claim.name, claim.uid) for lane in lanes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,9 +47,7 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
     """
     nodes = [node for node in obs.nodes if _has_orphaned_markers(obs.pool, node)]
     claims = [
-        claim
-        for claim in obs.claims
-        if claim.state and is_orphaned_claim(claim, lanes_of(obs.pool))
+        claim for claim in obs.claims if claim.state and is_orphaned_claim(claim, obs.pool.lanes)
     ]
     if not nodes and not claims:
         return OrphanCleanup()
@@ -63,7 +61,7 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
         for node in nodes
         if _has_orphaned_markers(current_pool, node)
     ]
-    orphaned = [claim for claim in claims if is_orphaned_claim(claim, lanes_of(current_pool))]
+    orphaned = [claim for claim in claims if is_orphaned_claim(claim, current_pool.lanes)]
     failed = record_attempt_end(ClaimState.FAILED, obs.now)
     writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
     # Nodes are cleaned up without a log line. Each NodeClaim is logged as a warning, because noderotation

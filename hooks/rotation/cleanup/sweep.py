@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from hooks import names
+from hooks.rotation.model.lane import LANE_KEYS
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.policy import InvalidPolicy, Policy
@@ -21,20 +22,16 @@ from hooks.rotation.successor.placeholder import label_value
 
 # The `freeze` annotation belongs to the user and is not listed.
 POOL_KEYS: Final = (
-    *names.ACTIVE_ROTATION_KEYS,
-    names.LAST_ROTATION_AT,
-    names.LAST_WORKLOADS,
     names.LAST_FAILURE_AT,
     names.DUE_BEFORE,
     names.RENEWED_BEFORE,
     names.AWAITED,
-    names.VERIFYING,
     names.LAST_VERIFIED,
     names.VERIFICATION_FAILED,
     names.DRIFT_PROBE,
     names.REGISTERED_SINCE,
     names.AHEAD_UNTIL,
-    *names.LANE_KEYS,
+    *LANE_KEYS,
 )
 """The annotations that noderotation writes on NodePools."""
 
@@ -95,7 +92,7 @@ def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
     # unknown too, every NodePool must have none.
     if mark.pool is None:
         return not rotating
-    return not any(pool.anchor is not None for pool in pools if pool.name == mark.pool)
+    return not any(pool.active_lanes for pool in pools if pool.name == mark.pool)
 
 
 def is_left_closed(

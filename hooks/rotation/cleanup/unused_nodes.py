@@ -11,6 +11,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.pre_delete import created_during_attempt
 from hooks.rotation.checks.pre_pull import fatal_pull
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
@@ -19,7 +20,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.writes import DeleteUnusedClaim
 from hooks.rotation.policy.schedule import is_overdue
-from hooks.rotation.state.lanes import belongs_to_other_lane, is_rotating_claim, lane_of
+from hooks.rotation.state.lanes import belongs_to_other_lane
 from hooks.rotation.successor import placeholder
 from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
 
@@ -74,8 +75,9 @@ def _is_starting(claim: Claim) -> bool:
 def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | None:
     """Return the new NodeClaim that a failed rotation left unused, if it is safe to delete, or else None."""
     # All objects are read from the API server. When in doubt, the node is kept.
-    pool = lane_of(reader.pool(write.pool), write.claim)
-    if pool is None or pool.delete_decided or not is_rotating_claim(pool, write.claim, write.uid):
+    pool = reader.pool(write.pool)
+    lane = Lane() if pool is None else pool.lane_of(write.claim)
+    if pool is None or lane.delete_decided or not lane.is_rotating(write.claim, write.uid):
         return None
     # The new node must not be deleted while the placeholder Pod exists. An expired timeout does not prove
     # that the rotation failed, because the timeout comes from the hook request, which could be forged. The
@@ -93,7 +95,7 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
         or is_overdue(write.policy, candidate.started_at, write.now)
         or fatal_pull(write.policy, candidate) is not None
     )
-    if not over and pool.abort != candidate.name:
+    if not over and lane.abort != candidate.name:
         return None
     unused = _find_unused_claim(reader, write, pool, candidate)
     if unused is None or unused.pool != write.pool or unused.deleting:
@@ -123,12 +125,9 @@ def _find_unused_claim(
     # If the rotation did not record the node as its successor, the unused node has to be inferred.
     if new_claims and (write.suspect or not named):
         return _infer_unused_claim(reader, write, pool, new_claims)
-    node = reader.node(new_claims[0].node_name) if new_claims and pool.siblings else None
-    return (
-        None
-        if not new_claims or (node is not None and belongs_to_other_lane(pool, node))
-        else new_claims[0]
-    )
+    node = reader.node(new_claims[0].node_name) if new_claims and len(pool.lanes) > 1 else None
+    taken = node is not None and belongs_to_other_lane(pool, pool.lane_of(write.claim), node)
+    return None if not new_claims or taken else new_claims[0]
 
 
 def _infer_unused_claim(
@@ -139,7 +138,8 @@ def _infer_unused_claim(
     The guess is the oldest NodeClaim whose node is still starting or is unusable. Return None if there is
     none, if there are too many, or if another rotation may need one of the nodes.
     """
-    waiting = (lane.anchor for lane in pool.siblings if lane.anchor and not lane.delete_decided)
+    others = pool.other_lanes(pool.lane_of(write.claim))
+    waiting = (lane.anchor for lane in others if lane.anchor and not lane.delete_decided)
     pods = [reader.placeholder(placeholder.placeholder_name_for(name)) for name in waiting]
     # A concurrent rotation whose placeholder Pod is still unscheduled may need one of these nodes.
     if any(pod is not None and not pod.node_name for pod in pods):

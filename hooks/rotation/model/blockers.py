@@ -10,6 +10,20 @@ from hooks.rotation.model.reasons import Reason, SkipReason
 
 
 @dataclass(frozen=True, slots=True)
+class HeldBy:
+    """How the RotationPolicy's status and the commands show a blocker that outlasts a maintenance window."""
+
+    # The obstacle's name in the policy's `status.heldBy`.
+    word: str
+    # A clause that describes the obstacle, without a capital letter or a full stop.
+    why: str
+    # When the obstacle ends, or None if the obstacle has no end time.
+    until: datetime | None = None
+    # Whether the obstacle blocks every NodePool of the policy.
+    of_policy: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class StartBlocker:
     """A reason why noderotation cannot start a rotation now, such as a closed maintenance window."""
 
@@ -22,11 +36,22 @@ class StartBlocker:
     """Whether waiting is normal for this reason, but has lasted unusually long."""
     skip: SkipReason | None = None
     """The key under which the log counts the skipped NodeClaim, if that key differs from the reason."""
+    is_polled: bool = False
+    """Whether ``until`` only says when to look again for a change that causes no sync."""
+    limits: tuple[str, ...] = ()
+    """The NodePool's limits, such as "cpu", that the new node would exceed."""
+    held_by: HeldBy | None = None
+    """How ``status.heldBy`` shows the blocker, if its reason and its detail are not enough."""
 
     @property
     def counted_as(self) -> str:
         """The log field, such as ``optedOut``, that counts the NodeClaims skipped for this reason."""
         return self.reason[0].lower() + self.reason[1:] if self.skip is None else self.skip.value
+
+
+def polled(reason: Reason, again_at: datetime, detail: str) -> StartBlocker:
+    """Return a blocker that ends with a change that causes no sync, such as a Pod turning Ready."""
+    return StartBlocker(reason, again_at, detail, is_polled=True)
 
 
 @dataclass(frozen=True, slots=True)

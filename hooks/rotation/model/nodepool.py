@@ -1,11 +1,11 @@
-"""Defines the parts of a NodePool that the rotation logic reads, and the state of its rotations."""
+"""Defines the parts of a NodePool that the rotation logic reads."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from enum import StrEnum
 
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Taint
 from hooks.rotation.model.parsed import ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
@@ -13,54 +13,23 @@ from hooks.rotation.model.records import DriftProbe, Failures, Move
 from hooks.rotation.model.selectors import Requirement
 
 
-class Mode(StrEnum):
-    """The order in which a rotation gets the new node and deletes the old node.
-
-    With ``SURGE``, the new node is ready first. The other modes delete the old node first: ``RECREATE``
-    because the RotationPolicy chooses that strategy, and ``FALLBACK`` because the node is about to expire.
-    """
-
-    SURGE = "surge"
-    FALLBACK = "forceful-fallback"
-    RECREATE = "recreate"
-
-
 @dataclass(frozen=True, slots=True)
 class Pool:
-    """A Karpenter NodePool, including the annotations that record how far a node's rotation has got.
-
-    If the NodePool rotates several nodes at once, this object describes one of the rotations, and
-    ``siblings`` contains a ``Pool`` object for each of the others.
-    """
+    """A Karpenter NodePool, including the annotations that noderotation keeps on it."""
 
     name: str
     uid: str = ""
     resource_version: str = ""
     labels: Mapping[str, str] = field(default_factory=dict)
     deleting: bool = False
-    anchor: str | None = None
-    """The name of the NodeClaim being rotated (the ``active-rotation`` annotation), or None."""
-    anchor_uid: str | None = None
-    delete_decided: bool = False
-    """Whether the decision to delete the old NodeClaim is recorded (``active-rotation-state: draining``)."""
-    draining_at: ParsedTime = None
-    surge_wait: str | None = None
-    mode: Mode = Mode.SURGE
-    workloads: frozenset[str] = frozenset()
-    last_workloads: frozenset[str] = frozenset()
-    abort: str | None = None
+    lanes: tuple[Lane, ...] = (Lane(),)
+    """Lane 1 and every further lane that has annotations, in the order of their numbers."""
+    # The following fields are the annotations of the same names. See `hooks.names`.
     freeze: ParsedTime = None
-    last_rotation_at: ParsedTime = None
     last_failure_at: ParsedTime = None
     due_before: ParsedTime = None
     awaited: str | None = None
     renewed_before: str | None = None
-    # The following fields are the annotations of the same names. See `hooks.names`.
-    moving: Move | None = None
-    last_chance: str | None = None
-    for_drift: str | None = None
-    successor_size: str | None = None
-    verifying: Move | None = None
     last_verified: Move | None = None
     failures: Failures | None = None
     """The ``verification-failed`` annotation."""
@@ -73,9 +42,6 @@ class Pool:
     """The total size of all annotations of the NodePool."""
     template_hash: str = ""
     """Karpenter's hash of the NodePool's template."""
-    # A subset of `names.ACTIVE_ROTATION_KEYS`. These annotations are removed when the rotation ends.
-    leftovers: frozenset[str] = frozenset()
-    """The keys of this rotation's annotations that are present on the NodePool, whatever their values."""
     static: bool = False
     replicas: int = 0
     auto_mode: bool = False
@@ -102,13 +68,23 @@ class Pool:
     """When the ``NodeRegistrationHealthy`` condition turned False, or None if the condition is not False."""
     drift_is_held: bool = False
     """Whether the NodePool's disruption budgets never allow Karpenter to replace a drifted node."""
-    # See `hooks.rotation.state.lanes`.
-    lane: int = 1
-    """The number that distinguishes this rotation from the NodePool's other concurrent rotations."""
-    siblings: tuple[Pool, ...] = ()
-    """The NodePool's other concurrent rotations, including finished ones that still have annotations."""
 
     @property
-    def pending_verification(self) -> Move | None:
-        """The lane's finished rotation if its workloads have not been verified yet, and otherwise None."""
-        return self.verifying if self.verifying is not None and self.verifying.pending else None
+    def active_lanes(self) -> list[Lane]:
+        """The lanes that have a rotation in progress."""
+        return [lane for lane in self.lanes if lane.anchor is not None]
+
+    def lane(self, number: int) -> Lane:
+        """Return the lane with this number. A lane without annotations is empty."""
+        for lane in self.lanes:
+            if lane.number == number:
+                return lane
+        return Lane(number)
+
+    def lane_of(self, claim: str) -> Lane:
+        """Return the lane that rotates the named NodeClaim, or lane 1 if no lane does."""
+        return next((lane for lane in self.lanes if lane.anchor == claim), self.lanes[0])
+
+    def other_lanes(self, own: Lane) -> list[Lane]:
+        """Return the lanes other than ``own``, including free lanes that still have annotations."""
+        return [lane for lane in self.lanes if lane.number != own.number]

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from hooks.rotation.model.blockers import NodeCheckResult
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
@@ -40,6 +41,13 @@ class Observation:
     # is kept only in the hook server's memory.
     none_missing_at: datetime | None = None
     """The time from which to measure how long the placeholder Pod has been missing, or None if unknown."""
+    lane_number: int = 1
+    """The lane that this part of the sync decides for. A sync takes the NodePool's lanes in turn."""
     # The work that concerns the whole NodePool is done together with the last rotation.
     last_turn: bool = True
     """Whether this is the last of the NodePool's concurrent rotations that the sync processes."""
+
+    @property
+    def lane(self) -> Lane:
+        """The state of the lane with the number ``lane_number``."""
+        return self.pool.lane(self.lane_number)

@@ -40,8 +40,6 @@ class Delay(Enum):
     """``WindowsFull``, because the node has waited for its turn."""
     FAILURES = auto()
     """``AttemptsFailed``."""
-    LIMITS = auto()
-    """``NoHeadroom``."""
 
 
 class Detail(Enum):

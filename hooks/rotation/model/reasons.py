@@ -160,7 +160,7 @@ class Reason(StrEnum):
         advice="Raise spec.limits of the NodePool by the size of one node.",
     )
     OTHER_SURGES_FIRST = Traits(
-        "OtherSurgesFirst", Topic.POOL, OnDelete.STOP, Delay.LIMITS, Detail.SENTENCE,
+        "OtherSurgesFirst", Topic.POOL, OnDelete.STOP, Delay.QUEUE, Detail.SENTENCE,
         warns=False, intended=False, timed=False, harm=None, event=None,
         meaning="the next rotation is waiting for other rotations in the same NodePool", advice="",
     )

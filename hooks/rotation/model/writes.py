@@ -12,7 +12,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, TypeAlias
 
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.policy import InvalidPolicy, Policy

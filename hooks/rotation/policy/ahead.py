@@ -19,7 +19,8 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import Policy
@@ -133,8 +134,8 @@ def count_rescued(backlog: Backlog) -> int:
 
 
 def is_ahead(policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, start: datetime) -> bool:
-    """Return whether the lane's rotation of ``claim``, which began at ``start``, is an early one."""
-    if not policy.rotate_ahead or pool.for_drift == claim.name:
+    """Return whether the rotation of ``claim``, which began at ``start``, is an early one."""
+    if not policy.rotate_ahead or pool.lane_of(claim.name).for_drift == claim.name:
         return False
     return not is_due(policy, pool, replace(claim, drifted=False), schedule, start)
 

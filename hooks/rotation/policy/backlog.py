@@ -79,8 +79,7 @@ def backlog_of(
     policy: Policy, pool: Pool, claims: Iterable[Claim], schedule: Schedule, now: datetime
 ) -> Backlog:
     """Return the backlog of a NodePool that has the given NodeClaims."""
-    lanes = (pool, *pool.siblings)
-    rotating = {lane.anchor for lane in lanes}
+    rotating = {lane.anchor for lane in pool.lanes}
     ends, waiting = dict[str | None, datetime | None](), []
     for claim in claims:
         if claim.name in rotating:
@@ -89,11 +88,11 @@ def backlog_of(
         elif not claim.deleting:
             waiting.append(claim)
     free = {
-        lane.lane: _after(
+        lane.number: _after(
             max(ends.get(lane.anchor) or now, now) if lane.anchor else lane.last_rotation_at,
             policy.cooldown_after,
         )
-        for lane in lanes
+        for lane in pool.lanes
     }
     builder = DemandBuilder(policy, pool, schedule, now)
     return Backlog(

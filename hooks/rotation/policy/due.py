@@ -16,7 +16,8 @@ from datetime import datetime
 from typing import TypeAlias
 
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Exclusion, Policy
 from hooks.rotation.policy.chances import (
@@ -189,18 +190,23 @@ def _last_exclusion_before(policy: Policy, end: datetime) -> Occurrence | None:
     return excluded[index] if index >= 0 else None
 
 
-def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
-    """Return whether the NodeClaim expires so soon that it should be deleted without waiting for a new node.
+def fallback_after(policy: Policy, claim: Claim) -> datetime | None:
+    """Return the time after which too little time is left to be sure of a new node before the expiry.
 
-    The result is always False unless the policy enables ``surge.forcefulFallback``.
+    The result is None unless the policy enables ``surge.forcefulFallback`` and the NodeClaim expires.
     """
-    expiry = deadline(claim)
-    if not policy.fallback or expiry is None:
-        return False
-    # Too little time is left to be sure that a normal rotation finishes before the expiry.
+    expiry = deadline(claim) if policy.fallback else None
+    if expiry is None:
+        return None
     # The pre-pull is not counted, because it is never a reason to go without a new node.
     longest = max_rotation_time(policy, claim.termination_grace_period)
-    return expiry - now < longest - max_pre_pull_time(policy)
+    return add_clamped(expiry, max_pre_pull_time(policy) - longest)
+
+
+def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
+    """Return whether the NodeClaim expires too soon to wait for a new node, and may go without one."""
+    after = fallback_after(policy, claim)
+    return after is not None and now > after
 
 
 def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:

@@ -28,7 +28,8 @@ from typing import Final
 from hooks import names
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.durations import elapsed, format_timestamp, parse_duration
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Lane, Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.pods import Pod
@@ -100,7 +101,7 @@ def _final_event_name(view: View) -> str:
     # The name is made from the old NodeClaim's UID as recorded on the NodePool. The Go controller that
     # preceded noderotation records no UID, and the UID cannot be looked up once the NodeClaim is gone.
     # For rotations that the Go controller started, the NodeClaim's name is always used instead.
-    return event_name(view.pool.uid, view.pool.anchor_uid or view.pool.anchor or "", "terminal")
+    return event_name(view.pool.uid, view.lane.anchor_uid or view.lane.anchor or "", "terminal")
 
 
 def completed_event(view: View) -> EmitEvent:
@@ -113,13 +114,13 @@ def completed_event(view: View) -> EmitEvent:
         kind=names.NODEPOOL_KIND,
         regarding=view.pool.name,
         regarding_uid=view.pool.uid,
-        note=f"NodeClaim {view.pool.anchor} was rotated. {_HOW_ROTATED[view.pool.mode]}",
+        note=f"NodeClaim {view.lane.anchor} was rotated. {_HOW_ROTATED[view.lane.mode]}",
         at=view.now,
-        durations=phase_durations(view.pool, view.now),
+        durations=phase_durations(view.lane, view.now),
     )
 
 
-def phase_durations(pool: Pool, now: datetime) -> tuple[tuple[str, timedelta], ...]:
+def phase_durations(lane: Lane, now: datetime) -> tuple[tuple[str, timedelta], ...]:
     """Return how long a finished rotation waited for its new node, and how long the old node took to drain.
 
     The result is ``(("surge_wait", duration), ("drain", duration))``, without any pair whose duration is
@@ -127,11 +128,11 @@ def phase_durations(pool: Pool, now: datetime) -> tuple[tuple[str, timedelta], .
     """
     phases: list[tuple[str, timedelta]] = []
     # A phase is left out if the NodePool annotation that records its timing is missing or invalid.
-    wait = _parse_optional_duration(pool.surge_wait)
+    wait = _parse_optional_duration(lane.surge_wait)
     if wait is not None:
         phases.append((SURGE_WAIT, wait))
-    if isinstance(pool.draining_at, datetime):
-        phases.append((DRAIN, elapsed(pool.draining_at, now)))
+    if isinstance(lane.draining_at, datetime):
+        phases.append((DRAIN, elapsed(lane.draining_at, now)))
     return tuple(phases)
 
 
@@ -147,17 +148,17 @@ def expired_event(view: View) -> EmitEvent:
 
     For example, Karpenter expired the NodeClaim during the rotation, before noderotation could delete it.
     """
-    uid = view.claim.uid if view.claim is not None else view.pool.anchor_uid
+    uid = view.claim.uid if view.claim is not None else view.lane.anchor_uid
     return EmitEvent(
         name=_final_event_name(view),
         reason=Reason.ROTATION_EXPIRED,
         outcome=EXPIRED,
         warning=True,
         kind=names.NODECLAIM_KIND,
-        regarding=view.pool.anchor or "",
+        regarding=view.lane.anchor or "",
         regarding_uid=uid or "",
         note=(
-            f"NodeClaim {view.pool.anchor} was deleted before noderotation could drain its"
+            f"NodeClaim {view.lane.anchor} was deleted before noderotation could drain its"
             " node, for example by expiry, by an interruption or by a user. The rotation has"
             " ended. If the node expired, run `noderotation plan` to see whether other nodes"
             " will expire too."
@@ -264,15 +265,15 @@ def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
 
 def deleted_without_successor_event(view: View) -> EmitEvent:
     """Return the Event that reports that the old NodeClaim was deleted without waiting for a new node."""
-    pool = view.pool
+    pool, lane = view.pool, view.lane
     reason = Reason.FORCEFUL_FALLBACK
-    uid = view.claim.uid if view.claim is not None else pool.anchor_uid
+    uid = view.claim.uid if view.claim is not None else lane.anchor_uid
     # With the Recreate strategy, such a deletion is normal. Neither Event's name includes a time, because
     # a NodeClaim is deleted only once.
-    if pool.mode is Mode.RECREATE:
-        name = event_name(pool.uid, uid or "", pool.mode)
+    if lane.mode is Mode.RECREATE:
+        name = event_name(pool.uid, uid or "", lane.mode)
         note = (
-            f"Deleted NodeClaim {pool.anchor} without waiting for a replacement node, because the "
+            f"Deleted NodeClaim {lane.anchor} without waiting for a replacement node, because the "
             "policy's strategy is Recreate."
         ) + why_early(view, view.now)
         return pool_event(pool, name, names.ROTATION_STARTED, note, view.now)
@@ -286,7 +287,7 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
         regarding=pool.name,
         regarding_uid=pool.uid,
         note=(
-            f"Deleted NodeClaim {pool.anchor} without waiting for a replacement node, because too "
+            f"Deleted NodeClaim {lane.anchor} without waiting for a replacement node, because too "
             "little time was left before the node expires. Its Pods may be Pending until "
             "Karpenter provisions a node. Run `noderotation check` to see whether the "
             "maintenance windows are sufficient."

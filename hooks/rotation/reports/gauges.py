@@ -26,7 +26,6 @@ from hooks.rotation.reports.verifications import (
 )
 from hooks.rotation.selection.candidates import is_eligible
 from hooks.rotation.state.halt import halt_of
-from hooks.rotation.state.lanes import active_lanes_of
 
 
 def claims_with_short_lead(view: View) -> list[Claim]:
@@ -52,7 +51,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     deadlines = (deadline(claim) for claim in claims if not claim.deleting)
     nearest = min((end for end in deadlines if end is not None), default=None)
     base_figures = PoolGauges(
-        in_progress=len(active_lanes_of(pool)),
+        in_progress=len(pool.active_lanes),
         closed_nodes=sum(node.closed for node in view.obs.nodes),
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if view.frozen else None,
@@ -101,7 +100,7 @@ def _add_policy_figures(
     now = obs.now
     eligible = decision.eligible
     if eligible is None:
-        eligible = sum(is_eligible(obs, governed.situation, claim) for claim in obs.claims)
+        eligible = sum(is_eligible(governed.situation, claim) for claim in obs.claims)
     verifying = pending_verifications(obs.pool)
     return replace(
         base_figures,

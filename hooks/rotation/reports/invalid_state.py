@@ -11,6 +11,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.model.decision import LogLine, LogValue
+from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
@@ -18,7 +19,6 @@ from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import claim_event, event_name, pool_event
-from hooks.rotation.state.lanes import lanes_of
 
 MAX_QUOTE_LENGTH: Final = 64
 """The maximum number of characters of an invalid value to quote in a log line or an Event."""
@@ -72,16 +72,13 @@ def _log_line(subject: str, key: str, text: str, *extra_fields: tuple[str, LogVa
 
 
 def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:
-    lanes = lanes_of(pool)
+    lanes = pool.lanes
     stamps = (
         # A freeze annotation with an invalid end time still pauses the NodePool's rotations.
         (names.FREEZE, pool.freeze),
-        *(
-            (names.lane_key(lane.lane, names.LAST_ROTATION_AT), lane.last_rotation_at)
-            for lane in lanes
-        ),
+        *((lane_key(lane.number, names.LAST_ROTATION_AT), lane.last_rotation_at) for lane in lanes),
         (names.LAST_FAILURE_AT, pool.last_failure_at),
-        *((names.lane_key(lane.lane, names.DRAINING_AT), lane.draining_at) for lane in lanes),
+        *((lane_key(lane.number, names.DRAINING_AT), lane.draining_at) for lane in lanes),
         (names.DUE_BEFORE, pool.due_before),
     )
     for key, value in stamps:

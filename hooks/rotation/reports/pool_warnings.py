@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from hooks.rotation.checks.start import STATIC_POOL_MESSAGE
+from hooks.rotation.checks.capacity_checks import STATIC_POOL_MESSAGE
 from hooks.rotation.context import Governed, View
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.decision import Decision
@@ -18,7 +18,7 @@ from hooks.rotation.model.reason_traits import On
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import order_key
-from hooks.rotation.policy.findings import short_lead
+from hooks.rotation.policy.feasibility import short_lead
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.reports.events import claim_event, event_name, pool_event, with_period
 

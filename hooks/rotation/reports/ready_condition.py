@@ -13,6 +13,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
+from hooks.rotation.checks.pool_checks import CLUSTER_SUSPENDED
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
@@ -22,7 +23,7 @@ from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.policy.findings import fatal_findings, policy_findings
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule
-from hooks.rotation.reports.held_by import CLUSTER_SUSPENDED, pool_held_by
+from hooks.rotation.reports.held_by import pool_held_by
 
 CONDITION_TRUE: Final = "True"
 CONDITION_FALSE: Final = "False"

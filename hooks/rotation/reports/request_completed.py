@@ -14,7 +14,6 @@ from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.reports.events import event_name, pool_event
-from hooks.rotation.state.lanes import lanes_of
 
 
 def with_request_completed_event(obs: Observation, decision: Decision) -> Decision:
@@ -27,7 +26,7 @@ def with_request_completed_event(obs: Observation, decision: Decision) -> Decisi
     if not isinstance(due_before, datetime):
         return decision
     stamp = format_timestamp(due_before)
-    rotation_ends = (lane.last_rotation_at for lane in lanes_of(pool))
+    rotation_ends = (lane.last_rotation_at for lane in pool.lanes)
     idle_after_rotation = decision.step is Step.IDLE and any(
         isinstance(at, datetime) and at >= due_before for at in rotation_ends
     )

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.due import has_drift_loop, next_schedule_boundary
@@ -29,7 +30,6 @@ from hooks.rotation.reports.ready_condition import (
 )
 from hooks.rotation.reports.verifications import canary_of, pending_verifications
 from hooks.rotation.state.halt import halt_of
-from hooks.rotation.state.lanes import active_lanes_of, lanes_of
 
 MAX_POOLS_IN_STATUS: Final = 50
 """The maximum number of NodePools listed in the status. The counts in the status include all NodePools."""
@@ -128,7 +128,7 @@ def status_of(
     return PolicyStatus(
         generation=policy.generation,
         matched=len(policy_standing.governed),
-        rotating=sum(bool(active_lanes_of(pool)) for pool in policy_standing.governed),
+        rotating=sum(bool(pool.active_lanes) for pool in policy_standing.governed),
         window_open=window_open,
         next_window=next_window,
         pools=_pool_statuses(policy_standing, now),
@@ -141,15 +141,15 @@ def status_of(
     )
 
 
-def phase_of(pool: Pool) -> Phase:
-    """Return the phase of the rotation that the NodePool's annotations record, or Idle if they record none.
+def phase_of(lane: Lane) -> Phase:
+    """Return the phase of the lane's rotation, or Idle if the lane is free.
 
     The phase is Surging while the rotation waits for the new node, and Draining while it removes the old one.
     """
-    if pool.anchor is None:
+    if lane.anchor is None:
         return Phase.IDLE
     # The phase is Draining as soon as the decision to delete the NodeClaim is recorded on the NodePool.
-    return Phase.DRAINING if pool.delete_decided else Phase.SURGING
+    return Phase.DRAINING if lane.delete_decided else Phase.SURGING
 
 
 def _pool_statuses(policy_standing: SelectedPools, now: datetime) -> tuple[PoolStatus, ...]:
@@ -161,11 +161,9 @@ def _pool_statuses(policy_standing: SelectedPools, now: datetime) -> tuple[PoolS
 
 
 def _basic_pool_status(pool: Pool) -> PoolStatus:
-    rotation_ends = (lane.last_rotation_at for lane in lanes_of(pool))
+    rotation_ends = (lane.last_rotation_at for lane in pool.lanes)
     rotations = tuple(
-        (lane_pool.anchor[:_MAX_NAME_LENGTH], phase_of(lane_pool))
-        for lane_pool in lanes_of(pool)
-        if lane_pool.anchor
+        (lane.anchor[:_MAX_NAME_LENGTH], phase_of(lane)) for lane in pool.lanes if lane.anchor
     )
     claim, phase = rotations[0] if rotations else (None, Phase.IDLE)
     canary = canary_of(pool)

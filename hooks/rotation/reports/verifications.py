@@ -11,12 +11,11 @@ from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Move
-from hooks.rotation.state.lanes import lanes_of
 
 
 def pending_verifications(pool: Pool) -> list[Move]:
     """Return the finished rotations whose workloads have not been verified yet."""
-    return [move for lane in lanes_of(pool) if (move := lane.pending_verification)]
+    return [move for lane in pool.lanes if (move := lane.pending_verification)]
 
 
 def is_verification_overdue(move: Move, safety: Safety, now: datetime) -> bool:
@@ -27,6 +26,6 @@ def is_verification_overdue(move: Move, safety: Safety, now: datetime) -> bool:
 
 def canary_of(pool: Pool) -> str | None:
     """Return the old NodeClaim's name if the NodePool rotates or verifies a canary, and otherwise None."""
-    rotating = (lane.moving for lane in lanes_of(pool) if lane.anchor is not None)
+    rotating = (lane.moving for lane in pool.lanes if lane.anchor is not None)
     moves = (*pending_verifications(pool), *rotating)
     return next((move.claim for move in moves if move is not None and move.canary), None)

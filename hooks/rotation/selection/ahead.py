@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 
 from hooks import names
@@ -48,22 +47,23 @@ def without_opted_out_nodes(situation: Situation, reader: Reader, by: datetime) 
         return situation
     nodes = reader.some_nodes(Selector(((names.NODEPOOL_LABEL, situation.pool.name),)), LIST_LIMIT)
     opted_out = {node.name for node in nodes if node.opted_out}
-    claims = tuple(claim for claim in situation.claims if claim.node_name not in opted_out)
-    return replace(situation, claims=claims) if opted_out else situation
+    return situation.without_nodes(opted_out) if opted_out else situation
 
 
 def with_reserves(
-    situation: Situation, queue: Sequence[Claim], blocked: Sequence[tuple[Claim, StartBlocker]]
+    situation: Situation, queue: Iterable[Claim], blocked: Sequence[tuple[Claim, StartBlocker]]
 ) -> Iterator[Claim]:
     """Yield the queue, and then one more NodeClaim for each early one that is skipped for its Pods' sake.
 
     The caller appends to ``blocked`` while it iterates. A skipped node will need a later window, so another
     node has to leave that window.
     """
-    yield from queue
-    ahead, now = situation.ahead, situation.now
-    by_name = {claim.name: claim for claim in situation.claims} if ahead.reserves else {}
-    reserves = (by_name[name] for name in ahead.reserves if by_name[name] not in queue)
+    ahead, now, queued = situation.ahead, situation.now, set[str]()
+    for claim in queue:
+        queued.add(claim.name)
+        yield claim
+    by_name = {claim.name: claim for claim in situation.obs.claims} if ahead.reserves else {}
+    reserves = (by_name[name] for name in ahead.reserves if name not in queued)
     used: set[str] = set()
     for claim, blocker in blocked:
         if blocker.reason in HAZARD_REASONS and (

@@ -44,7 +44,7 @@ class ClosingChecks:
 
     @lazy
     def _reservations(self) -> Reservations:
-        return Reservations(self._obs, self.reader)
+        return Reservations(self._situation, self.reader)
 
     @property
     def recheck_after(self) -> timedelta:
@@ -79,7 +79,7 @@ class ClosingChecks:
         key, obs = cache_key(claim.node_name), self._obs
         if key not in self._read:
             mode = mode_for(self._situation.policy, claim, obs.now)
-            node = Candidate(obs, self._situation, self.reader, self._reservations, claim, mode)
+            node = Candidate(self._situation, self.reader, self._reservations, claim, mode)
             try:
                 found = check_node(node, self._jobs)
             except ReadTimeoutError:

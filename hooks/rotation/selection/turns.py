@@ -7,18 +7,18 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks.lazy import lazy
-from hooks.rotation.checks import start
 from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.node_checks import backoff_is_over, claim_is_idle, claim_is_ready
+from hooks.rotation.checks.pool_checks import cooldown_is_over, failure_pause_is_over
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.capacity import NEVER, Capacity, Demand, earliest_starts
 from hooks.rotation.policy.chances import open_periods
 from hooks.rotation.policy.due import due_at, order_key
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.state.lanes import in_lane, lanes_of
 
 
 class Turns:
@@ -28,9 +28,9 @@ class Turns:
         self._obs, self._situation, self._until = obs, situation, until
         self._claims = {claim.name: claim for claim in obs.claims}
         numbers = range(1, situation.policy.parallelism + 1)
-        lanes = [self._free_at(in_lane(obs.pool, number)) for number in numbers]
+        lanes = [self._free_at(obs.pool.lane(number)) for number in numbers]
         self._capacity = Capacity(open_periods(situation.policy, obs.now, until), lanes)
-        self._paused_until = self._end_of(start.failure_pause_is_over(situation))
+        self._paused_until = self._end_of(failure_pause_is_over(situation))
 
     def is_near(self, claim: Claim) -> bool:
         """Return whether the NodeClaim's turn could come by ``until``, if no other node were ahead of it.
@@ -61,11 +61,11 @@ class Turns:
         situation = self._situation
         if (
             claim.name in self._rotating
-            or start.claim_is_idle(situation, claim)
-            or start.claim_is_ready(situation, claim)
+            or claim_is_idle(situation, claim)
+            or claim_is_ready(situation, claim)
         ):
             return None
-        allowed = max(self._paused_until, self._end_of(start.backoff_is_over(situation, claim)))
+        allowed = max(self._paused_until, self._end_of(backoff_is_over(situation, claim)))
         due, drift_due = (max(allowed, at) for at in self._due_times(claim))
         lane_time = situation.schedule.start_interval
         demand = Demand(claim.name, NEVER, lane_time, due, deadline(claim) or NEVER, drift_due)
@@ -81,13 +81,14 @@ class Turns:
 
     @lazy
     def _rotating(self) -> frozenset[str | None]:
-        return frozenset(lane.anchor for lane in lanes_of(self._obs.pool))
+        return frozenset(lane.anchor for lane in self._obs.pool.lanes)
 
-    def _free_at(self, lane: Pool) -> datetime:
+    def _free_at(self, lane: Lane) -> datetime:
         """Return when the lane can start its next rotation. A lane whose rotation is stuck never can."""
         situation, now = self._situation, self._obs.now
         if lane.anchor is None:
-            return self._end_of(start.cooldown_is_over(replace(situation, pool=lane)))
+            in_lane = Situation(replace(self._obs, lane_number=lane.number), situation.policy)
+            return self._end_of(cooldown_is_over(in_lane))
         claim, schedule = self._claims.get(lane.anchor), situation.schedule
         times = (claim and claim.started_at, lane.draining_at)
         began = next((at for at in times if isinstance(at, datetime)), now)

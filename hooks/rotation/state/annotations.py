@@ -13,7 +13,7 @@ from typing import Final, TypeAlias
 
 from hooks import names
 from hooks.rotation.model.durations import elapsed, format_go_duration, format_timestamp
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, Lane, Mode, lane_key
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import is_overdue
@@ -25,9 +25,9 @@ Changes: TypeAlias = dict[str, str | None]
 _DELETE_DECISION_KEYS: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, names.SURGE_WAIT)
 
 
-def record_rotation_start(pool: Pool, claim: Claim, mode: Mode, now: datetime) -> Changes:
+def record_rotation_start(lane: Lane, claim: Claim, mode: Mode, now: datetime) -> Changes:
     """Return the NodePool annotation changes that record ``claim`` as the NodeClaim being replaced."""
-    changes = clear_rotation(pool) | {
+    changes = clear_rotation(lane) | {
         names.ACTIVE_ROTATION: claim.name,
         names.ACTIVE_ROTATION_UID: claim.uid,
     }
@@ -42,7 +42,7 @@ def record_rotation_start(pool: Pool, claim: Claim, mode: Mode, now: datetime) -
     return changes
 
 
-def reserve_workloads(pool: Pool, workloads: frozenset[str]) -> Changes:
+def reserve_workloads(lane: Lane, workloads: frozenset[str]) -> Changes:
     """Return the NodePool annotation change that lists the workloads with Pods on the node being replaced.
 
     ``workloads`` are hashes of those Pods' controllers and PodDisruptionBudgets. Other rotations read the
@@ -50,44 +50,40 @@ def reserve_workloads(pool: Pool, workloads: frozenset[str]) -> Changes:
     """
     # The hashes are added to those that this rotation has already recorded. If no hash is new, nothing needs
     # to change.
-    recorded = pool.workloads if pool.anchor is not None else frozenset()
+    recorded = lane.workloads if lane.anchor is not None else frozenset()
     return (
         {} if workloads <= recorded else {names.WORKLOADS: ",".join(sorted(workloads | recorded))}
     )
 
 
-def record_rotation_success(pool: Pool, policy: Policy | None, now: datetime) -> Changes:
+def record_rotation_success(lane: Lane, policy: Policy | None, now: datetime) -> Changes:
     """Return the NodePool annotation changes that end a successful rotation and record ``now`` as its end."""
     # Recording the time starts the cooldown, which is the pause before the next rotation.
-    changes = clear_rotation(pool) | {names.LAST_ROTATION_AT: format_timestamp(now)}
+    changes = clear_rotation(lane) | {names.LAST_ROTATION_AT: format_timestamp(now)}
     # With `workloadChecks: Warn` the lane's previous rotation may still be unverified. That verification is
     # kept, because no verification would ever time out if each replaced the last.
-    if pool.moving is not None and pool.pending_verification is None:
-        changes[names.VERIFYING] = to_annotation(replace(pool.moving, completed=now))
+    if lane.moving is not None and lane.pending_verification is None:
+        changes[names.VERIFYING] = to_annotation(replace(lane.moving, completed=now))
     # The `last-workloads` annotation remembers which workloads had Pods on the old node, so that later
     # rotations can wait for them. It is needed only during a verification or a cooldown, or if the policy
     # allows deleting a node before the new node is ready.
     still_needed = policy is not None and (
-        pool.moving is not None or policy.may_forgo_successor or bool(policy.cooldown_after)
+        lane.moving is not None or policy.may_forgo_successor or bool(policy.cooldown_after)
     )
-    kept = pool.workloads if still_needed else frozenset()
-    if kept != pool.last_workloads:
+    kept = lane.workloads if still_needed else frozenset()
+    if kept != lane.last_workloads:
         changes[names.LAST_WORKLOADS] = ",".join(sorted(kept)) or None
     return changes
 
 
-def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime) -> Changes:
-    """Return the changes that remove obsolete NodePool annotations, such as a past rotation's end time.
-
-    A NodePool has one set of annotations for each rotation that runs in parallel. ``lanes`` contains one
-    ``Pool`` object for each set.
-    """
+def clear_idle_lanes(lanes: Sequence[Lane], policy: Policy | None, now: datetime) -> Changes:
+    """Return the changes that remove obsolete annotations of free lanes, such as a past rotation's end."""
     changes: Changes = {}
     end_times = []
     for lane in (other for other in lanes if other.anchor is None):
         removals = clear_rotation(lane)
         still_needed = (
-            policy is not None and policy.may_forgo_successor and lane.lane <= policy.parallelism
+            policy is not None and policy.may_forgo_successor and lane.number <= policy.parallelism
         )
         if lane.verifying is None and reserved_until(lane, policy, now) is None:
             # Under Recreate, unscheduled Pods of the last workloads block a start for `readyTimeout`.
@@ -97,7 +93,7 @@ def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime
                 and not is_overdue(policy, lane.last_rotation_at, now)
             )
             removals |= {names.LAST_WORKLOADS: None} if lane.last_workloads and not recent else {}
-            if not still_needed and lane.lane > 1 and isinstance(lane.last_rotation_at, datetime):
+            if not still_needed and lane.number > 1 and isinstance(lane.last_rotation_at, datetime):
                 removals[names.LAST_ROTATION_AT] = None
                 end_times.append(lane.last_rotation_at)
         # The returned keys already have each lane's prefix.
@@ -113,13 +109,9 @@ def clear_idle_lanes(lanes: Sequence[Pool], policy: Policy | None, now: datetime
     return changes
 
 
-def with_lane_keys(lane: Pool, changes: Mapping[str, str | None]) -> Changes:
-    """Return ``changes`` with the rotation's number added to each key, as in ``lane-2.noderotation.io/...``.
-
-    A NodePool numbers its parallel rotations so that each has its own annotations. The number is
-    ``lane.lane``. Rotation 1 uses the keys unchanged.
-    """
-    return {names.lane_key(lane.lane, key): value for key, value in changes.items()}
+def with_lane_keys(lane: Lane, changes: Mapping[str, str | None]) -> Changes:
+    """Return ``changes`` with the keys that the lane uses, such as ``lane-2.noderotation.io/abort``."""
+    return {lane_key(lane.number, key): value for key, value in changes.items()}
 
 
 def merge_lane_changes(updates: Iterable[Mapping[str, str | None]]) -> Changes:
@@ -135,7 +127,7 @@ def merge_lane_changes(updates: Iterable[Mapping[str, str | None]]) -> Changes:
     return changes
 
 
-def record_delete_decision(pool: Pool, started: datetime | None, now: datetime) -> Changes:
+def record_delete_decision(lane: Lane, started: datetime | None, now: datetime) -> Changes:
     """Return the NodePool annotation changes that record that noderotation will now delete the old node.
 
     ``started`` is when the rotation began to wait for the new node. It is used to record how long the wait
@@ -144,25 +136,25 @@ def record_delete_decision(pool: Pool, started: datetime | None, now: datetime) 
     changes: Changes = {names.ACTIVE_ROTATION_STATE: names.DRAINING}
     # Callers also use this function to restore lost annotations, so times that are already recorded are
     # kept.
-    if names.DRAINING_AT not in pool.leftovers:
+    if names.DRAINING_AT not in lane.leftovers:
         changes[names.DRAINING_AT] = format_timestamp(now)
     # Only the SURGE mode waits for the new node, so only that mode records the length of the wait.
-    if pool.mode is Mode.SURGE and started is not None and names.SURGE_WAIT not in pool.leftovers:
+    if lane.mode is Mode.SURGE and started is not None and names.SURGE_WAIT not in lane.leftovers:
         changes[names.SURGE_WAIT] = format_go_duration(elapsed(started, now))
     return changes
 
 
-def clear_delete_decision(pool: Pool) -> Changes:
+def clear_delete_decision(lane: Lane) -> Changes:
     """Return the changes that remove the NodePool annotations saying that the old node is to be deleted.
 
     The NodePool's other annotations stay, so the rotation of that node remains in progress.
     """
-    return {key: None for key in _DELETE_DECISION_KEYS if key in pool.leftovers}
+    return {key: None for key in _DELETE_DECISION_KEYS if key in lane.leftovers}
 
 
-def clear_rotation(pool: Pool) -> Changes:
+def clear_rotation(lane: Lane) -> Changes:
     """Return the NodePool annotation changes that end a rotation by removing all of its annotations."""
-    return {key: None for key in names.ACTIVE_ROTATION_KEYS if key in pool.leftovers}
+    return {key: None for key in ACTIVE_ROTATION_KEYS if key in lane.leftovers}
 
 
 def record_attempt_end(state: ClaimState | None, now: datetime) -> Changes:

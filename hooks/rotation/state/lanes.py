@@ -1,137 +1,72 @@
-"""Lets one NodePool run several rotations at the same time.
+"""Decides in which order a sync takes a NodePool's lanes, and in which lane the next rotation starts.
 
-Each rotation stores its progress in its own numbered set of NodePool annotations, called a lane. This
-module selects one lane at a time, so that other modules only have to handle a single rotation. This module
-also decides in which order a sync processes the rotations.
+The other modules see one lane at a time, so they only have to handle a single rotation.
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 from datetime import datetime
-from typing import Final
 
 from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.successor.placeholder import placeholder_name_for
 
-_LANE_FIELDS: Final = (
-    "anchor",
-    "anchor_uid",
-    "delete_decided",
-    "draining_at",
-    "surge_wait",
-    "mode",
-    "abort",
-    "workloads",
-    "last_workloads",
-    "last_rotation_at",
-    "moving",
-    "last_chance",
-    "for_drift",
-    "successor_size",
-    "verifying",
-    "leftovers",
-)
-_EMPTY_LANE: Final = {field_name: getattr(Pool(""), field_name) for field_name in _LANE_FIELDS}
+
+def other_rotating_claims(pool: Pool, own: Lane) -> frozenset[str]:
+    """Return the names of the NodeClaims that the NodePool's other lanes are rotating."""
+    return frozenset(lane.anchor for lane in pool.lanes if lane.anchor) - {own.anchor}
 
 
-def lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Split a NodePool into one ``Pool`` object for each rotation that the NodePool's annotations record.
-
-    Each object describes the same NodePool and one rotation, either running or finished. If the annotations
-    record no rotation, the result contains only ``pool``.
-    """
-    # The result is in lane order. Lane 1 is always included, and other lanes only if they have stored
-    # state.
-    if not pool.siblings:
-        return (pool,)
-    return tuple(sorted((replace(pool, siblings=()), *pool.siblings), key=lambda lane: lane.lane))
-
-
-def active_lanes_of(pool: Pool) -> tuple[Pool, ...]:
-    """Return one copy of the NodePool for each node that it is rotating, with that rotation's progress."""
-    return tuple(lane for lane in lanes_of(pool) if lane.anchor is not None)
-
-
-def in_lane(pool: Pool, number: int) -> Pool:
-    """Return the NodePool with the progress of rotation ``number`` loaded, such as the old NodeClaim's name.
-
-    A NodePool numbers its parallel rotations from 1. A ``Pool`` object shows the progress of one rotation
-    at a time.
-    """
-    if number == pool.lane:
-        return pool
-    lanes = {lane.lane: lane for lane in lanes_of(pool)}
-    # A lane that has no stored state gets an empty rotation state.
-    own = lanes.pop(number, None) or replace(pool, lane=number, **_EMPTY_LANE)
-    return replace(own, siblings=tuple(lanes.values()))
-
-
-def lane_of(pool: Pool | None, claim: str) -> Pool | None:
-    """Return the NodePool with its progress fields describing the rotation that replaces ``claim``.
-
-    A NodePool can rotate several NodeClaims at once, and a ``Pool`` object describes one of those
-    rotations. Return ``pool`` unchanged if it is None or is not rotating the NodeClaim named ``claim``.
-    """
-    if pool is None:
-        return None
-    return next((in_lane(pool, lane.lane) for lane in lanes_of(pool) if lane.anchor == claim), pool)
-
-
-def other_rotating_claims(pool: Pool) -> frozenset[str]:
-    """Return the names of the NodeClaims that the NodePool's other concurrent rotations are replacing."""
-    return frozenset(lane.anchor for lane in pool.siblings if lane.anchor) - {pool.anchor}
-
-
-def belongs_to_other_lane(pool: Pool, node: Node) -> bool:
+def belongs_to_other_lane(pool: Pool, own: Lane, node: Node) -> bool:
     """Return whether the Node is the old node or the new node of another rotation in the same NodePool."""
     # A node is allowed to take part in only one rotation at a time.
-    others = other_rotating_claims(pool)
+    others = other_rotating_claims(pool, own)
     return node.owner_claim in others or (node.surge_for in others and not node.avoided)
 
 
-def other_claims_awaiting_successor(obs: Observation) -> list[Claim]:
-    """Return the NodeClaims that this NodePool is rotating and that still wait for a replacement node.
-
-    The result omits the NodeClaim of the rotation that the sync is currently processing (``obs.pool``).
-    """
-    waiting = {lane.anchor for lane in obs.pool.siblings if lane.anchor and not lane.delete_decided}
-    return [c for c in obs.claims if c.name in waiting and not c.surge_claim] if waiting else []
-
-
 def lanes_to_sync(obs: Observation) -> list[Observation]:
-    """Return one copy of ``obs`` for each node rotation that this NodePool sync processes, in order.
+    """Return one copy of ``obs`` for each lane that this NodePool sync processes, in order.
 
-    In each copy, ``pool`` shows the progress of one rotation. If the RotationPolicy allows more parallel
-    rotations than are running, the list ends with an extra copy for starting a new rotation.
+    If the RotationPolicy allows more parallel rotations than are running, the list ends with a free lane.
     """
-    pool = obs.pool
-    policy = resolve_governance(obs.policies, pool.labels).policy
-    max_lanes = 1 if policy is None else policy.parallelism
+    policy = resolve_governance(obs.policies, obs.pool.labels).policy
     # Rotations in progress come first, beginning with those that are about to delete their old node.
-    numbers = [
-        lane.lane
-        for lane in sorted(
-            active_lanes_of(pool), key=lambda view: not _is_ready_to_delete(obs, view)
-        )
-    ]
-    # Add one free lane for a new rotation: the lane that has been idle longest.
-    if len(numbers) < max_lanes:
-        last_ended = {lane.lane: lane.last_rotation_at for lane in lanes_of(pool)}
-        unverified = {lane.lane for lane in lanes_of(pool) if lane.pending_verification}
-        free = (number for number in range(1, max_lanes + 1) if number not in numbers)
-        numbers.append(
-            min(free, key=lambda n: (n in unverified, idle_lane_sort_key(last_ended.get(n))))
-        )
-    return [replace(obs, pool=in_lane(pool, n), last_turn=n == numbers[-1]) for n in numbers]
+    lanes = sorted(obs.pool.active_lanes, key=lambda lane: not _is_ready_to_delete(obs, lane))
+    if free := free_lane(obs.pool.lanes, 1 if policy is None else policy.parallelism):
+        lanes.append(free)
+    return [replace(obs, lane_number=lane.number, last_turn=lane is lanes[-1]) for lane in lanes]
 
 
-def _is_ready_to_delete(obs: Observation, lane: Pool) -> bool:
+def free_lane(lanes: Collection[Lane], parallelism: int) -> Lane | None:
+    """Return the lane for the next rotation, or None if the NodePool runs as many rotations as it may.
+
+    Of the lanes that await no verification, the result is the one that has been idle the longest.
+    """
+    if sum(lane.anchor is not None for lane in lanes) >= parallelism:
+        return None
+    known = {lane.number: lane for lane in lanes}
+    usable = (known.get(number) or Lane(number) for number in range(1, parallelism + 1))
+    return min(
+        (lane for lane in usable if lane.anchor is None),
+        key=lambda lane: (lane.pending_verification is not None, _idle_since(lane)),
+    )
+
+
+def _idle_since(lane: Lane) -> float:
+    """Return a sort key in which a lane that was never used comes first, and an invalid time last."""
+    if isinstance(lane.last_rotation_at, datetime):
+        return lane.last_rotation_at.timestamp()
+    return float("-inf" if lane.last_rotation_at is None else "inf")
+
+
+def _is_ready_to_delete(obs: Observation, lane: Lane) -> bool:
     """Return whether the rotation has committed to deleting the old node and still has a placeholder Pod.
 
     A placeholder Pod reserves capacity on the new node for the old node's Pods.
@@ -149,22 +84,6 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
     # Metacontroller deletes the placeholder Pod only after it receives the hook response, so the response
     # must not be delayed. Otherwise the evicted Pods would find no capacity on the new node. They would
     # preempt the placeholder Pod of any rotation, and Karpenter would provision an extra node.
-    return _is_ready_to_delete(turn, turn.pool) and any(
+    return _is_ready_to_delete(turn, turn.lane) and any(
         isinstance(write, DeleteRotatedClaim) for write in decision.writes
     )
-
-
-def idle_lane_sort_key(since: object) -> float:
-    """Return a number for sorting rotations by their end time, ``since``, from oldest to newest.
-
-    None sorts first, and a timestamp that could not be parsed sorts last.
-    """
-    if isinstance(since, datetime):
-        return since.timestamp()
-    return float("-inf" if since is None else "inf")
-
-
-def is_rotating_claim(pool: Pool, claim: str, uid: str) -> bool:
-    """Return whether the NodePool's ``active-rotation`` annotation refers to this NodeClaim."""
-    # If a UID is recorded, the UID must match too, which rules out another NodeClaim with the same name.
-    return pool.anchor == claim and pool.anchor_uid in {None, uid}

@@ -12,7 +12,6 @@ from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
-from hooks.rotation.state.lanes import lanes_of
 
 
 def to_annotation(record: Move | Failures | DriftProbe | PullRecord) -> str:
@@ -46,7 +45,7 @@ def protecting_claims(pool: Pool) -> Iterator[str]:
 
     These are the rotations in progress, and the finished ones whose successor is still protected.
     """
-    for lane in lanes_of(pool):
+    for lane in pool.lanes:
         if lane.anchor is not None:
             yield lane.anchor
         # A NodePool that is being deleted verifies nothing, so its records never end.

@@ -10,7 +10,7 @@ If nodes of two NodePools share a workload, the node that expires first is rotat
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from hashlib import sha256
@@ -19,6 +19,7 @@ from typing import Final
 from hooks.rotation.health.groups import group_labels, repelled_pods
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -26,7 +27,6 @@ from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import Reader, budgets_of
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.state.lanes import lanes_of
 from hooks.rotation.state.records import blocks_lane
 from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
 
@@ -42,36 +42,37 @@ class WorkloadReservation:
     A workload is a Pod's controller, such as a Deployment, or a PodDisruptionBudget.
     """
 
-    pool: Pool
+    pool: str
+    lane: Lane
     workloads: frozenset[str]
     # None while the rotation is in progress. Afterwards, the end of the cooldown (the pause after a
     # rotation), during which other rotations still have to wait.
     until: datetime | None = None
 
-    def blocks_deletion_by(self, other: Pool) -> bool:
-        """Return whether the rotation in ``other`` must wait for this rotation before deleting its old node.
+    def blocks_deletion_by(self, pool: str, other: Lane) -> bool:
+        """Return whether lane ``other`` of the NodePool must wait for this rotation before its delete.
 
         Both rotations evict Pods of the same workload, such as one Deployment, so they must take turns.
         """
         # The caller has already checked that the two rotations move Pods of the same workload. If neither
         # rotation has decided to delete its node, the first by NodePool name and lane number has priority.
-        has_priority = (self.pool.name, self.pool.lane) < (other.name, other.lane)
+        has_priority = (self.pool, self.lane.number) < (pool, other.number)
         # If this rotation has just finished or has decided to delete its old node, Pods have been evicted
         # or can be at any moment, so the other rotation always waits.
         return (
             self.until is not None
-            or self.pool.delete_decided
+            or self.lane.delete_decided
             or (has_priority and not other.delete_decided)
         )
 
     @property
     def message(self) -> str:
         """The sentence that explains why a node has to wait for this rotation."""
-        rotating = f"NodeClaim {self.pool.anchor}, which is being rotated"
+        rotating = f"NodeClaim {self.lane.anchor}, which is being rotated"
         other = rotating if self.until is None else "the most recently rotated node"
         return (
             "The rotation waits, so that no workload is disrupted twice at once. A workload on "
-            f"this node also has Pods on {other} in NodePool {self.pool.name}"
+            f"this node also has Pods on {other} in NodePool {self.pool}"
         )
 
 
@@ -125,47 +126,48 @@ def other_pools(reader: Reader, own: Pool) -> list[Pool]:
     return sorted(pools, key=lambda pool: pool.name)
 
 
-def reservations_of_others(
-    reader: Reader, own: Pool, policies: tuple[Policy | InvalidPolicy, ...], now: datetime
-) -> tuple[WorkloadReservation, ...]:
-    """Return the workloads that lose Pods to the cluster's other rotations, with one entry for each rotation.
+def reservations_elsewhere(
+    reader: Reader, own: Pool, policy_of: Callable[[Pool], Policy | None], now: datetime
+) -> list[WorkloadReservation]:
+    """Return the reservations of all NodePools other than ``own``, which are read from the API server."""
+    return [
+        reservation
+        for pool in other_pools(reader, own)
+        if any(lane.anchor or lane.last_workloads for lane in pool.lanes)
+        for reservation in reservations_of(reader, pool, pool.lanes, policy_of(pool), now)
+    ]
 
-    Pods form one workload if they share a controller or a PodDisruptionBudget.
-    A finished rotation is included until the
-    RotationPolicy's ``cooldownAfter`` has passed.
-    """
-    # The other NodePools are read from the API server.
-    lanes = (lane for pool in other_pools(reader, own) for lane in lanes_of(pool))
-    return reservations_of(reader, (*own.siblings, *lanes), policies, now)
+
+def reservations_of_others(
+    reader: Reader,
+    pool: Pool,
+    own: Lane,
+    policies: tuple[Policy | InvalidPolicy, ...],
+    now: datetime,
+) -> list[WorkloadReservation]:
+    """Return the reservations of all lanes in the cluster other than ``own``, which belongs to ``pool``."""
+
+    def policy_of(each: Pool) -> Policy | None:
+        return resolve_governance(policies, each.labels).policy
+
+    in_pool = reservations_of(reader, pool, pool.other_lanes(own), policy_of(pool), now)
+    return in_pool + reservations_elsewhere(reader, pool, policy_of, now)
 
 
 def reservations_of(
-    reader: Reader,
-    lanes: Iterable[Pool],
-    policies: tuple[Policy | InvalidPolicy, ...],
-    now: datetime,
-) -> tuple[WorkloadReservation, ...]:
-    """Return a record for each rotation in ``lanes``, listing the workloads whose Pods the rotation evicts.
-
-    A workload is a Pod's controller or a PodDisruptionBudget. A finished rotation is included until the
-    RotationPolicy's ``cooldownAfter`` has passed.
-    """
+    reader: Reader, pool: Pool, lanes: Iterable[Lane], policy: Policy | None, now: datetime
+) -> list[WorkloadReservation]:
+    """Return a reservation for each of the ``lanes`` whose rotation is in progress or has just ended."""
     reservations = []
-    for pool in lanes:
-        if pool.anchor is not None:
+    for lane in lanes:
+        if lane.anchor is not None:
             # A rotation that an older version started has no recorded workloads, so read them from its
             # Node.
-            reservations.append(
-                WorkloadReservation(
-                    pool, pool.workloads or _read_claim_workloads(reader, pool.anchor)
-                )
-            )
-        elif pool.last_workloads:
-            until = reserved_until(pool, resolve_governance(policies, pool.labels).policy, now)
-            reservations += (
-                [] if until is None else [WorkloadReservation(pool, pool.last_workloads, until)]
-            )
-    return tuple(reservations)
+            workloads = lane.workloads or _read_claim_workloads(reader, lane.anchor)
+            reservations.append(WorkloadReservation(pool.name, lane, workloads))
+        elif lane.last_workloads and (until := reserved_until(lane, policy, now)):
+            reservations.append(WorkloadReservation(pool.name, lane, lane.last_workloads, until))
+    return reservations
 
 
 def _read_claim_workloads(reader: Reader, anchor: str) -> frozenset[str]:
@@ -177,15 +179,15 @@ def _read_claim_workloads(reader: Reader, anchor: str) -> frozenset[str]:
     return frozenset() if claim is None else workloads_on(reader, claim.node_name)
 
 
-def reserved_until(pool: Pool, policy: Policy | None, now: datetime) -> datetime | None:
+def reserved_until(lane: Lane, policy: Policy | None, now: datetime) -> datetime | None:
     """Return until when the lane's last rotation reserves its workloads, or None if it no longer does.
 
     The reservation lasts for ``cooldownAfter``, and for as long as the workloads have not recovered. In the
     second case the end is unknown, and the result is the time at which to look again.
     """
-    if policy is None or not isinstance(pool.last_rotation_at, datetime):
+    if policy is None or not isinstance(lane.last_rotation_at, datetime):
         return None
-    until, move = add_clamped(pool.last_rotation_at, policy.cooldown_after), pool.verifying
+    until, move = add_clamped(lane.last_rotation_at, policy.cooldown_after), lane.verifying
     if now < until:
         return until
     recovering = move is not None and move.recovered is None and blocks_lane(move, policy)
@@ -200,9 +202,10 @@ def find_overlapping_reservation(
     ``reservations`` has one record for each running or recently finished rotation. ``workloads`` are hashes
     of Pod controllers and PodDisruptionBudgets.
     """
-    return next(
-        (reservation for reservation in reservations if reservation.workloads & workloads), None
-    )
+    for reservation in reservations:
+        if not reservation.workloads.isdisjoint(workloads):
+            return reservation
+    return None
 
 
 def awaited_annotation_for(claim: Claim, workloads: frozenset[str]) -> str | None:

@@ -39,7 +39,6 @@ from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.closing_checks import ClosingChecks
 from hooks.rotation.selection.turns import Turns
 from hooks.rotation.state.closed_nodes import closed_since
-from hooks.rotation.state.lanes import active_lanes_of
 
 MAX_CHANGES: Final = 10
 """The most Nodes that one sync closes, and the most that it reopens. Each change causes the next sync."""
@@ -89,7 +88,7 @@ class _Review:
             situation = without_opted_out_nodes(situation, view.reader.briefly(), until)
         self._turns = Turns(view.obs, situation, until)
         self._checks = ClosingChecks(view.obs, situation, view.reader, jobs)
-        self._lanes = {lane.anchor: lane for lane in active_lanes_of(view.pool)}
+        self._lanes = {lane.anchor: lane for lane in view.pool.active_lanes}
         # A surge changes the number of NodeClaims. The limit for closing counts neither the old nodes nor
         # those being deleted, and the limit for staying closed counts both.
         staying = sum(not c.deleting and c.name not in self._lanes for c in view.obs.claims)
@@ -242,7 +241,8 @@ class _Review:
         except ReadError:
             self._next_closing = view.now + SHORT_RESYNC_DELAY
             return ()
-        if pool is None or pool_obstacle(replace(self._situation, pool=pool)):
+        policy = self._situation.policy
+        if pool is None or pool_obstacle(Situation(replace(view.obs, pool=pool), policy)):
             return ()
         still_open = [name for name in nodes if name not in closed]
         room = max(self._limit - len(closed), 0)

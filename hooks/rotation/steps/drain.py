@@ -23,7 +23,7 @@ from hooks.rotation.model.decision import (
     delay_until_next_sync,
 )
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write
@@ -75,13 +75,13 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
     nodes (``strategy: Recreate``).
     """
     claim = rotation.claim
-    selected_line = candidate_selected_line(rotation, claim, rotation.pool.mode)
+    selected_line = candidate_selected_line(rotation, claim, rotation.lane.mode)
     risks = pinned_pod_risks(rotation.reader.pods_on(claim.node_name))
     warnings = pods_may_wait_events(rotation.pool, claim, risks, rotation.now)
     return Decision(
         Step.DELETE_WITHOUT_SUCCESSOR,
         # A forceful fallback rotates a node that is about to expire. Recreate applies to every node.
-        Reason.FORCEFUL_FALLBACK if rotation.pool.mode is Mode.FALLBACK else Reason.DRAIN_STARTED,
+        Reason.FORCEFUL_FALLBACK if rotation.lane.mode is Mode.FALLBACK else Reason.DRAIN_STARTED,
         claim=claim.name,
         # Both writes are checked against the API server just before they are sent.
         writes=(rotation.patch(MARK_DRAINING), *_warn_and_delete(rotation)),
@@ -92,7 +92,7 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
 
 def resume_delete(rotation: GovernedRotation) -> Decision:
     """Delete a NodeClaim that an interrupted sync marked ``draining`` but did not delete."""
-    if rotation.pool.delete_decided:
+    if rotation.lane.delete_decided:
         return Decision(
             Step.RESUME_DELETE,
             Reason.DRAIN_STARTED,
@@ -107,7 +107,7 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
         Step.RESUME_DELETE,
         Reason.DECISION_RESTORED,
         claim=rotation.claim.name,
-        annotations=record_delete_decision(rotation.pool, rotation.started_at, rotation.now),
+        annotations=record_delete_decision(rotation.lane, rotation.started_at, rotation.now),
         placeholder=rotation.view.kept_placeholder,
         resync_after=SHORT_RESYNC_DELAY,
     )
@@ -116,7 +116,7 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
     """Return the deletion of the old NodeClaim, preceded by Warnings about each Pod that it may harm."""
     pool, claim, now, safety = rotation.pool, rotation.claim, rotation.now, rotation.policy.safety
-    last_chance = is_last_chance(rotation.policy, pool, claim, now)
+    last_chance = is_last_chance(rotation.policy, rotation.lane, claim, now)
     if safety.enforce and not last_chance:
         # The delete guard refuses a harmful drain.
         return (rotation.deletion(),)
@@ -148,7 +148,7 @@ def step_back(rotation: GovernedRotation) -> Decision:
         else rotation.delete_refusal or Reason.STATE_CHANGED,
         claim=rotation.claim.name,
         writes=(rotation.patch({names.STATE: ClaimState.PENDING}),),
-        annotations=clear_delete_decision(rotation.pool),
+        annotations=clear_delete_decision(rotation.lane),
         placeholder=desired_placeholder(rotation, settled=False).placeholder,
         resync_after=SHORT_RESYNC_DELAY,
     )
@@ -170,13 +170,13 @@ def withdraw_fallback(rotation: GovernedRotation) -> Decision:
         detail=refusal.value if refusal is not None else "",
         claim=rotation.claim.name,
         writes=(reset, *unprotect(rotation.view)),
-        annotations=clear_rotation(rotation.pool),
+        annotations=clear_rotation(rotation.lane),
     )
 
 
 def draining(rotation: Rotation) -> Decision:
     """Wait for Karpenter to drain the old node, and report the drain as stuck if it takes too long."""
-    claim, pool, now = rotation.claim, rotation.pool, rotation.now
+    claim, lane, now = rotation.claim, rotation.lane, rotation.now
     since = claim.deleting_since or now
     grace = claim.termination_grace_period
     max_drain_time = (grace if isinstance(grace, timedelta) else ASSUMED_GRACE_PERIOD) + SYNC_MARGIN
@@ -191,7 +191,7 @@ def draining(rotation: Rotation) -> Decision:
         Reason.DRAIN_STUCK if stuck else Reason.DRAINING,
         claim=claim.name,
         writes=_label_successor(rotation),
-        annotations={} if pool.delete_decided else record_delete_decision(pool, None, since),
+        annotations={} if lane.delete_decided else record_delete_decision(lane, None, since),
         resync_after=DEFAULT_RESYNC_DELAY
         if stuck
         else delay_until_next_sync(now, add_clamped(since, max_drain_time)),
@@ -214,13 +214,13 @@ def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
 
 def _drain_started_lines(rotation: GovernedRotation) -> tuple[LogLine, ...]:
     """Return the "drain started" log line, preceded by "surge node ready" if the new node came first."""
-    mode: tuple[str, LogValue] = ("mode", rotation.pool.mode.value)
+    mode: tuple[str, LogValue] = ("mode", rotation.lane.mode.value)
     node: tuple[str, LogValue] = ("node", rotation.claim.node_name)
     started = LogLine("drain started", (node, mode))
     if not rotation.is_surge:
         return (started,)
     host = rotation.host
     fields: list[tuple[str, LogValue]] = [("node", host.name)] if host is not None else []
-    if rotation.pool.surge_wait:
-        fields.append(("wait", rotation.pool.surge_wait))
+    if rotation.lane.surge_wait:
+        fields.append(("wait", rotation.lane.surge_wait))
     return (LogLine("surge node ready", tuple(fields)), started)

@@ -19,7 +19,6 @@ from hooks.rotation.model.records import DriftProbe
 from hooks.rotation.policy.schedule import SYNC_MARGIN
 from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.annotations import Changes
-from hooks.rotation.state.lanes import active_lanes_of
 from hooks.rotation.state.records import to_annotation
 
 
@@ -59,8 +58,6 @@ def _advance(view: View, probe: DriftProbe) -> DriftProbe | None:
     for claim in newer:
         if claim.created <= view.now - max(age, timedelta(0)) and drifted_early(view.reader, claim):
             return replace(probe, looping=claim.name)
-    if probe.ended is None and all(
-        lane.anchor != probe.claim for lane in active_lanes_of(view.pool)
-    ):
+    if probe.ended is None and all(lane.anchor != probe.claim for lane in view.pool.active_lanes):
         return replace(probe, ended=view.now.replace(microsecond=0))
     return None if age > EARLY_DRIFT else probe

@@ -13,7 +13,7 @@ from hooks.rotation.cleanup.unused_nodes import unused_node_deletions
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import ZERO, format_go_duration
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
@@ -24,14 +24,13 @@ from hooks.rotation.state.annotations import (
     record_attempt_end,
     record_rotation_success,
 )
-from hooks.rotation.state.lanes import in_lane
 from hooks.rotation.steps.protect import record_successor, unprotect
 from hooks.rotation.steps.start import NOT_GOVERNED
 
 
 def stand_down(view: View) -> Decision:
     """Undo the rotation's changes to Nodes, such as the cordon, because the NodePool is being deleted."""
-    anchor, writes = view.pool.anchor, unprotect(view)
+    anchor, writes = view.lane.anchor, unprotect(view)
     # No rotation starts and no NodeClaim is deleted in a NodePool that is being deleted.
     return Decision(Step.STAND_DOWN, Reason.POOL_DELETING, claim=anchor, writes=writes)
 
@@ -43,16 +42,16 @@ def completed(view: View) -> Decision:
         return view.stop(changed)
     announce = events.completed_event(view)
     report = LogLine("rotation complete", _duration_fields(view, announce), once=announce.name)
-    policy, move = view.governance.policy, view.pool.moving
+    policy, move = view.governance.policy, view.lane.moving
     # The successor stays protected during the verification. Its markers are removed as orphans afterwards.
     kept = move.successor if move and policy and policy.safety.enforce else None
     released = (write for write in unprotect(view) if write.node != kept)
     return Decision(
         Step.COMPLETED,
         Reason.ROTATION_COMPLETED,
-        claim=view.pool.anchor,
+        claim=view.lane.anchor,
         writes=(*released, announce),
-        annotations=record_rotation_success(view.pool, view.governance.policy, view.now),
+        annotations=record_rotation_success(view.lane, view.governance.policy, view.now),
         reports=(report,),
         events=_fallback_events(view),
     )
@@ -69,9 +68,9 @@ def vanished(view: View) -> Decision:
     return Decision(
         Step.VANISHED,
         Reason.ROTATION_EXPIRED,
-        claim=view.pool.anchor,
+        claim=view.lane.anchor,
         writes=(*unprotect(view), announce),
-        annotations=clear_rotation(view.pool),
+        annotations=clear_rotation(view.lane),
         reports=(LogLine("rotation expired", once=announce.name, warning=True),),
     )
 
@@ -87,7 +86,7 @@ def deleted_by_others(rotation: Rotation) -> Decision:
         claim=rotation.claim.name,
         # Create the Event before marking the NodeClaim, so that a crash in between cannot lose the Event.
         writes=(rotation.claim_precondition(), *unprotect(rotation.view), announce, end_attempt),
-        annotations=clear_rotation(rotation.pool),
+        annotations=clear_rotation(rotation.lane),
         reports=(LogLine("rotation expired", once=announce.name, warning=True),),
     )
 
@@ -104,7 +103,7 @@ def expired(rotation: Rotation) -> Decision:
         Reason.ROTATION_EXPIRED,
         claim=rotation.claim.name,
         writes=unprotect(rotation.view),
-        annotations=clear_rotation(rotation.pool),
+        annotations=clear_rotation(rotation.lane),
     )
 
 
@@ -115,7 +114,7 @@ def governance_lost(rotation: Rotation) -> Decision:
         created_during_attempt(other, claim) and not other.deleting for other in view.obs.claims
     )
     needs_cleanup = has_new_node and rotation.is_surge and claim.state is ClaimState.PENDING
-    if needs_cleanup and (view.kept_placeholder is not None or view.pool.delete_decided):
+    if needs_cleanup and (view.kept_placeholder is not None or view.lane.delete_decided):
         # As in a rollback, the new node may be deleted only after a hook response has removed the
         # placeholder Pod.
         return Decision(
@@ -123,7 +122,7 @@ def governance_lost(rotation: Rotation) -> Decision:
             Reason.WITHDRAWING,
             claim=claim.name,
             writes=(rotation.patch(record_successor(rotation)),),
-            annotations=clear_delete_decision(view.pool),
+            annotations=clear_delete_decision(view.lane),
             resync_after=SHORT_RESYNC_DELAY,
         )
     cleanup = unused_node_deletions(view.obs, claim, None) if needs_cleanup else ()
@@ -150,7 +149,7 @@ def governance_lost(rotation: Rotation) -> Decision:
         detail=reason.value,
         claim=claim.name,
         writes=(rotation.claim_precondition(), *cleanup, *unprotect(view), *final_writes),
-        annotations=clear_rotation(rotation.pool),
+        annotations=clear_rotation(rotation.lane),
         reports=(report,),
     )
 
@@ -168,13 +167,13 @@ def _outcome_changed(view: View) -> Reason | None:
         return Reason.POOL_GONE
     return (
         None
-        if _rotation_state(in_lane(current, view.pool.lane)) == _rotation_state(view.pool)
+        if _rotation_state(current.lane(view.lane.number)) == _rotation_state(view.lane)
         else Reason.OUTCOME_CHANGED
     )
 
 
-def _rotation_state(pool: Pool) -> tuple[str | None, str | None, bool, Mode]:
-    return pool.anchor, pool.anchor_uid, pool.delete_decided, pool.mode
+def _rotation_state(lane: Lane) -> tuple[str | None, str | None, bool, Mode]:
+    return lane.anchor, lane.anchor_uid, lane.delete_decided, lane.mode
 
 
 def _fallback_events(view: View) -> tuple[EmitEvent, ...]:
@@ -185,15 +184,15 @@ def _fallback_events(view: View) -> tuple[EmitEvent, ...]:
     # The sync that deleted the old NodeClaim may have crashed before it emitted this Event, and the
     # NodeClaim may be gone by the next sync. The Event is therefore attempted again when the rotation
     # completes.
-    pool = view.pool
-    since = pool.draining_at
+    lane = view.lane
+    since = lane.draining_at
     recent = isinstance(since, datetime) and view.now - since <= events.EVENT_REPEAT_PERIOD
-    fallback = pool.mode is not Mode.SURGE and pool.anchor_uid is not None
+    fallback = lane.mode is not Mode.SURGE and lane.anchor_uid is not None
     return (events.deleted_without_successor_event(view),) if fallback and recent else ()
 
 
 def _duration_fields(view: View, announce: EmitEvent) -> tuple[tuple[str, LogValue], ...]:
-    fields: list[tuple[str, LogValue]] = [("mode", view.pool.mode.value)]
+    fields: list[tuple[str, LogValue]] = [("mode", view.lane.mode.value)]
     fields += [(phase, format_go_duration(span)) for phase, span in announce.durations]
     if events.DRAIN in dict(announce.durations):
         total = sum((span for _, span in announce.durations), ZERO)

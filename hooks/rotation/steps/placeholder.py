@@ -28,7 +28,6 @@ from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.schedule import PLACEHOLDER_CREATION_TIMEOUT
 from hooks.rotation.reports.events import clamp_events, pods_may_wait_events
 from hooks.rotation.selection.candidates import near_deadline_hosts
-from hooks.rotation.state.lanes import lane_of
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
@@ -126,7 +125,7 @@ def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredP
         return DesiredPlaceholder(
             None, Reason.CANDIDATE_NODE_GONE if gone else Reason.SURGE_PENDING
         )
-    pool = lane_of(rotation.reader.pool(rotation.pool.name), claim.name)
+    pool = rotation.reader.pool(rotation.pool.name)
     current_claim = rotation.reader.claim(claim.name)
     refusal = create_guard(pool, current_claim, claim.name, claim.uid)
     if refusal is not None or pool is None or current_claim is None:
@@ -150,7 +149,7 @@ def _new_placeholder(
     """
     obs = rotation.view.obs
     old_hostname = claim.hostname or claim.node_name
-    expiring_hosts = near_deadline_hosts(obs, rotation.governed.situation, claim.name)
+    expiring_hosts = near_deadline_hosts(rotation.governed.situation, claim.name)
     avoided = frozenset(n.avoided for n in obs.nodes if n.avoided and marked_for(n, claim.name))
     pods = pods_with_volumes(rotation.reader, node.name)
     built = build_placeholder(

@@ -24,7 +24,7 @@ from hooks.rotation.successor.node_fit import AvoidReason
 
 def unprotect(view: View) -> tuple[UnprotectNode, ...]:
     """Return the writes that remove noderotation's ``do-not-disrupt`` and cordon from a rotation's Nodes."""
-    anchor = view.pool.anchor
+    anchor = view.lane.anchor
     if anchor is None:
         return ()
     # Cover every Node that has the rotation's `surge-for` label. Also cover the old node, the new node and
@@ -89,7 +89,7 @@ def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
     # placeholder Pods off a Node.
     if pod.node_name == rotation.claim.node_name or host is None or host.avoided:
         return True
-    return belongs_to_other_lane(rotation.pool, host) or is_being_removed(
+    return belongs_to_other_lane(rotation.pool, rotation.lane, host) or is_being_removed(
         host, rotation.view.claim_of(host)
     )
 

@@ -106,23 +106,23 @@ def respond_to_refusals(
         ),
         examined={**decision.examined, **skipped},
         figures=decision.figures,
-        lane=obs.pool.lane,
+        lane=obs.lane.number,
     )
 
 
 def _end_rotation(view: View) -> Decision:
     """Abort the rotation. If it is already aborted, end it without recording anything on the NodeClaim."""
-    pool, claim = view.pool, view.claim
+    lane, claim = view.lane, view.claim
     stopped = view.stop(Reason.WRITE_REFUSED)
-    if claim is None or pool.abort != claim.name:
+    if claim is None or lane.abort != claim.name:
         # Metacontroller writes the NodePool's annotations, so they do not depend on the refused permission.
-        abort = dict.fromkeys((names.ABORT, names.REFUSED), pool.anchor)
-        return replace(stopped, annotations=with_lane_keys(pool, abort))
-    ended = clear_rotation(pool) | {names.LAST_FAILURE_AT: format_timestamp(view.now)}
+        abort = dict.fromkeys((names.ABORT, names.REFUSED), lane.anchor)
+        return replace(stopped, annotations=with_lane_keys(lane, abort))
+    ended = clear_rotation(lane) | {names.LAST_FAILURE_AT: format_timestamp(view.now)}
     return replace(
         stopped,
         writes=(Rotation(view, claim).claim_precondition(), *unprotect(view)),
-        annotations=with_lane_keys(pool, ended),
+        annotations=with_lane_keys(lane, ended),
         placeholder=None,
         pre_pull_pod=None,
     )

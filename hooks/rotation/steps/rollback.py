@@ -16,7 +16,7 @@ from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
 from hooks.rotation.model.images import PullProblem
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import ReadError
@@ -165,7 +165,7 @@ def rest(rotation: GovernedRotation) -> Decision:
     """End a failed rotation that cannot be retried yet, so that the NodePool can rotate another node."""
     claim, last = rotation.claim, rotation.pool.last_failure_at
     unreported = _unreported_failure(rotation) or ()
-    annotations = clear_rotation(rotation.pool)
+    annotations = clear_rotation(rotation.lane)
     failed_at = claim.failed_at
     # Advance the NodePool's `last-failure-at` to the time of the failure, and never move it back, so that
     # the policy's failurePause always applies.
@@ -223,7 +223,7 @@ def _fail_attempt(
             rotation.patch(changes),
             event,
         ),
-        annotations=clear_rotation(rotation.pool) | failed_at,
+        annotations=clear_rotation(rotation.lane) | failed_at,
         reports=(_failure_line(rotation, event, text, retry_count, rotation.now),),
     )
 
@@ -274,7 +274,7 @@ def _postpone_attempt(
             event,
             end_attempt,
         ),
-        annotations=clear_rotation(rotation.pool),
+        annotations=clear_rotation(rotation.lane),
         reports=(LogLine("attempt postponed", (("why", text),), once=event.name),),
     )
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from typing import Final
 
 from hooks import names
@@ -16,7 +17,7 @@ from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.decision import Decision, LogLine, LogValue, Step, delay_until_next_sync
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.reason_traits import On
 from hooks.rotation.model.reasons import Reason
@@ -26,16 +27,16 @@ from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.events import claim_event, event_name, pool_event, with_period
-from hooks.rotation.selection.select import Selection, select
+from hooks.rotation.selection.search import Selection, awaited_annotation, choose
+from hooks.rotation.selection.select import select
 from hooks.rotation.state.annotations import (
     Changes,
     clear_rotation,
     record_rotation_start,
     reserve_workloads,
 )
-from hooks.rotation.state.lanes import active_lanes_of
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.state.workloads import WorkloadReservation, awaited_annotation_for
+from hooks.rotation.state.workloads import WorkloadReservation
 from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.drift import record_drift_start
 from hooks.rotation.steps.protect import unprotect
@@ -45,8 +46,6 @@ NOT_GOVERNED: Final = {
     GovernanceKind.CONFLICT: Reason.POLICY_CONFLICT,
     GovernanceKind.INVALID: Reason.POLICY_INVALID,
 }
-_MAX_TRIED: Final = 6
-_MAX_TRIED_PER_TYPE: Final = 2
 
 
 def begin(view: View) -> Decision:
@@ -63,20 +62,14 @@ def begin(view: View) -> Decision:
     pool_blocker = governed.pool_blocker
     if pool_blocker is not None and pool_blocker.reason is not Reason.DRY_RUN:
         return _idle(view, pool_blocker, Selection())
-    selection = select(view.obs, governed.situation, view.reader)
+    selection, capacity_blocker = choose(
+        partial(select, governed.situation, view.reader), partial(_capacity_blocker, view, governed)
+    )
     claim = selection.claim
     if claim is None:
         return _idle(view, _selection_blocker(view, governed, selection), selection)
-    capacity_blocker = _capacity_blocker(view, governed, claim)
     if capacity_blocker is not None:
-        smaller = (
-            _select_within_limits(view, governed, claim)
-            if capacity_blocker.reason is Reason.NO_HEADROOM
-            else None
-        )
-        if smaller is None:
-            return _idle(view, capacity_blocker, selection)
-        claim, selection = smaller
+        return _idle(view, capacity_blocker, selection)
     mode = mode_for(governed.policy, claim, view.now)
     if pool_blocker is not None:
         return _idle(
@@ -86,40 +79,9 @@ def begin(view: View) -> Decision:
 
 
 def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBlocker | None:
-    """Return why no new node can be provisioned to replace ``claim``, or None if nothing prevents it.
-
-    An example is that the new node would exceed the NodePool's ``spec.limits``.
-    """
+    """Return why no new node can be provisioned to replace ``claim``, or None if nothing prevents it."""
     candidate = governed.candidate(view.reader, claim, mode_for(governed.policy, claim, view.now))
     return candidate_blocker(candidate, CAPACITY_CHECKS)
-
-
-def _select_within_limits(
-    view: View, governed: Governed, first: Claim
-) -> tuple[Claim, Selection] | None:
-    """Find another due NodeClaim whose replacement fits within the NodePool's ``spec.limits``.
-
-    ``first`` is the preferred NodeClaim, whose replacement does not fit. Return the other NodeClaim and the
-    search result that contains it, or None if the search finds none.
-    """
-    tried = [first]
-
-    def should_skip(claim: Claim) -> bool:
-        # Try only a few NodeClaims of each instance type, and a few in total.
-        same_type = [other.name for other in tried if other.instance_type == claim.instance_type]
-        return (
-            claim.name in same_type
-            or len(same_type) >= _MAX_TRIED_PER_TYPE
-            or len(tried) >= _MAX_TRIED
-        )
-
-    while True:
-        found = select(view.obs, governed.situation, view.reader, should_skip)
-        if found.claim is None:
-            return None
-        if _capacity_blocker(view, governed, found.claim) is None:
-            return found.claim, found
-        tried.append(found.claim)
 
 
 def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
@@ -134,8 +96,8 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
         Step.START_FALLBACK if is_fallback else Step.START,
         Reason.FORCEFUL_FALLBACK if is_fallback else Reason.ROTATION_STARTED,
         claim=claim.name,
-        annotations=record_rotation_start(view.pool, claim, mode, view.now)
-        | reserve_workloads(view.pool, selection.workloads)
+        annotations=record_rotation_start(view.lane, claim, mode, view.now)
+        | reserve_workloads(view.lane, selection.workloads)
         | _record_circumstances(view, candidate, selection),
         reports=_skipped_node_lines(selection),
         events=_skipped_node_events(view, selection),
@@ -181,7 +143,7 @@ def give_way(rotation: GovernedRotation) -> Decision:
         detail=rivals[0].message if rivals else "",
         claim=rotation.claim.name,
         writes=(rotation.claim_precondition(), *unprotect(rotation.view)),
-        annotations=clear_rotation(rotation.pool),
+        annotations=clear_rotation(rotation.lane),
     )
 
 
@@ -191,8 +153,8 @@ def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bo
     The two rotations conflict because both would move Pods of the same workload.
     """
     # The rival cancels itself if the name of its NodePool sorts later and it has not begun an attempt.
-    later = rival.pool.name > rotation.pool.name
-    claim = rotation.reader.claim(rival.pool.anchor) if later and rival.pool.anchor else None
+    later = rival.pool > rotation.pool.name
+    claim = rotation.reader.claim(rival.lane.anchor) if later and rival.lane.anchor else None
     return claim is not None and claim.state in {None, ClaimState.FAILED}
 
 
@@ -248,25 +210,6 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
     )
 
 
-def _awaited_annotation(view: View, selection: Selection) -> str | None:
-    """Return the value for the NodePool's ``awaited`` annotation, which claims the next turn for one node.
-
-    That node is waiting because another NodePool is evicting Pods of a workload that also runs on the node.
-    Other NodePools read the annotation and let the node rotate next. Return None if no node needs a turn.
-    """
-    if selection.awaited is None or view.governed is None:
-        return None
-    claim, workloads = selection.awaited
-    # Other NodePools should yield only to a node that could then be rotated, so the node must pass the
-    # capacity checks. The value lists the node's expiry time and workloads, and is None if the node never
-    # expires.
-    return (
-        None
-        if _capacity_blocker(view, view.governed, claim)
-        else awaited_annotation_for(claim, workloads)
-    )
-
-
 def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
     """Return the Event that warns that a node deleted by an earlier rotation has not been replaced in time.
 
@@ -275,7 +218,7 @@ def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
     """
     pool, day = view.pool, view.now.date().isoformat()
     # The name makes the Event appear once a day for each such rotation.
-    name = event_name(pool.uid, blocker.reason, str(pool.last_rotation_at), day)
+    name = event_name(pool.uid, blocker.reason, str(view.lane.last_rotation_at), day)
     note = (
         f"{blocker.detail}. The wait has lasted longer than surge.readyTimeout. Until the missing "
         "capacity is back, noderotation drains a node only if its replacement is ready. Check "
@@ -290,9 +233,10 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
     ``blocker`` is the reason to report, such as a closed maintenance window.
     """
     resync_times: list[datetime | None] = [selection.next_change, blocker.until]
-    missing = None
+    missing = awaited = None
     if view.governed is not None:
         policy = view.governed.policy
+        awaited = awaited_annotation(selection, partial(_capacity_blocker, view, view.governed))
         resync_times.append(next_schedule_boundary(policy, view.now))
         # A missing replacement is reported even if no other node is due.
         missing = replacement_blocker(view.obs, policy) if policy.recreate else None
@@ -307,7 +251,7 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
     if selection.census:
         fields.append(("passed_over", dict(selection.census)))
     # Include the end of the last attempt, so that the same reason is logged again after each attempt.
-    level = repr((fields, view.pool.last_rotation_at, view.pool.last_failure_at, blocker.overdue))
+    level = repr((fields, view.lane.last_rotation_at, view.pool.last_failure_at, blocker.overdue))
     needs_attention = blocker.reason.traits.warns or blocker.overdue
     line = LogLine(
         "no candidate", tuple(fields), on_change=True, change_key=level, warning=needs_attention
@@ -321,7 +265,7 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
         # Partial counts would differ at every sync, so only the sync that completes them logs the line.
         reports=_skipped_node_lines(selection) + (() if selection.partial else (line,)),
         events=(*_skipped_node_events(view, selection), *overdue_events[:1]),
-        awaited=_awaited_annotation(view, selection),
+        awaited=awaited,
         census=selection.census,
         examined=selection.examined,
         eligible=selection.eligible,
@@ -357,5 +301,5 @@ def _findings(view: View) -> tuple[Finding, ...]:
     return tuple(
         finding
         for finding in found
-        if finding.code != Code.NO_HEADROOM or not active_lanes_of(view.pool)
+        if finding.code != Code.NO_HEADROOM or not view.pool.active_lanes
     )

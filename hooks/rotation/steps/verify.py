@@ -14,7 +14,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.guards import is_being_removed
-from hooks.rotation.checks.start import claim_is_due
+from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_pods
 from hooks.rotation.health.recovery import (
@@ -33,7 +33,7 @@ from hooks.rotation.model.decision import (
     delay_until_next_sync,
 )
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed, format_go_duration
-from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ListTooLongError, ReadError
 from hooks.rotation.model.reasons import Reason
@@ -44,7 +44,6 @@ from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.reports.events import with_period
 from hooks.rotation.reports.safety_events import move_event, not_recovered_event
 from hooks.rotation.selection.candidates import rotation_queue
-from hooks.rotation.state.lanes import active_lanes_of, lanes_of
 from hooks.rotation.state.records import blocks_lane, to_annotation
 
 _NO_POLICY: Final = Policy("", Selector(), (), cooldown_after=ZERO)
@@ -79,7 +78,7 @@ def review_rotations(view: View, decision: Decision) -> Review:
     """
     policy = view.governance.policy or _NO_POLICY
     review = Review()
-    lanes = [(lane, lane.verifying) for lane in lanes_of(view.pool) if lane.verifying is not None]
+    lanes = [(lane, lane.verifying) for lane in view.pool.lanes if lane.verifying is not None]
     for lane, move in lanes:
         review += _Verification(view, policy, lane, move).review()
     if decision.step is Step.COMPLETED and not lanes:
@@ -102,15 +101,15 @@ def _verify_at_once(view: View, policy: Policy) -> Review:
     That saves a sync, because Pods are usually Ready again before the old instance has terminated. Any
     other result is left to the next sync, which finds the ``verifying`` annotation in its request.
     """
-    moving = view.pool.moving
+    moving = view.lane.moving
     if moving is None or moving.canary or not moving.surge:
         return Review()
     move = replace(moving, completed=view.now.replace(microsecond=0))
-    review = _Verification(view, policy, view.pool, move).review()
+    review = _Verification(view, policy, view.lane, move).review()
     if review.verified is None:
         return Review()
     # The record is stored even without a cooldown, because the successor still has its markers.
-    key = names.lane_key(view.pool.lane, names.VERIFYING)
+    key = lane_key(view.lane.number, names.VERIFYING)
     return review + Review(Upkeep({key: to_annotation(review.verified)}))
 
 
@@ -121,13 +120,13 @@ def _leads_to_a_drain(view: View, decision: Decision) -> bool:
     if decision.step in {Step.DELETE, Step.COMPLETED} or (
         decision.step is Step.AWAIT_SUCCESSOR and decision.writes
     ):
-        return len(active_lanes_of(view.pool)) > 1
-    return decision.step in {Step.START, Step.START_FALLBACK} or bool(active_lanes_of(view.pool))
+        return len(view.pool.active_lanes) > 1
+    return decision.step in {Step.START, Step.START_FALLBACK} or bool(view.pool.active_lanes)
 
 
 def _has_more_to_rotate(view: View) -> bool:
     governed = view.governed
-    return bool(active_lanes_of(view.pool)) or (
+    return bool(view.pool.active_lanes) or (
         governed is not None
         and any(claim_is_due(governed.situation, claim) is None for claim in view.obs.claims)
     )
@@ -151,11 +150,11 @@ def _is_not_ready(view: View, name: str) -> bool:
 class _Verification:
     """The verification of one lane's last rotation, as one sync sees it."""
 
-    def __init__(self, view: View, policy: Policy, lane: Pool, move: Move) -> None:
+    def __init__(self, view: View, policy: Policy, lane: Lane, move: Move) -> None:
         self._view = view
         self._policy = policy
         self._move = move
-        self._key = names.lane_key(lane.lane, names.VERIFYING)
+        self._key = lane_key(lane.number, names.VERIFYING)
         self._completed = move.completed or move.started
 
     def review(self) -> Review:
@@ -297,7 +296,7 @@ class _Verification:
     def _is_pressed_for_time(self) -> bool:
         """Return whether a node would miss its deadline if the NodePool waited for the soak."""
         governed = self._view.governed
-        queue = [] if governed is None else rotation_queue(self._view.obs, governed.situation)[0]
+        queue = [] if governed is None else rotation_queue(governed.situation)[0]
         waiting = (Queued(claim, blocked=False) for claim in queue)
         return bool(on_last_chance(self._policy, waiting, self._view.now))
 

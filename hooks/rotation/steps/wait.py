@@ -26,7 +26,7 @@ from hooks.rotation.model.durations import (
     format_go_duration,
     format_timestamp,
 )
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
@@ -141,7 +141,7 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
     change = record_successor(rotation)
     # Reserve the workloads again, because Pods may have arrived between the start and the cordon.
     reserved = reserve_workloads(
-        rotation.pool, workloads_on(rotation.reader, rotation.claim.node_name)
+        rotation.lane, workloads_on(rotation.reader, rotation.claim.node_name)
     )
     # Count the Ready Pods again too. The successor is known now, which decides whether this is a canary.
     # The request's copy of the successor may still lack its Node's name and its image, so use the one that
@@ -153,7 +153,7 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
     move = plan_move(
         view.obs, rotation.reader, rotation.policy, rotation.claim, Mode.SURGE, successor
     )
-    if move is not None or names.MOVING in rotation.pool.leftovers:
+    if move is not None or names.MOVING in rotation.lane.leftovers:
         reserved[names.MOVING] = None if move is None else to_annotation(move)
     start_events, lines = (
         _report_start(rotation, started_at) if started_at is not None else ((), ())
@@ -164,7 +164,7 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         claim=rotation.claim.name,
         writes=((rotation.patch(change),) if change else ()) + protect_successor(rotation),
         # The NodeClaim is deleted only once a sync request shows that this decision has been persisted.
-        annotations=record_delete_decision(rotation.pool, started_at, rotation.now) | reserved,
+        annotations=record_delete_decision(rotation.lane, started_at, rotation.now) | reserved,
         placeholder=rotation.view.kept_placeholder,
         reports=lines,
         events=start_events,
@@ -203,7 +203,7 @@ def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reas
         step,
         reason,
         claim=claim.name,
-        annotations=clear_delete_decision(rotation.pool),
+        annotations=clear_delete_decision(rotation.lane),
         placeholder=desired_placeholder(rotation, settled=False).placeholder,
         resync_after=SHORT_RESYNC_DELAY,
     )

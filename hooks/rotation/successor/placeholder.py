@@ -175,7 +175,9 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
     node_rules = choose_node_affinity(pool, policy, claim, node, label_requirements)
     hosts = (node.labels.get(names.HOSTNAME_LABEL, node.name), *context.due_hosts)
     not_rejected = (Requirement(names.AVOID, "DoesNotExist"),) if context.avoided else ()
-    only_rotation = policy.parallelism == 1 and not any(sibling.anchor for sibling in pool.siblings)
+    only_rotation = policy.parallelism == 1 and all(
+        lane.anchor == claim.name for lane in pool.active_lanes
+    )
     parts = {
         "nodeAffinity": node_affinity(
             (*node_rules.required, *not_rejected),

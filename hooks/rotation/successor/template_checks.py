@@ -13,7 +13,8 @@ from math import ceil
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod, Toleration
 from hooks.rotation.model.quantity import format_quantity

@@ -7,23 +7,22 @@ from dataclasses import replace
 import pytest
 
 from hooks.rotation.checks.canary import canary_ahead
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.records import Move, Workload
 from tests.rotation.health.objects import NOW, claim, reader_of
 
 
-def lane(number: int, name: str, *, decided: bool = True, canary: bool = True) -> Pool:
+def lane(number: int, name: str, *, decided: bool = True, canary: bool = True) -> Lane:
     move = Move(name, NOW, canary=canary)
-    return Pool(
-        name="api", uid="api", lane=number, anchor=name, delete_decided=decided, moving=move
-    )
+    return Lane(number, anchor=name, delete_decided=decided, moving=move)
 
 
-def ahead(own: Pool, other: Pool, state: ClaimState | None = ClaimState.PENDING) -> str | None:
+def ahead(own: Lane, other: Lane, state: ClaimState | None = ClaimState.PENDING) -> str | None:
     """Return the canary that ``own`` waits for. A ``state`` of None means that the NodeClaims are gone."""
     claims = [claim(name, state=state) for name in "ab" if state is not None]
-    return canary_ahead(reader_of(claims=claims), replace(own, siblings=(other,)))
+    return canary_ahead(reader_of(claims=claims), Pool("api", lanes=(own, other)), own)
 
 
 def test_the_lower_lane_goes_first() -> None:
@@ -50,7 +49,7 @@ def test_no_lane_waits_for_an_undecided_canary_or_an_ordinary_drain() -> None:
 
 def test_only_a_surging_canary_waits_for_the_verification_of_an_ordinary_rotation() -> None:
     moved = Move("b", NOW, (Workload("shop", "StatefulSet", "db", 3),))
-    unverified = Pool(name="api", uid="api", lane=2, verifying=moved)
+    unverified = Lane(2, verifying=moved)
     verified = replace(unverified, verifying=replace(moved, workloads=()))
     fallback = replace(lane(1, "a"), moving=Move("a", NOW, canary=True, surge=False))
     assert ahead(lane(1, "a"), unverified) == "b"

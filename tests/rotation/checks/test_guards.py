@@ -20,8 +20,10 @@ from hooks.rotation.checks.guards import (
     may_delete_without_successor,
     surge_ready,
 )
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Lane, Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.pods import Budget, Pod, Volume
 from hooks.rotation.model.policy import Exclusion, Policy, Window
@@ -30,7 +32,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.policy.schedule import is_overdue
-from hooks.rotation.state.lanes import is_rotating_claim
+from tests.support.lanes import with_lane
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 STARTED = NOW - timedelta(minutes=20)
@@ -57,7 +59,9 @@ NEW = Claim(name="new", uid="u-new", created=NOW - timedelta(minutes=10), node_n
             pool="api", registered=True, ready=True)  # fmt: skip
 HOST = Node(name="node-new", owner_claim="new", labels={names.NODEPOOL_LABEL: "api"}, ready=True)
 POD = Pod(name="noderotation-surge-old", phase="Running", node_name="node-new", surge_for="old")
-POOL = Pool(name="api", uid="u-api", anchor="old", anchor_uid="u-old", delete_decided=True)
+POOL = Pool(
+    name="api", uid="u-api", lanes=(Lane(anchor="old", anchor_uid="u-old", delete_decided=True),)
+)
 
 
 @dataclass(frozen=True)
@@ -168,7 +172,7 @@ def test_an_attempt_is_overdue_when_it_is_older_than_ready_timeout(
 def test_an_anchor_without_a_uid_goes_by_the_name(
     anchor: str | None, uid: str | None, named: bool
 ) -> None:
-    assert is_rotating_claim(Pool("api", anchor=anchor, anchor_uid=uid), "old", "u-old") is named
+    assert Lane(anchor=anchor, anchor_uid=uid).is_rotating("old", "u-old") is named
 
 
 UNREADY = [
@@ -222,10 +226,12 @@ REFUSED = [
     (replace(READY, the_pool=None), Reason.POOL_GONE),
     *((replace(READY, the_pool=replace(POOL, **change)), why) for change, why in (
         ({"deleting": True}, Reason.POOL_DELETING),
+        ({"freeze": LATER}, Reason.FROZEN),
+    )),
+    *((replace(READY, the_pool=with_lane(POOL, 1, **change)), why) for change, why in (
         ({"anchor": "new"}, Reason.ANCHOR_ELSEWHERE),
         ({"anchor_uid": "u-x"}, Reason.ANCHOR_ELSEWHERE),
         ({"mode": Mode.FALLBACK}, Reason.MODE_CHANGED),
-        ({"freeze": LATER}, Reason.FROZEN),
         ({"abort": "old"}, Reason.ABORTED),
         ({"delete_decided": False}, Reason.DECISION_MISSING),
     )),
@@ -242,7 +248,7 @@ REFUSED = [
 
 def test_a_delete_goes_ahead_with_the_claim_as_it_was_read() -> None:
     assert delete_guard(READY, DELETE) == (None, OLD)
-    elsewhere = replace(READY, the_pool=replace(POOL, abort="new", freeze=NOW))
+    elsewhere = replace(READY, the_pool=with_lane(replace(POOL, freeze=NOW), abort="new"))
     assert delete_guard(elsewhere, DELETE) == (None, OLD)
 
 
@@ -253,11 +259,11 @@ def test_a_delete_is_refused(live: Live, why: Reason) -> None:
 
 def test_a_hold_goes_before_the_missing_decision() -> None:
     """The lost word is restored only when everything else holds; else the rotation steps back."""
-    live = replace(READY, the_pool=replace(POOL, delete_decided=False), pods=())
+    live = replace(READY, the_pool=with_lane(POOL, delete_decided=False), pods=())
     assert delete_guard(live, DELETE)[0] is Reason.PLACEHOLDER_MISSING
 
 
-BARE = replace(READY, the_pool=replace(POOL, mode=Mode.FALLBACK), pods=(), nodes=())
+BARE = replace(READY, the_pool=with_lane(POOL, mode=Mode.FALLBACK), pods=(), nodes=())
 FALLBACK = replace(DELETE, mode=Mode.FALLBACK)
 
 
@@ -281,7 +287,7 @@ def test_a_fallback_that_is_no_longer_ok_is_refused(write: DeleteRotatedClaim) -
 
 
 def at(now: datetime) -> Situation:
-    return Situation(now, POOL, POLICY, suspended=False, still_drains=None)
+    return Situation(Observation(now, POOL), POLICY)
 
 
 def test_the_last_moment_for_a_surge() -> None:
@@ -304,8 +310,8 @@ STRAY = replace(TAKEN, anchored=False)
 @pytest.mark.parametrize(("guard", "pool", "claim", "why"), [
     (TAKEN, POOL, OLD, None),
     (TAKEN, None, OLD, Reason.POOL_GONE),
-    (TAKEN, replace(POOL, anchor=None), OLD, Reason.ANCHOR_ELSEWHERE),
-    (TAKEN, replace(POOL, anchor_uid="u-x"), OLD, Reason.ANCHOR_ELSEWHERE),
+    (TAKEN, with_lane(POOL, anchor=None), OLD, Reason.ANCHOR_ELSEWHERE),
+    (TAKEN, with_lane(POOL, anchor_uid="u-x"), OLD, Reason.ANCHOR_ELSEWHERE),
     (TAKEN, POOL, None, Reason.CLAIM_GONE),
     (TAKEN, POOL, replace(OLD, uid="u-x"), Reason.CLAIM_GONE),
     (TAKEN, POOL, replace(OLD, deleting_since=NOW), Reason.CLAIM_DELETING),
@@ -317,8 +323,8 @@ STRAY = replace(TAKEN, anchored=False)
     (replace(TAKEN, started_at=Malformed("x")), POOL, replace(OLD, started_at=Malformed("x")),
      None),
     (STRAY, POOL, OLD, Reason.ANCHOR_ELSEWHERE),
-    (STRAY, replace(POOL, anchor="new", anchor_uid="u-new"), OLD, None),
-    (STRAY, replace(POOL, anchor_uid="u-x"), OLD, None),
+    (STRAY, with_lane(POOL, anchor="new", anchor_uid="u-new"), OLD, None),
+    (STRAY, with_lane(POOL, anchor_uid="u-x"), OLD, None),
 ])  # fmt: skip
 def test_the_claim_guard(
     guard: ClaimGuard, pool: Pool | None, claim: Claim | None, why: Reason | None
@@ -330,7 +336,7 @@ def test_the_claim_guard(
     (POOL, OLD, None),
     (None, OLD, Reason.POOL_GONE),
     (replace(POOL, deleting=True), OLD, Reason.POOL_GONE),
-    (replace(POOL, anchor=None), OLD, Reason.ANCHOR_ELSEWHERE),
+    (with_lane(POOL, anchor=None), OLD, Reason.ANCHOR_ELSEWHERE),
     (POOL, None, Reason.CLAIM_GONE),
     (POOL, replace(OLD, uid="u-x"), Reason.CLAIM_GONE),
     (POOL, replace(OLD, deleting_since=NOW), Reason.CLAIM_DELETING),

@@ -24,7 +24,8 @@ from hooks.rotation.checks.start import (
     pool_blocker,
 )
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
@@ -35,6 +36,7 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.reconcile import decide
 from tests.rotation.checks.test_guards import Live
+from tests.support.lanes import with_lane
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 HOUR = timedelta(hours=1)
@@ -48,9 +50,9 @@ OLD = Claim(
 LATE = replace(OLD, expire_after=10 * 24 * HOUR + timedelta(minutes=5))
 LEAVES = Claim("gone", "u-gone", NOW - 9 * 24 * HOUR, deleting_since=NOW, state=ClaimState.DRAINING)
 POOL = Pool("api", "u-api", expire_after=20 * 24 * HOUR, termination_grace_period=HOUR)
-ANCHORED = replace(POOL, anchor="old", anchor_uid="u-old")
+ANCHORED = with_lane(POOL, anchor="old", anchor_uid="u-old")
 MOVE = Move("earlier", NOW - HOUR, (Workload("shop", "Deployment", "web", 2),), completed=NOW)
-CANARY_LANE = replace(POOL, lane=2, verifying=replace(MOVE, canary=True))
+CANARY = replace(MOVE, canary=True)
 
 OPEN = Observation(NOW, POOL, (POLICY,), (OLD,))
 Change = Callable[[Observation], Observation]
@@ -64,26 +66,31 @@ def _pool(**changes: Any) -> Change:
     return lambda obs: replace(obs, pool=replace(obs.pool, **changes))
 
 
-SHUT: dict[Reason, Change] = {
-    Reason.FATAL_FINDING: _policy(chances=0),
-    Reason.SUSPENDED: _policy(suspend=True),
-    Reason.MALFORMED_STATE: _pool(invalid_records=((names.VERIFICATION_FAILED, "{"),)),
-    Reason.HALTED: _pool(failures=Failures(1, NOW, MOVE)),
-    Reason.FROZEN: _pool(freeze=NOW + HOUR),
-    Reason.OUTSIDE_WINDOW: _policy(windows=(MORNING,)),
-    Reason.EXCLUDED: _policy(exclusions=(Exclusion(NOW - HOUR, NOW + HOUR),)),
-    Reason.DRAINING: lambda obs: replace(obs, claims=(*obs.claims, LEAVES)),
-    Reason.COOLING_DOWN: _pool(last_rotation_at=NOW - timedelta(minutes=1)),
-    Reason.AWAITING_REPLACEMENT: _pool(verifying=MOVE),
-    Reason.AWAITING_CANARY: _pool(siblings=(CANARY_LANE,)),
-    Reason.FAILURE_PAUSE: _pool(last_failure_at=NOW - timedelta(minutes=1)),
-    Reason.NODE_POOL_NOT_READY: _pool(not_ready="NodeClass is not ready"),
-    Reason.DRY_RUN: _policy(dry_run=True),
-}
-"""Of each gate, in their order, something that shuts it."""
-WITHDRAWING = {reason: SHUT[reason] for reason in SHUT if reason is not Reason.AWAITING_CANARY}
+def _lane(number: int = 1, **changes: Any) -> Change:
+    return lambda obs: replace(obs, pool=with_lane(obs.pool, number, **changes))
 
-every_gate = pytest.mark.parametrize(("reason", "shut"), SHUT.items(), ids=[*SHUT])
+
+SHUT: list[tuple[Reason, Change]] = [
+    (Reason.FATAL_FINDING, _policy(chances=0)),
+    (Reason.SUSPENDED, lambda obs: replace(obs, suspended=True)),
+    (Reason.SUSPENDED, _policy(suspend=True)),
+    (Reason.MALFORMED_STATE, _pool(invalid_records=((names.VERIFICATION_FAILED, "{"),))),
+    (Reason.HALTED, _pool(failures=Failures(1, NOW, MOVE))),
+    (Reason.FROZEN, _pool(freeze=NOW + HOUR)),
+    (Reason.OUTSIDE_WINDOW, _policy(windows=(MORNING,))),
+    (Reason.EXCLUDED, _policy(exclusions=(Exclusion(NOW - HOUR, NOW + HOUR),))),
+    (Reason.DRAINING, lambda obs: replace(obs, claims=(*obs.claims, LEAVES))),
+    (Reason.COOLING_DOWN, _lane(last_rotation_at=NOW - timedelta(minutes=1))),
+    (Reason.AWAITING_REPLACEMENT, _lane(verifying=MOVE)),
+    (Reason.AWAITING_CANARY, _lane(2, verifying=CANARY)),
+    (Reason.FAILURE_PAUSE, _pool(last_failure_at=NOW - timedelta(minutes=1))),
+    (Reason.NODE_POOL_NOT_READY, _pool(not_ready="NodeClass is not ready")),
+    (Reason.DRY_RUN, _policy(dry_run=True)),
+]
+"""Of each gate, in their order, something that shuts it."""
+WITHDRAWING = [each for each in SHUT if each[0] is not Reason.AWAITING_CANARY]
+
+every_gate = pytest.mark.parametrize(("reason", "shut"), SHUT)
 
 
 def _decide(obs: Observation) -> Decision:
@@ -95,11 +102,11 @@ def _situation(obs: Observation) -> Situation:
     (policy,) = obs.policies
     assert isinstance(policy, Policy)
     draining = "gone" if LEAVES in obs.claims else None
-    return Situation(obs.now, obs.pool, policy, obs.suspended, draining)
+    return Situation(obs, policy, draining)
 
 
 def test_each_gate_is_tried_here() -> None:
-    for gate, (reason, shut) in zip(POOL_CHECKS, SHUT.items(), strict=True):
+    for gate, (reason, shut) in zip(POOL_CHECKS, SHUT, strict=True):
         found = gate.run(_situation(shut(OPEN)))
         assert found is not None
         assert found.reason is reason
@@ -123,9 +130,9 @@ def test_it_holds_a_retry(reason: Reason, shut: Change) -> None:
 
 
 # A canary in another lane is left out. The delete guard puts two decided rotations in order instead.
-@pytest.mark.parametrize(("reason", "shut"), WITHDRAWING.items(), ids=[*WITHDRAWING])
+@pytest.mark.parametrize(("reason", "shut"), WITHDRAWING)
 def test_it_holds_a_fallback_until_its_delete(reason: Reason, shut: Change) -> None:
-    pool = replace(ANCHORED, mode=Mode.FALLBACK, delete_decided=True, draining_at=NOW)
+    pool = with_lane(ANCHORED, mode=Mode.FALLBACK, delete_decided=True, draining_at=NOW)
     late = replace(OPEN, pool=pool, claims=(LATE,))
     decided = _decide(late)
     assert decided.step is Step.DELETE_WITHOUT_SUCCESSOR
@@ -135,7 +142,9 @@ def test_it_holds_a_fallback_until_its_delete(reason: Reason, shut: Change) -> N
     taken = replace(LATE, state=ClaimState.DRAINING)
     assert delete_guard(Live(the_pool=pool, claims=(taken,)), delete) == (None, taken)
     seen = _situation(shut(late))
-    last_look = replace(delete, policy=seen.policy, still_drains=seen.still_drains)
+    last_look = replace(
+        delete, policy=seen.policy, suspended=seen.obs.suspended, still_drains=seen.still_drains
+    )
     held, _ = delete_guard(Live(the_pool=seen.pool, claims=(taken,)), last_look)
     if reason is Reason.FROZEN:
         assert held is Reason.FROZEN
@@ -144,8 +153,8 @@ def test_it_holds_a_fallback_until_its_delete(reason: Reason, shut: Change) -> N
 
 
 def test_a_decided_fallback_waits_for_a_canary_in_the_delete_guard() -> None:
-    pool = replace(ANCHORED, mode=Mode.FALLBACK, delete_decided=True, draining_at=NOW)
-    beside_canary = replace(pool, siblings=(CANARY_LANE,))
+    pool = with_lane(ANCHORED, mode=Mode.FALLBACK, delete_decided=True, draining_at=NOW)
+    beside_canary = with_lane(pool, 2, verifying=CANARY)
     decided = _decide(replace(OPEN, pool=beside_canary, claims=(LATE,)))
     (delete,) = (write for write in decided.writes if isinstance(write, DeleteRotatedClaim))
     taken = replace(LATE, state=ClaimState.DRAINING)

@@ -18,19 +18,21 @@ from hooks.rotation.cleanup.sweep import (
     is_stale,
     marker_of,
 )
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import Jobs, Policy
 from hooks.rotation.model.records import Move
 from hooks.rotation.model.selectors import Selector
+from tests.support.lanes import with_lane
 
 LONG = "api-" + "x" * 80
 
 IDLE = Pool("idle")
-API = Pool("api", anchor="api-1", anchor_uid="u1")
+API = Pool("api", lanes=(Lane(anchor="api-1", anchor_uid="u1"),))
 CLAIM = Claim("api-1", "u1", datetime(2026, 11, 1, tzinfo=UTC), state=ClaimState.PENDING)
-VERIFYING = Pool("api", verifying=Move("api-1", CLAIM.created))
+VERIFYING = Pool("api", lanes=(Lane(verifying=Move("api-1", CLAIM.created)),))
 
 
 @pytest.mark.parametrize(
@@ -47,7 +49,11 @@ VERIFYING = Pool("api", verifying=Move("api-1", CLAIM.created))
         (RotationMarker("", "api-1", "api"), [API], True),
         # The successor stays protected while its rotation is verified, in any lane.
         (RotationMarker("api-1", "api-1", "api"), [VERIFYING], False),
-        (RotationMarker("api-1", "api-1", "api"), [Pool("api", siblings=(VERIFYING,))], False),
+        (
+            RotationMarker("api-1", "api-1", "api"),
+            [with_lane(Pool("api"), 2, verifying=VERIFYING.lanes[0].verifying)],
+            False,
+        ),
         (RotationMarker("api-2", "api-2", "api"), [VERIFYING], True),
         # Only the label is left.
         (RotationMarker(None, "api-1", "api"), [VERIFYING], False),
@@ -71,9 +77,9 @@ def test_stale_is_what_no_anchor_refers_to(
 def test_a_long_name_is_known_by_its_cut_label() -> None:
     label = f"{LONG[:54]}-{sha256(LONG.encode()).hexdigest()[:8]}"
     assert len(label) == 63
-    assert not is_stale(RotationMarker(None, label, "api"), [replace(API, anchor=LONG)])
+    assert not is_stale(RotationMarker(None, label, "api"), [with_lane(API, anchor=LONG)])
     assert is_stale(
-        RotationMarker(None, LONG[:54] + "-f0e1d2c3", "api"), [replace(API, anchor=LONG)]
+        RotationMarker(None, LONG[:54] + "-f0e1d2c3", "api"), [with_lane(API, anchor=LONG)]
     )
 
 
@@ -87,11 +93,11 @@ def test_the_mark_of_a_node() -> None:
     ("claim", "pools", "forgotten"),
     [
         (CLAIM, [API], False),
-        (CLAIM, [replace(API, anchor_uid=None)], False),
+        (CLAIM, [with_lane(API, anchor_uid=None)], False),
         (CLAIM, [IDLE], True),
         (CLAIM, [], True),
         # The anchor's claim was another one of the same name.
-        (CLAIM, [replace(API, anchor_uid="u0")], True),
+        (CLAIM, [with_lane(API, anchor_uid="u0")], True),
         (replace(CLAIM, state=ClaimState.DRAINING), [IDLE], True),
         # These keep their annotations: backoff, and the end.
         (replace(CLAIM, state=ClaimState.FAILED), [IDLE], False),
@@ -105,7 +111,7 @@ def test_the_mark_of_a_node() -> None:
 def test_forgotten_is_a_claim_in_flight_without_anchor(
     claim: Claim, pools: list[Pool], *, forgotten: bool
 ) -> None:
-    assert is_orphaned_claim(claim, pools) is forgotten
+    assert is_orphaned_claim(claim, [pool.lanes[0] for pool in pools]) is forgotten
 
 
 def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() -> None:

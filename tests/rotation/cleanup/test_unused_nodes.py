@@ -13,12 +13,13 @@ from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.writes import DeleteUnusedClaim
 from tests.rotation.checks.test_guards import NEW, NOW, OLD, POD, POLICY, POOL, READY, STARTED, Live
+from tests.support.lanes import with_lane
 
 REAP = DeleteUnusedClaim("api", "old", "u-old", POLICY, ("fresh",), NOW)
 WAITS = replace(OLD, state=ClaimState.PENDING)
 FRESH = Claim(name="fresh", uid="u-fresh", created=NEW.created, pool="api")
 WAITING = replace(
-    READY, the_pool=replace(POOL, delete_decided=False), claims=(WAITS, NEW, FRESH), pods=()
+    READY, the_pool=with_lane(POOL, delete_decided=False), claims=(WAITS, NEW, FRESH), pods=()
 )
 UNNAMED = replace(WAITING, claims=(replace(WAITS, surge_claim=None), NEW, FRESH))
 AGENT = Pod(name="agent", controller_kind="DaemonSet", phase="Running")
@@ -37,7 +38,7 @@ def _on(*pods: Pod) -> Live:
     (_on(AGENT, STATIC, DONE, replace(DONE, phase="Failed"), POD), NEW),
     (UNNAMED, FRESH),
     (replace(WAITING, claims=(replace(WAITS, started_at=NOW), NEW, FRESH)), None),
-    (replace(WAITING, the_pool=replace(POOL, delete_decided=False, abort="old"), claims=(
+    (replace(WAITING, the_pool=with_lane(POOL, delete_decided=False, abort="old"), claims=(
         replace(WAITS, started_at=NOW - timedelta(minutes=11)), NEW, FRESH)), NEW),
 ])  # fmt: skip
 def test_the_victim(live: Live, victim: Claim | None) -> None:
@@ -50,8 +51,8 @@ def _with(candidate: Claim = WAITS, victim: Claim = NEW) -> Live:
 
 @pytest.mark.parametrize("live", [
     replace(WAITING, the_pool=None),
-    replace(WAITING, the_pool=replace(POOL, delete_decided=False, anchor="new", anchor_uid="u-new")),
-    replace(WAITING, the_pool=replace(POOL, delete_decided=False, anchor_uid="u-x")),
+    replace(WAITING, the_pool=with_lane(POOL, delete_decided=False, anchor="new", anchor_uid="u-new")),
+    replace(WAITING, the_pool=with_lane(POOL, delete_decided=False, anchor_uid="u-x")),
     replace(WAITING, claims=(NEW, FRESH)),
     _with(replace(WAITS, uid="u-x")),
     _with(replace(WAITS, state=ClaimState.DRAINING)),

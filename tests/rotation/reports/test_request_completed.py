@@ -9,15 +9,17 @@ import pytest
 
 from hooks import names
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.request_completed import with_request_completed_event
+from tests.support.lanes import with_lane
 
 ASKED, STAMP, HOUR = datetime(2026, 11, 2, tzinfo=UTC), "2026-11-02T00:00:00Z", timedelta(hours=1)
-POOL = Pool("api", "uid", due_before=ASKED, last_rotation_at=ASKED + HOUR)
+POOL = Pool("api", "uid", due_before=ASKED, lanes=(Lane(last_rotation_at=ASKED + HOUR),))
 NEW, DRAINING = Claim("new", "1", ASKED), Claim("old", "2", ASKED - HOUR, deleting_since=ASKED)
 DONE = Observation(ASKED + 2 * HOUR, POOL, claims=(NEW,))
 IDLE = Decision(Step.IDLE, Reason.NO_CANDIDATE)
@@ -35,7 +37,7 @@ def test_it_is_told_and_remembered() -> None:
 
 
 def test_a_lost_answer_leads_to_the_same_event_and_a_new_request_to_another() -> None:
-    ending = replace(DONE, now=ASKED + HOUR, pool=replace(POOL, last_rotation_at=None))
+    ending = replace(DONE, now=ASKED + HOUR, pool=with_lane(POOL, last_rotation_at=None))
     other = replace(DONE, pool=replace(POOL, due_before=ASKED - HOUR, renewed_before=STAMP))
     first = event(ending, Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED))
     assert first.name == event(DONE).name != event(other).name
@@ -44,7 +46,9 @@ def test_a_lost_answer_leads_to_the_same_event_and_a_new_request_to_another() ->
 SILENT = {
     "told already": replace(DONE, pool=replace(POOL, renewed_before=STAMP)),
     "no request": replace(DONE, pool=replace(POOL, due_before=None)),
-    "nothing was rotated for it": replace(DONE, pool=replace(POOL, last_rotation_at=ASKED - HOUR)),
+    "nothing was rotated for it": replace(
+        DONE, pool=with_lane(POOL, last_rotation_at=ASKED - HOUR)
+    ),
     "the last one still drains": replace(DONE, claims=(NEW, DRAINING)),
     "no claim is shown": replace(DONE, claims=()),
 }

@@ -17,6 +17,7 @@ from hooks.rotation.reports.status import Phase, PolicyStatus, status_of
 from hooks.rotation.state.halt import describe_halt
 from hooks.sync.rotationpolicy import render
 from tests.protocol.policies import schema
+from tests.support.lanes import with_lane
 from tests.telemetry.halts import HALT
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
@@ -77,7 +78,7 @@ def test_the_message_describes_three_halted_pools_and_names_the_others() -> None
 
 def test_long_names_in_the_annotations_are_cut_to_what_the_crd_accepts() -> None:
     move = replace(CANARY, claim="x" * 40_000)
-    shown = status(replace(POOL, verifying=move, failures=replace(HALT, move=move)))
+    shown = status(with_lane(replace(POOL, failures=replace(HALT, move=move)), verifying=move))
     assert shown.halted is not None
     assert len(shown.halted.message) == MAX_MESSAGE_LENGTH
     assert shown.pools[0].canary == "x" * 253
@@ -86,13 +87,13 @@ def test_long_names_in_the_annotations_are_cut_to_what_the_crd_accepts() -> None
 @pytest.mark.parametrize(
     ("pool", "expected"),
     [
-        (replace(POOL, verifying=HALT.move), (Phase.IDLE, 1, None)),
-        (replace(POOL, verifying=CANARY), (Phase.IDLE, 1, "api-x7k2p")),
-        (replace(POOL, anchor="api-x7k2p", moving=CANARY), (Phase.SURGING, 0, "api-x7k2p")),
+        (with_lane(POOL, verifying=HALT.move), (Phase.IDLE, 1, None)),
+        (with_lane(POOL, verifying=CANARY), (Phase.IDLE, 1, "api-x7k2p")),
+        (with_lane(POOL, anchor="api-x7k2p", moving=CANARY), (Phase.SURGING, 0, "api-x7k2p")),
         # A verified rotation keeps its record until the cooldown ends.
-        (replace(POOL, verifying=Move("api-x7k2p", EARLIER)), (Phase.IDLE, 0, None)),
+        (with_lane(POOL, verifying=Move("api-x7k2p", EARLIER)), (Phase.IDLE, 0, None)),
         # An older release ends a rotation without removing the record.
-        (replace(POOL, moving=CANARY), (Phase.IDLE, 0, None)),
+        (with_lane(POOL, moving=CANARY), (Phase.IDLE, 0, None)),
     ],
 )
 def test_a_verification_and_a_canary_are_shown_beside_the_phase(
@@ -120,7 +121,7 @@ def test_an_invalid_record_blocks_the_pool_unless_the_policy_only_warns() -> Non
 
 
 def test_the_crd_declares_every_field_of_a_pool_so_that_none_is_pruned() -> None:
-    pool = replace(HALTED, verifying=CANARY, drift_probe=LOOP)
+    pool = with_lane(replace(HALTED, drift_probe=LOOP), verifying=CANARY)
     response = json.loads(render(status(pool, policy=replace(POLICY, rotate_drifted=True))))
     (written,) = response["status"]["pools"]
     declared = schema()["properties"]["status"]["properties"]["pools"]["items"]["properties"]

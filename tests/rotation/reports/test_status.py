@@ -9,12 +9,14 @@ from itertools import permutations
 import pytest
 
 from hooks.rotation.model.codes import ObjectCode, fatal
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
 from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.reports.ready_condition import ReadyCondition, ReadyReason
 from hooks.rotation.reports.status import Phase, PolicyStatus, PoolStatus, phase_of, status_of
+from tests.support.lanes import with_lane
 
 
 def utc(text: str) -> datetime:
@@ -51,7 +53,7 @@ def status(
 
 
 def test_a_whole_status() -> None:
-    anchored = replace(BATCH, anchor="batch-1", last_rotation_at=utc("2026-11-27T18:30"))
+    anchored = with_lane(BATCH, anchor="batch-1", last_rotation_at=utc("2026-11-27T18:30"))
     assert status(POLICY, anchored, ALIEN, POOL) == PolicyStatus(
         generation=3,
         matched=2,
@@ -85,14 +87,14 @@ def test_the_order_of_policies_and_pools_is_of_no_matter() -> None:
     ("pool", "phase"),
     [
         (POOL, Phase.IDLE),
-        (replace(POOL, delete_decided=True), Phase.IDLE),
-        (replace(POOL, anchor="a"), Phase.SURGING),
-        (replace(POOL, anchor="a", delete_decided=True), Phase.DRAINING),
-        (replace(POOL, anchor="a", delete_decided=True, mode=Mode.FALLBACK), Phase.DRAINING),
+        (with_lane(POOL, delete_decided=True), Phase.IDLE),
+        (with_lane(POOL, anchor="a"), Phase.SURGING),
+        (with_lane(POOL, anchor="a", delete_decided=True), Phase.DRAINING),
+        (with_lane(POOL, anchor="a", delete_decided=True, mode=Mode.FALLBACK), Phase.DRAINING),
     ],
 )
 def test_the_phase_is_what_the_annotations_tell(pool: Pool, phase: Phase) -> None:
-    assert phase_of(pool) == phase
+    assert phase_of(pool.lanes[0]) == phase
 
 
 @pytest.mark.parametrize(
@@ -133,7 +135,7 @@ def test_an_edge_of_a_far_century_is_no_reason_to_overflow() -> None:
 
 
 def test_of_a_broken_policy_pools_are_told_without_figures_and_no_windows() -> None:
-    anchored = replace(POOL, anchor="api-1", delete_decided=True, last_rotation_at=NOW)
+    anchored = with_lane(POOL, anchor="api-1", delete_decided=True, last_rotation_at=NOW)
     told = status(BROKEN, anchored, ALIEN)
     assert told == PolicyStatus(
         generation=4,
@@ -154,26 +156,28 @@ def test_a_policy_whose_selector_can_t_be_read_governs_nothing() -> None:
 
 def test_a_pool_of_a_more_specific_policy_is_not_told() -> None:
     special = replace(POLICY, name="special", selector=Selector((*API.match_labels, ("x", "y"))))
-    pool = replace(BATCH, labels={"workload": "api", "x": "y"}, anchor="a")
+    pool = with_lane(replace(BATCH, labels={"workload": "api", "x": "y"}), anchor="a")
     told = status(POLICY, POOL, pool, among=(special,))
     assert (told.matched, told.rotating, told.pools) == (1, 0, (IDLE,))
 
 
 def test_a_contested_pool_counts_for_nobody() -> None:
-    told = status(POLICY, replace(POOL, anchor="a"), among=(replace(POLICY, name="rival"),))
+    told = status(POLICY, with_lane(POOL, anchor="a"), among=(replace(POLICY, name="rival"),))
     assert (told.matched, told.rotating, told.pools) == (0, 0, ())
 
 
 def test_fifty_pools_are_told_by_name_and_all_are_counted() -> None:
-    pools = [replace(POOL, name=f"p-{n:03}", anchor="a") for n in range(120)]
+    pools = [with_lane(replace(POOL, name=f"p-{n:03}"), anchor="a") for n in range(120)]
     told = status(POLICY, *reversed(pools))
     assert (told.matched, told.rotating) == (120, 120)
     assert [pool.name for pool in told.pools] == [f"p-{n:03}" for n in range(50)]
 
 
 def test_what_can_t_be_read_is_left_out_and_a_name_that_can_t_be_one_is_cut() -> None:
-    odd = replace(
-        POOL, anchor="a" * 300, last_rotation_at=Malformed("soon"), expire_after=Malformed("14d")
+    odd = with_lane(
+        replace(POOL, expire_after=Malformed("14d")),
+        anchor="a" * 300,
+        last_rotation_at=Malformed("soon"),
     )
     assert status(POLICY, odd).pools == (PoolStatus("api", Phase.SURGING, "a" * 253, None, 10),)
 

@@ -9,15 +9,14 @@ import pytest
 from hooks import names
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.start import annotations_have_room
-from hooks.rotation.model.nodepool import Mode
+from hooks.rotation.checks.capacity_checks import annotations_have_room
+from hooks.rotation.model.lane import Mode, lane_key
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Controller
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import Failures, Revision
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.annotations import record_rotation_start, reserve_workloads
-from hooks.rotation.state.lanes import in_lane
 from hooks.rotation.state.records import to_annotation
 from tests.rotation.health.objects import NOW, claim, pod, reader_of
 from tests.support.world import nodepool
@@ -34,10 +33,11 @@ def _candidate(annotations: dict[str, str], lane: int, workloads: int, length: i
     wanted = dict.fromkeys(owners, Controller(None, 100, 100))
     node = claim(f"api-{lane:05}", revision=REVISION)
     reader = reader_of(*(pod(f"{name}-0", node.name) for name in owners), wanted=wanted)
-    pool = in_lane(parse_nodepool(nodepool(annotations)), lane)
-    obs = Observation(now=NOW, pool=pool, policies=(POLICY,), claims=(node,))
-    situation = Situation(NOW, pool, POLICY, suspended=False, still_drains=None)
-    return Candidate(obs, situation, reader, Reservations(obs, reader), node, Mode.SURGE)
+    obs = Observation(
+        NOW, parse_nodepool(nodepool(annotations)), (POLICY,), (node,), lane_number=lane
+    )
+    situation = Situation(obs, POLICY)
+    return Candidate(situation, reader, Reservations(situation, reader), node, Mode.SURGE)
 
 
 @pytest.mark.parametrize(
@@ -54,16 +54,16 @@ def test_fifty_lanes_start_only_as_far_as_their_records_fit(
             break
         assert candidate.move is not None
         assert len(candidate.move.workloads) == workloads
-        pool = candidate.obs.pool
-        changes = record_rotation_start(pool, candidate.claim, Mode.SURGE, NOW)
-        changes |= reserve_workloads(pool, candidate.workloads)
+        own = candidate.situation.lane
+        changes = record_rotation_start(own, candidate.claim, Mode.SURGE, NOW)
+        changes |= reserve_workloads(own, candidate.workloads)
         # The record is largest when the successor and all times have been added to it.
         move = replace(
             candidate.move, new=REVISION, successor="x" * 63, completed=NOW, recovered=NOW
         )
         moves.append(move)
         changes[names.MOVING] = to_annotation(move)
-        annotations |= {names.lane_key(lane, key): text for key, text in changes.items() if text}
+        annotations |= {lane_key(lane, key): text for key, text in changes.items() if text}
     annotations[names.VERIFICATION_FAILED] = to_annotation(Failures(1, NOW, moves[0]))
     assert len(moves) >= fewest_lanes
     assert sum(len(key) + len(text) for key, text in annotations.items()) < LIMIT

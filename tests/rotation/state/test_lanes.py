@@ -8,12 +8,13 @@ from typing import Any
 
 import pytest
 
+from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.policy import InvalidPolicy
 from hooks.rotation.reports.status import status_of
 from hooks.rotation.state.annotations import merge_lane_changes
-from hooks.rotation.state.lanes import in_lane, lanes_of
 from hooks.sync.rotationpolicy import render
 from tests.support.world import NOW, Json, nodepool, policy
 
@@ -35,15 +36,25 @@ def _status(pool: Json, **spec: Any) -> Any:
 
 def test_each_lane_has_its_own_state_and_shares_the_pools() -> None:
     pool = parse_nodepool(nodepool(LANES))
-    assert [(e.lane, e.anchor) for e in lanes_of(pool)] == [
+    assert [(e.number, e.anchor) for e in pool.lanes] == [
         (1, None),
         (2, "b"),
         (3, None),
         (10, "c"),
     ]
-    unused = in_lane(in_lane(pool, 10), 7)
-    assert (unused.anchor, unused.delete_decided, unused.freeze) == (None, False, pool.freeze)
-    assert unused.siblings == lanes_of(pool)
+    assert pool.lane(7) == Lane(7)
+    assert pool.lane_of("c").delete_decided
+    assert [lane.number for lane in pool.other_lanes(pool.lane(2))] == [1, 3, 10]
+
+
+def test_a_value_that_is_no_string_is_refused_in_every_lane() -> None:
+    for key in ("noderotation.io/abort", "lane-2.noderotation.io/abort"):
+        pool = nodepool()
+        pool["metadata"]["annotations"] = {key: 1}
+        with pytest.raises(
+            ShapeError, match=f"metadata.annotations.{key}: should be a valid string"
+        ):
+            parse_nodepool(pool)
 
 
 def test_of_stamps_the_latest_wins() -> None:

@@ -9,7 +9,8 @@ from fractions import Fraction
 import pytest
 
 from hooks import names
-from hooks.rotation.model.nodepool import Mode, Pool
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Container, Pod, PodTerm, Volume
 from hooks.rotation.model.selectors import Requirement, Selector

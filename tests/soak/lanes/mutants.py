@@ -28,8 +28,8 @@ BROKEN_PROMISES = (
         "that holds across pools",
         "one_rotation_per_workload",
         "rotation/state/workloads",
-        "(*own.siblings, *lanes)",
-        "own.siblings",
+        "if any(lane.anchor or lane.last_workloads for lane in pool.lanes)",
+        "if False",
     ),
     _without(
         "that holds until the cooldown is over",
@@ -60,7 +60,7 @@ BROKEN_PROMISES = (
         "a rotation starts in an open window",
         "inside_the_windows",
         "rotation/checks/start",
-        "    PoolCheck(window_is_open),\n",
+        "    PoolCheck(window_is_open, routine=True),\n",
     ),
     _without(
         "under a freeze a surge waits",

@@ -1,0 +1,200 @@
+"""Keep the simulated cluster's objects as the hook server would see them, as input for the start checks."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from datetime import datetime
+
+from forecast.model.attempts import TICK
+from forecast.model.event_queue import EventQueue
+from forecast.model.fleet import Fleet
+from forecast.model.simulated_node import SimulatedNode
+from hooks import names
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.workload_checks import usual_surge_time
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import CachingReader
+from hooks.rotation.policy.capacity import NEVER
+
+
+def without_rotations(pool: Pool) -> Pool:
+    """Return the NodePool without the state that ends by itself: its rotations and its verifications."""
+    return replace(pool, lanes=tuple(map(_freed, pool.lanes)), awaited=None, annotation_bytes=0)
+
+
+def _freed(lane: Lane) -> Lane:
+    return Lane(
+        lane.number, last_rotation_at=lane.last_rotation_at, last_workloads=lane.last_workloads
+    )
+
+
+class SimulatedPool:
+    """One NodePool, its lanes and its NodeClaims at the simulated time.
+
+    Most states of a rotation are never looked at, so the objects are built only when they are read.
+    """
+
+    def __init__(self, obs: Observation, policy: Policy, clock: EventQueue) -> None:
+        self.policy, self._obs, self._clock = policy, obs, clock
+        # The forecast assumes that a static NodePool is not waiting for further nodes.
+        replicas = min(obs.pool.replicas, sum(not claim.deleting for claim in obs.claims))
+        self._pool = replace(without_rotations(obs.pool), replicas=replicas)
+        numbers = {*range(1, policy.parallelism + 1), *(lane.number for lane in obs.pool.lanes)}
+        self.lanes = {number: self._pool.lane(number) for number in sorted(numbers)}
+        self.awaited: str | None = None
+        self.last_failure_at = obs.pool.last_failure_at
+        self.in_progress: dict[SimulatedNode, int | None] = {}
+        """The lane of each node that is being rotated. It is None for a drain that no lane records."""
+        self._claims: dict[str, Claim] = {}
+        self._ready_at: dict[SimulatedNode, datetime] = {}
+        """When each node that is still starting turns Ready."""
+
+    @property
+    def pool(self) -> Pool:
+        """The NodePool with its current annotations."""
+        for node, number in self.in_progress.items():
+            if number and not self.lanes[number].delete_decided and self._is_deleted(node):
+                self.lanes[number] = replace(self.lanes[number], delete_decided=True)
+        pool, lanes = self._pool, tuple(self.lanes.values())
+        if (lanes, self.awaited, self.last_failure_at) != (
+            pool.lanes,
+            pool.awaited,
+            pool.last_failure_at,
+        ):
+            self._pool = replace(
+                pool, lanes=lanes, awaited=self.awaited, last_failure_at=self.last_failure_at
+            )
+        return self._pool
+
+    @property
+    def claims(self) -> Mapping[str, Claim]:
+        """The NodeClaims that exist now, by name."""
+        claims, now = self._claims, self._clock.now
+        for node, ready_at in tuple(self._ready_at.items()):
+            if ready_at <= now:
+                self.update(node)
+            elif claims[node.claim.name].ready:
+                claims[node.claim.name] = replace(node.claim, ready=False)
+        for node in self.in_progress:
+            attempt, deleted = node.attempts[-1], self._is_deleted(node)
+            state = ClaimState.DRAINING if deleted else ClaimState.PENDING
+            if claims[node.claim.name].state is not state:
+                claims[node.claim.name] = replace(
+                    node.claim,
+                    state=state,
+                    started_at=attempt.start,
+                    surge_claim=None,
+                    deleting_since=attempt.deleted if deleted else None,
+                )
+        return claims
+
+    def _is_deleted(self, node: SimulatedNode) -> bool:
+        return (node.attempts[-1].deleted or NEVER) <= self._clock.now
+
+    def situation(self, lane: int) -> Situation:
+        """Return the input for the start checks in the given lane."""
+        obs = Observation(
+            self._clock.now,
+            self.pool,
+            self._obs.policies,
+            tuple(self.claims.values()),
+            suspended=self._obs.suspended,
+            lane_number=lane,
+        )
+        untracked = (node.claim.name for node, own in self.in_progress.items() if own is None)
+        return Situation(obs, self.policy, next(untracked, None))
+
+    def next_progress(self) -> datetime | None:
+        """Return when a node next turns Ready, or a surge ends or starts to count as slow."""
+        attempts, slow = [n.attempts[-1] for n in self.in_progress], usual_surge_time(self.policy)
+        times = (
+            *self._ready_at.values(),
+            *(each.deleted for each in attempts),
+            *(add_clamped(each.start, slow + TICK) for each in attempts),
+        )
+        return min((at for at in times if at and at > self._clock.now), default=None)
+
+    def update(self, node: SimulatedNode, ready_at: datetime | None = None) -> None:
+        """Add, change or remove the node's NodeClaim. ``ready_at`` is for a node that is still starting."""
+        self._ready_at.pop(node, None)
+        if node.turn is not None and node not in self.in_progress:
+            del self._claims[node.claim.name]
+            return
+        self._claims[node.claim.name] = node.claim
+        if ready_at is not None and node not in self.in_progress:
+            self._ready_at[node] = ready_at
+
+    def begin_rotation(self, node: SimulatedNode, lane: Lane) -> None:
+        """Record that the node's last attempt has started, and that ``lane`` is the state of its lane."""
+        self.in_progress[node] = None if lane.anchor is None else lane.number
+        self.update(node)
+        if lane.anchor is not None:
+            self.lanes[lane.number] = lane
+
+    def end_rotation(self, node: SimulatedNode) -> Lane | None:
+        """Free the node's lane, and return the lane's last state. A success starts a cooldown."""
+        number = self.in_progress.pop(node)
+        self.update(node)
+        if number is None:
+            return None
+        lane, now = self.lanes[number], self._clock.now
+        rotated = Lane(number, last_rotation_at=now, last_workloads=lane.workloads)
+        self.lanes[number] = _freed(lane) if node.rotation is None else rotated
+        return lane
+
+
+class SimulatedCluster(CachingReader):
+    """A reader for the snapshot, with the NodePools and nodes as they are at the simulated time.
+
+    A future node has the labels and the lasting Pods of the existing node that it descends from.
+    """
+
+    def __init__(self, fleet: Fleet) -> None:
+        super().__init__(fleet)
+        self._fleet = fleet
+        self.simulated_pools: dict[str, SimulatedPool] = {}
+        self.simulated_nodes: dict[str, SimulatedNode] = {}
+        """All nodes of the simulation, by NodeClaim name. A future Node has its NodeClaim's name."""
+        self.pool, self.pools, self.claim = self._pool, self._pools, self._claim
+        self.node, self.pods_on = self._node, self._pods_on
+        # The forecast assumes that every Pod finds a node.
+        self.unscheduled_pods = lambda *_: ()
+
+    def _pool(self, name: str) -> Pool | None:
+        return next((pool for pool in self._pools() if pool.name == name), None)
+
+    def _pools(self) -> tuple[Pool, ...]:
+        return tuple(each.pool for each in self.simulated_pools.values())
+
+    def _claim(self, name: str) -> Claim | None:
+        node = self.simulated_nodes.get(name)
+        return None if node is None else self.simulated_pools[node.claim.pool].claims.get(name)
+
+    def _ancestor(self, name: str) -> str | None:
+        """Return the name of the existing Node that a future Node descends from, or None for any other."""
+        node = self.simulated_nodes.get(name)
+        is_future = node is not None and node.generation
+        return self.simulated_nodes[node.origin].claim.node_name if node and is_future else None
+
+    def _node(self, name: str) -> Node | None:
+        ancestor = self._ancestor(name)
+        # The forecast assumes that a node that is still starting turns Ready.
+        known = self._fleet.node(ancestor or name) or Node(name)
+        if ancestor is None:
+            return known if known.ready else replace(known, ready=True)
+        labels = {k: v for k, v in known.labels.items() if not k.startswith(names.PREFIX)}
+        return Node(
+            name, owner_claim=name, labels=labels, ready=True, allocatable=known.allocatable
+        )
+
+    def _pods_on(self, node: str) -> tuple[Pod, ...]:
+        ancestor = self._ancestor(node)
+        pods = self._fleet.pods_on(ancestor or node)
+        return pods if ancestor is None else tuple(p for p in pods if not p.runs_to_completion)

@@ -1,0 +1,177 @@
+"""Run the hook server's own start checks and selection on a simulated NodePool.
+
+No rule is repeated here. This module only supplies what the checks read about a node: either what was found
+in the snapshot, or what the forecast predicts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from typing_extensions import override
+
+from forecast.model.cluster import SimulatedCluster
+from forecast.model.hazards import HazardPredictor
+from forecast.model.simulated_node import SimulatedNode
+from forecast.model.verification import CanaryPredictor
+from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.hazards import Hazard
+from hooks.rotation.checks.start import (
+    CAPACITY_CHECKS,
+    WORKLOAD_CHECKS,
+    candidate_blocker,
+    claim_blocker,
+)
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Move
+from hooks.rotation.policy.due import fallback_applies, mode_for
+from hooks.rotation.policy.last_chance import Queued
+from hooks.rotation.selection.search import Examined, Ignore, Search, Selection, choose
+from hooks.rotation.successor.nodepool_limits import exceeded_limits, instance_capacity
+
+
+class SimulatedSearch:
+    """One simulated sync's attempt to find a node for a free lane."""
+
+    def __init__(
+        self,
+        situation: Situation,
+        cluster: SimulatedCluster,
+        hazards: HazardPredictor,
+        canaries: CanaryPredictor,
+    ) -> None:
+        self.situation, self.cluster = situation, cluster
+        self.hazards, self.canaries = hazards, canaries
+        self.reservations = _Reservations(situation, cluster)
+        self.skipped: list[tuple[SimulatedNode, StartBlocker]] = []
+        """The nodes that did not pass the checks, each with the reason."""
+        self.next_last_chance: datetime | None = None
+
+    def choose(self, queue: Iterable[SimulatedNode]) -> tuple[Selection, StartBlocker | None]:
+        """Return the selection, and the reason why the selected node can get no successor, if any."""
+        return choose(lambda ignore: _Search(self).select(queue, ignore), self.capacity_blocker)
+
+    def capacity_blocker(self, claim: Claim) -> StartBlocker | None:
+        """Return why no new node can be provisioned to replace ``claim``, or None."""
+        return candidate_blocker(self.candidate(claim), CAPACITY_CHECKS)
+
+    def candidate(self, claim: Claim) -> Candidate:
+        """Return the input for the checks of a simulated node."""
+        situation, node = self.situation, self.cluster.simulated_nodes[claim.name]
+        mode = mode_for(situation.policy, claim, situation.now)
+        candidate = _Candidate(
+            situation, self.cluster, self.reservations, claim, mode, life=node, search=self
+        )
+        candidate.workloads = node.load.workloads
+        return candidate
+
+
+class _Search(Search):
+    def __init__(self, sync: SimulatedSearch) -> None:
+        super().__init__(sync.situation, sync.reservations)
+        self._sync = sync
+
+    @override
+    def candidate(self, claim: Claim) -> Candidate:
+        return self._sync.candidate(claim)
+
+    def select(self, queue: Iterable[SimulatedNode], ignore: Ignore) -> Selection:
+        nodes = self._sync.cluster.simulated_nodes
+        found = self.run(self._eligible(queue), lambda c: self._cannot_be_replaced(c) or ignore(c))
+        self._sync.skipped += ((nodes[claim.name], why) for claim, why in found.blocked)
+        return found
+
+    def _eligible(self, queue: Iterable[SimulatedNode]) -> Iterator[Claim]:
+        for node in queue:
+            # Once a node waits for a workload, most others do too, and these checks are the cheapest.
+            blocker = (
+                None
+                if self._first_waiting is None
+                else candidate_blocker(self._sync.candidate(node.claim), WORKLOAD_CHECKS)
+            ) or claim_blocker(self._situation, node.claim)
+            if blocker is None:
+                yield node.claim
+            else:
+                self._sync.skipped.append((node, blocker))
+
+    def _cannot_be_replaced(self, claim: Claim) -> bool:
+        node, situation = self._sync.cluster.simulated_nodes[claim.name], self._situation
+        return node.skip_cause is not None or (
+            node.fallback_skip_cause is not None
+            and fallback_applies(situation.policy, claim, situation.now)
+        )
+
+    @override
+    def _examine(self, claim: Claim) -> Examined | None:
+        result, blocker = self._check(self.candidate(claim))
+        # The selection does not list these nodes, because the hook server only counts them.
+        if blocker is not None and blocker.reason is Reason.NO_CANDIDATE:
+            self._sync.skipped.append((self._sync.cluster.simulated_nodes[claim.name], blocker))
+        return result, blocker
+
+    @override
+    def _on_last_chance(self, queue: Sequence[Queued], rival: Claim | None) -> frozenset[str]:
+        now = self._situation.now
+        begins = self._sync.hazards.last_chances(queue, now, rival)
+        self._sync.next_last_chance = min((at for at in begins.values() if at > now), default=None)
+        return frozenset(name for name, at in begins.items() if at <= now)
+
+
+class _Reservations(Reservations):
+    def __init__(self, situation: Situation, cluster: SimulatedCluster) -> None:
+        super().__init__(situation, cluster)
+        self._cluster = cluster
+
+    @override
+    def _policy_of(self, pool: Pool) -> Policy | None:
+        # `plan` and `suggest` also simulate policies that the cluster does not have.
+        return self._cluster.simulated_pools[pool.name].policy
+
+
+@dataclass(kw_only=True)
+class _Candidate(Candidate):
+    life: SimulatedNode
+    search: SimulatedSearch
+
+    @override
+    def _size_class(self) -> str:
+        return self.life.load.size_class
+
+    @override
+    def successor_problem(self) -> None:
+        """Return None, because a node that has this problem in the snapshot is never queued."""
+
+    @override
+    def drain_problem(self) -> None:
+        """Return None, because a node that has this problem in the snapshot is never queued."""
+
+    @override
+    def hazards(self) -> list[Hazard]:
+        return self.search.hazards.at(self.life, self.situation.now)
+
+    @override
+    def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:
+        # Without other surges, the usage is that of the snapshot, for which the answer is known.
+        alone = self.life.load.exceeded_limits
+        if alone or obs is self.situation.obs:
+            return alone
+        return exceeded_limits(obs.pool, instance_capacity(self.claim))
+
+    @override
+    def _on_own_last_chance(self) -> bool:
+        return self.search.hazards.is_last_chance(self.claim, self.situation.now)
+
+    @override
+    def _plan_move(self) -> Move | None:
+        now, moved = self.situation.now, self.life.load.moved
+        canary = self.search.canaries.is_canary(self.life, now)
+        surge = self.mode is Mode.SURGE
+        return Move(self.claim.name, now, moved, surge=surge, canary=canary) if moved else None

@@ -1,0 +1,143 @@
+"""The start checks of one NodeClaim, of its Node, and of the health of the Node's Pods."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Final
+
+from hooks import names
+from hooks.rotation.checks.candidate import Candidate, Situation
+from hooks.rotation.checks.drift import drifted_early
+from hooks.rotation.checks.hazards import blocking_hazard
+from hooks.rotation.model.blockers import StartBlocker, polled
+from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.policy.due import is_due
+from hooks.rotation.policy.schedule import backoff
+from hooks.rotation.state.lanes import belongs_to_other_lane
+
+# These blockers are built once, because a NodePool can be large.
+_SKIP: Final = {why: StartBlocker(Reason.NO_CANDIDATE, skip=why) for why in SkipReason}
+"""One shared result for each reason to skip a NodeClaim. The log only shows a count for each reason."""
+
+
+def not_in_another_lane(situation: Situation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker if another rotation in the NodePool is already replacing ``claim``, else None."""
+    return _SKIP[SkipReason.IN_FLIGHT] if claim.name in situation.claims_of_other_lanes else None
+
+
+def claim_is_idle(_: Situation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker if the NodeClaim is already being deleted or rotated, else None."""
+    state = claim.state
+    if claim.deleting or state is ClaimState.EXPIRED:
+        return _SKIP[SkipReason.DELETING]
+    if state is None or state is ClaimState.FAILED:
+        return None
+    # An invalid `state` annotation also blocks.
+    return _SKIP[SkipReason.UNREADABLE if isinstance(state, Malformed) else SkipReason.IN_FLIGHT]
+
+
+def claim_is_ready(_: Situation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker if the NodeClaim has no Node or is not Ready, else None."""
+    if not claim.node_name:
+        return _SKIP[SkipReason.NO_NODE]
+    return None if claim.ready else _SKIP[SkipReason.NOT_READY]
+
+
+def claim_is_due(situation: Situation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker if the NodeClaim does not need to be rotated yet, else None."""
+    # A NodeClaim usually needs rotating because of its age. `is_due` lists the other causes.
+    due = is_due(situation.policy, situation.pool, claim, situation.schedule, situation.now) or (
+        situation.policy.rotate_ahead and situation.is_due_early(claim)
+    )
+    return None if due else _SKIP[SkipReason.TOO_YOUNG]
+
+
+def backoff_is_over(situation: Situation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker if the NodeClaim's last rotation attempt failed too recently to retry, else None."""
+    if claim.state is not ClaimState.FAILED or claim.failed_at is None:
+        return None
+    # An invalid `failed-at` annotation blocks the NodeClaim until the user fixes the annotation.
+    if isinstance(claim.failed_at, Malformed):
+        return StartBlocker(Reason.BACKING_OFF, skip=SkipReason.IN_BACKOFF)
+    until = add_clamped(claim.failed_at, backoff(situation.policy, claim.retry_count))
+    if situation.now >= until:
+        return None
+    return StartBlocker(Reason.BACKING_OFF, until, skip=SkipReason.IN_BACKOFF)
+
+
+def node_exists(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if the NodeClaim's Node is gone or is being deleted, else None."""
+    if candidate.found_node is None:
+        return _SKIP[SkipReason.NO_NODE]
+    return _SKIP[SkipReason.DELETING] if candidate.node.deleting else None
+
+
+def not_opted_out(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if the user has set ``karpenter.sh/do-not-disrupt`` on the Node, else None."""
+    return _SKIP[SkipReason.OPTED_OUT] if candidate.node.opted_out else None
+
+
+def node_is_ready(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if Karpenter is disrupting the Node or the Node is not Ready, else None."""
+    if any(taint.key == names.DISRUPTED_TAINT for taint in candidate.node.taints):
+        return _SKIP[SkipReason.DISRUPTED]
+    return None if candidate.node.ready else _SKIP[SkipReason.NOT_READY]
+
+
+def not_a_successor(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if the Node takes part in another rotation, usually as the new node, else None."""
+    situation = candidate.situation
+    taken = belongs_to_other_lane(situation.pool, situation.lane, candidate.node)
+    return _SKIP[SkipReason.IN_FLIGHT] if taken else None
+
+
+def new_node_can_run_the_pods(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if no new node from the NodePool could run this Node's Pods, else None."""
+    problem = candidate.successor_problem()
+    if problem is None:
+        return None
+    return StartBlocker(Reason.NO_SUCCESSOR_POSSIBLE, detail=problem, skip=SkipReason.NO_SUCCESSOR)
+
+
+def drain_can_end(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if the Node has a Pod that Karpenter could never evict, else None."""
+    problem = candidate.drain_problem()
+    if problem is None:
+        return None
+    return StartBlocker(Reason.DRAIN_CANNOT_END, detail=problem, skip=SkipReason.ENDLESS_DRAIN)
+
+
+def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker for a node that drifted early while another such node is rotated as a probe."""
+    situation = candidate.situation
+    probe = situation.pool.drift_probe
+    if probe is None or probe.claim not in situation.claims_of_other_lanes:
+        return None
+    suspect = candidate.only_drifted and drifted_early(candidate.reader, candidate.claim)
+    if not suspect or not situation.policy.safety.enforce:
+        return None
+    detail = (
+        f"This rotation waits until noderotation has rotated NodeClaim {probe.claim} and checked "
+        "that Karpenter does not mark the replacement as Drifted too"
+    )
+    return polled(Reason.OTHER_SURGES_FIRST, situation.now + POLL_DELAY, detail)
+
+
+def drain_harms_no_pod(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if a drain would kill a Pod or hurt a degraded workload, else None."""
+    situation, hazards = candidate.situation, candidate.hazards()
+    if not hazards:
+        return None
+    hazard = blocking_hazard(hazards, situation.policy.safety, last_chance=candidate.last_chance)
+    if hazard is None:
+        return None
+    # Right after a rotation, a PodDisruptionBudget's status may only be catching up.
+    ends = (lane.last_rotation_at for lane in situation.pool.lanes)
+    recent = any(isinstance(at, datetime) and situation.now - at < POLL_DELAY * 6 for at in ends)
+    # The last Job of a closed Node can finish at any moment, and that causes no sync.
+    delay = SHORT_RESYNC_DELAY if recent else POLL_DELAY * (1 if candidate.node.closed else 3)
+    return polled(hazard.reason, situation.now + delay, hazard.detail)

@@ -1,0 +1,102 @@
+"""Defines a lane: the NodePool annotations in which one of the NodePool's concurrent rotations is recorded.
+
+:class:`Lane` is the only declaration of these annotations. The parser, the keys of the further lanes, and the
+lists of what to remove after a rotation or an uninstall are all derived from its fields.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Annotated, Final, NamedTuple, get_args, get_type_hints
+
+from hooks import names
+from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.records import Move
+
+MAX_LANES: Final = 50
+
+
+class Mode(StrEnum):
+    """The order in which a rotation gets the new node and deletes the old node.
+
+    With ``SURGE``, the new node is ready first. The other modes delete the old node first: ``RECREATE``
+    because the RotationPolicy chooses that strategy, and ``FALLBACK`` because the node is about to expire.
+    """
+
+    SURGE = "surge"
+    FALLBACK = "forceful-fallback"
+    RECREATE = "recreate"
+
+
+class Stored(NamedTuple):
+    """Says in which annotation a field of :class:`Lane` is stored. :mod:`hooks.names` describes each one."""
+
+    key: str
+    outlives_rotation: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Lane:
+    """The state of one lane: its rotation in progress, if it has one, and what its last rotation left."""
+
+    number: int = 1
+    anchor: Annotated[str | None, Stored(names.ACTIVE_ROTATION)] = None
+    """The name of the NodeClaim being rotated, or None if the lane is free."""
+    anchor_uid: Annotated[str | None, Stored(names.ACTIVE_ROTATION_UID)] = None
+    delete_decided: Annotated[bool, Stored(names.ACTIVE_ROTATION_STATE)] = False
+    draining_at: Annotated[ParsedTime, Stored(names.DRAINING_AT)] = None
+    surge_wait: Annotated[str | None, Stored(names.SURGE_WAIT)] = None
+    mode: Annotated[Mode, Stored(names.ROTATION_MODE)] = Mode.SURGE
+    workloads: Annotated[frozenset[str], Stored(names.WORKLOADS)] = frozenset()
+    abort: Annotated[str | None, Stored(names.ABORT)] = None
+    refused: Annotated[str | None, Stored(names.REFUSED)] = None
+    moving: Annotated[Move | None, Stored(names.MOVING)] = None
+    last_chance: Annotated[str | None, Stored(names.LAST_CHANCE)] = None
+    for_drift: Annotated[str | None, Stored(names.FOR_DRIFT)] = None
+    successor_size: Annotated[str | None, Stored(names.SUCCESSOR_SIZE)] = None
+    last_rotation_at: Annotated[
+        ParsedTime, Stored(names.LAST_ROTATION_AT, outlives_rotation=True)
+    ] = None
+    last_workloads: Annotated[
+        frozenset[str], Stored(names.LAST_WORKLOADS, outlives_rotation=True)
+    ] = frozenset()
+    verifying: Annotated[Move | None, Stored(names.VERIFYING, outlives_rotation=True)] = None
+    leftovers: frozenset[str] = frozenset()
+    """Those of :data:`ACTIVE_ROTATION_KEYS` that are present on the NodePool, whatever their values."""
+
+    @property
+    def pending_verification(self) -> Move | None:
+        """The lane's finished rotation if its workloads have not been verified yet, and otherwise None."""
+        return self.verifying if self.verifying is not None and self.verifying.pending else None
+
+    def is_rotating(self, claim: str, uid: str) -> bool:
+        """Return whether the lane's ``active-rotation`` annotation refers to this NodeClaim."""
+        # If a UID is recorded, the UID must match too, which rules out another NodeClaim with the same name.
+        return self.anchor == claim and self.anchor_uid in {None, uid}
+
+
+STORED_FIELDS: Final[Mapping[str, tuple[object, Stored]]] = {
+    name: (get_args(hint)[0], hint.__metadata__[0])
+    for name, hint in get_type_hints(Lane, include_extras=True).items()
+    if hasattr(hint, "__metadata__")
+}
+"""The type and the annotation of each stored field of :class:`Lane`, by the field's name."""
+PER_LANE_KEYS: Final = tuple(stored.key for _, stored in STORED_FIELDS.values())
+"""The NodePool annotations of which each lane has its own copy."""
+ACTIVE_ROTATION_KEYS: Final = tuple(
+    stored.key for _, stored in STORED_FIELDS.values() if not stored.outlives_rotation
+)
+"""The annotations that are removed when a lane's rotation ends."""
+
+
+def lane_key(lane: int, key: str) -> str:
+    """Return the key of an annotation in a lane. From lane 2 on, a lane's own keys start with ``lane-N.``."""
+    return f"lane-{lane}.{key}" if lane > 1 and key in PER_LANE_KEYS else key
+
+
+LANE_KEYS: Final[Mapping[str, tuple[int, str]]] = {
+    lane_key(lane, key): (lane, key) for lane in range(1, MAX_LANES + 1) for key in PER_LANE_KEYS
+}
+"""Maps each annotation key of each lane to the lane's number and to the key without a prefix."""

@@ -1,0 +1,212 @@
+"""The rules by which the hook server and the forecast choose the next NodeClaim from the queue.
+
+The search takes the most urgent NodeClaim whose Node and Pods pass the start checks, unless a skipped
+NodeClaim is on its last chance.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from typing import Final, TypeAlias
+
+from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.start import (
+    HEALTH_CHECKS,
+    NODE_CHECKS,
+    WORKLOAD_CHECKS,
+    candidate_blocker,
+)
+from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
+from hooks.rotation.model.decision import SkipCounts
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
+from hooks.rotation.policy.last_chance import Queued, on_last_chance
+from hooks.rotation.selection.ahead import waits_before_it_is_due, with_reserves
+from hooks.rotation.state.workloads import awaited_annotation_for, find_overlapping_reservation
+
+Ignore: TypeAlias = Callable[[Claim], bool]
+"""A function that returns True for the NodeClaims that a search must not consider."""
+Examined: TypeAlias = tuple[NodeCheckResult, StartBlocker | None]
+"""What is known about a NodeClaim's Node, and the reason to skip the NodeClaim, if there is one."""
+CapacityBlocker: TypeAlias = Callable[[Claim], StartBlocker | None]
+"""A function that runs the capacity checks for a NodeClaim."""
+
+_MAX_TRIED: Final = 6
+_MAX_TRIED_PER_TYPE: Final = 2
+
+
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """The result of the search for the next NodeClaim to rotate.
+
+    ``claim`` is the selected NodeClaim, or None if none was found.
+    """
+
+    claim: Claim | None = None
+    workloads: frozenset[str] = frozenset()
+    last_chance: bool = False
+    """Whether the NodeClaim was selected although its drain may harm a workload."""
+    blocked: tuple[tuple[Claim, StartBlocker], ...] = ()
+    """The NodeClaims that were skipped for a reason that users should see, each with that reason."""
+    partial: bool = False
+    """Whether the search stopped early, because this sync could not read all Nodes that need rotating."""
+    awaited: tuple[Claim, frozenset[str]] | None = None
+    """The NodeClaim that waits for another NodePool's rotation, and the workloads on its Node, or None."""
+    # Only the hook server sets the remaining fields.
+    census: SkipCounts = ()
+    eligible: int | None = None
+    """The number of NodeClaims that qualify for rotation, or None if no search took place."""
+    examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
+    """The results of checking Nodes, by NodeClaim UID, to be cached for the next syncs."""
+    next_change: datetime | None = None
+    """The earliest time at which a skipped NodeClaim becomes due for rotation or can be retried."""
+    ahead: Ahead = NOTHING_AHEAD
+    """The plan for early rotations that the search followed."""
+
+
+class Search(ABC):
+    """One search for a NodeClaim to rotate. A subclass supplies the candidates."""
+
+    def __init__(self, situation: Situation, reservations: Reservations) -> None:
+        self._situation, self._reservations = situation, reservations
+        self._first_waiting: frozenset[str] | None = None
+        self._awaited: tuple[Claim, frozenset[str]] | None = None
+
+    @abstractmethod
+    def candidate(self, claim: Claim) -> Candidate:
+        """Return the input for the checks of the NodeClaim's Node."""
+
+    def run(self, queue: Iterable[Claim], ignore: Ignore) -> Selection:
+        """Select a NodeClaim from ``queue``, whose entries have passed the checks of a NodeClaim."""
+        pool, found = self._situation.pool, Selection()
+        blocked: list[tuple[Claim, StartBlocker]] = []
+        workloads: dict[str, frozenset[str]] = {}
+        for claim in with_reserves(self._situation, queue, blocked):
+            if ignore(claim):
+                continue
+            if (examined := self._examine(claim)) is None:
+                found = Selection(partial=True)
+                break
+            result, blocker = examined
+            if blocker is None:
+                found = Selection(claim, result.workloads)
+                break
+            if blocker.reason is Reason.NO_CANDIDATE:
+                continue
+            blocked.append((claim, blocker))
+            workloads[claim.name] = result.workloads
+            if blocker.reason is Reason.WORKLOAD_BUSY:
+                self._reserve(claim, result.workloads)
+            elif blocker.reason is Reason.AWAITING_REPLACEMENT and (pool.static or pool.limits):
+                # The unscheduled Pod would take the next node's replacement, and the NodePool cannot grow.
+                break
+        if blocked and (pressed := self._first_on_last_chance(blocked, workloads, found.claim)):
+            result, blocker = self._check(replace(self.candidate(pressed), pressed_by_queue=True))
+            if blocker is None:
+                found = replace(found, claim=pressed, workloads=result.workloads, last_chance=True)
+                blocked = [each for each in blocked if each[0] is not pressed]
+        return replace(found, blocked=tuple(blocked), awaited=self._awaited) if workloads else found
+
+    def _examine(self, claim: Claim) -> Examined | None:
+        """Check the NodeClaim's Node. None ends the search, because the Node cannot be checked now."""
+        return self._check(self.candidate(claim))
+
+    def _check(self, candidate: Candidate) -> Examined:
+        if blocker := candidate_blocker(candidate, NODE_CHECKS):
+            return NodeCheckResult(blocker), blocker
+        workloads, size = candidate.workloads, candidate.size
+        wait = self._workload_blocker(candidate)
+        hazard = None if wait else candidate_blocker(candidate, HEALTH_CHECKS)
+        return NodeCheckResult(None, workloads, size, hazard), wait or hazard
+
+    def _workload_blocker(self, candidate: Candidate) -> StartBlocker | None:
+        first = self._first_waiting
+        if first and self._situation.policy.parallelism > 1 and first & candidate.workloads:
+            candidate = candidate.knowing(first | candidate.workloads, candidate.size)
+        return candidate_blocker(candidate, WORKLOAD_CHECKS)
+
+    def _reserve(self, claim: Claim, workloads: frozenset[str]) -> None:
+        """Keep NodeClaims with the same workloads from overtaking ``claim``, which waits for a rotation."""
+        # Without priority, `claim` could be overtaken forever. Only the first waiting NodeClaim gets
+        # priority, because otherwise few rotations could run concurrently.
+        if self._first_waiting is not None:
+            return
+        self._first_waiting = workloads
+        # The `awaited` annotation stays once it is set. Otherwise this NodePool's lanes and the other
+        # NodePool could take turns, and the NodeClaim would never start.
+        for_another_pool = self._situation.pool.awaited or not find_overlapping_reservation(
+            self._reservations.in_pool, workloads
+        )
+        if for_another_pool and not self._situation.policy.dry_run:
+            self._awaited = (claim, workloads)
+
+    def _first_on_last_chance(
+        self,
+        blocked: Sequence[tuple[Claim, StartBlocker]],
+        workloads: Mapping[str, frozenset[str]],
+        selected: Claim | None,
+    ) -> Claim | None:
+        """Return the most urgent of the ``blocked`` NodeClaims that must be rotated in spite of its Pods.
+
+        ``selected`` is the less urgent NodeClaim that is rotated otherwise, or None.
+        """
+        situation, policy = self._situation, self._situation.policy
+        # Only the blocked nodes count. The others are not waiting, so they are rotated in the meantime.
+        queue = [
+            Queued(claim, workloads=workloads[claim.name], evictable=why.reason.traits.evictable)
+            for claim, why in blocked
+            if why.reason.traits.forcible and not waits_before_it_is_due(situation, claim)
+        ]
+        if not queue or not policy.safety.rotate_on_last_chance:
+            return None
+        is_last_lane = len(situation.claims_of_other_lanes) + 1 >= policy.parallelism
+        pressed = self._on_last_chance(queue, selected if is_last_lane else None)
+        return next((each.claim for each in queue if each.claim.name in pressed), None)
+
+    def _on_last_chance(self, queue: Sequence[Queued], rival: Claim | None) -> frozenset[str]:
+        return on_last_chance(self._situation.policy, queue, self._situation.now, rival)
+
+
+def choose(
+    search: Callable[[Ignore], Selection], capacity_blocker: CapacityBlocker
+) -> tuple[Selection, StartBlocker | None]:
+    """Return the result of ``search``, and the reason why the selected node can get no successor, if any.
+
+    If that successor would exceed the NodePool's ``spec.limits``, the function looks for a smaller node.
+    """
+    first = search(lambda _: False)
+    blocker = None if first.claim is None else capacity_blocker(first.claim)
+    if first.claim is None or blocker is None or blocker.reason is not Reason.NO_HEADROOM:
+        return first, blocker
+    tried = [first.claim]
+
+    def should_skip(claim: Claim) -> bool:
+        # Try only a few NodeClaims of each instance type, and a few in total.
+        same_type = [other.name for other in tried if other.instance_type == claim.instance_type]
+        return (
+            claim.name in same_type
+            or len(same_type) >= _MAX_TRIED_PER_TYPE
+            or len(tried) >= _MAX_TRIED
+        )
+
+    while (smaller := search(should_skip)).claim is not None:
+        if capacity_blocker(smaller.claim) is None:
+            return smaller, None
+        tried.append(smaller.claim)
+    return first, blocker
+
+
+def awaited_annotation(selection: Selection, capacity_blocker: CapacityBlocker) -> str | None:
+    """Return the value for the NodePool's ``awaited`` annotation, which claims the next turn for one node.
+
+    That node is waiting because another NodePool is evicting Pods of a workload that also runs on the node.
+    Other NodePools read the annotation and let the node rotate next. Return None if no node needs a turn.
+    """
+    # Other NodePools should yield only to a node that could then be rotated.
+    if selection.awaited is None or capacity_blocker(selection.awaited[0]):
+        return None
+    return awaited_annotation_for(*selection.awaited)
