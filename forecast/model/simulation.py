@@ -20,7 +20,8 @@ from forecast.model.event_queue import (
     ProgressCallback,
 )
 from forecast.model.fleet import Fleet
-from forecast.model.pool_simulator import PoolSimulator, World
+from forecast.model.pool_model import World
+from forecast.model.pool_simulator import PoolSimulator
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
 from forecast.model.verification import Evidence
 from hooks.rotation.model.observation import Observation
@@ -62,8 +63,7 @@ def simulate(
     ):
         raise ForecastTooLarge
     events, until = EventQueue(now), now + assumed.span
-    simulators: list[PoolSimulator] = []
-    world = World(events, SimulatedCluster(initial_states[0].fleet), simulators)
+    world = World(events, SimulatedCluster(initial_states[0].fleet), [])
     nodes_by_pool = {}
     for state in initial_states:
         nodes = [replace(node, attempts=[]) for node in state.lives]
@@ -73,9 +73,7 @@ def simulate(
             # rotations to simulate.
             _mark_expiring_nodes(nodes, state.governance, until)
         else:
-            simulators.append(PoolSimulator(state.obs, policy, state.evidence, assumed, world))
-            simulators[-1].begin(nodes)
-            nodes = simulators[-1].lives
+            nodes = PoolSimulator(state.obs, policy, state.evidence, assumed, world).begin(nodes)
         nodes_by_pool[state.obs.pool.name] = nodes
     events.run(until, progress)
     return nodes_by_pool

@@ -1,0 +1,115 @@
+"""Simulate the life of each node in a NodePool: its creation, the time when it is due, and its expiry."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Final
+
+from forecast.model import causes
+from forecast.model.attempts import TICK
+from forecast.model.nodes import successor_of
+from forecast.model.pool_model import PoolModel
+from forecast.model.simulated_node import Cause, SimulatedNode
+from hooks.rotation.checks.start import pool_blocker
+from hooks.rotation.policy.due import due_at, is_due, is_due_only_to_drift, is_requested
+
+_DUE_RECHECK_INTERVAL: Final = timedelta(days=90)
+"""The longest simulated wait before a node's due time is computed again.
+
+The function that computes the due time looks only a limited time ahead.
+"""
+
+
+class NodeLives:
+    """The existing and future nodes of one simulated NodePool."""
+
+    def __init__(self, model: PoolModel) -> None:
+        self._model = model
+        self.nodes: list[SimulatedNode] = []
+
+    def add_node(self, node: SimulatedNode, ready_at: datetime, *, starting: bool) -> None:
+        """Add a node to the simulation, and schedule the events that lead to its rotation or expiry."""
+        model = self._model
+        self.nodes.append(node)
+        model.cluster.simulated_nodes[node.claim.name] = node
+        model.state.update(
+            node, node.claim.created + model.attempts.surge_time if starting else None
+        )
+        if model.ahead is not None:
+            model.ahead.add(node)
+            model.schedule_sync(max(ready_at, model.now))
+        # The first check whether the node is due for rotation happens when the node becomes Ready.
+        model.events.schedule_at(ready_at, partial(self.enqueue_when_due, node))
+        if node.deadline is not None:
+            model.events.schedule_at(node.deadline, partial(self._expire, node))
+
+    def enqueue(self, node: SimulatedNode) -> None:
+        """Put the node into the queue, or move the node to its new place."""
+        model = self._model
+        model.queue.enter(node, model.situation())
+        model.delays.enter(node, model.now)
+
+    def enqueue_when_due(self, node: SimulatedNode) -> None:
+        """Queue the node for rotation if it is due, for example by age. Otherwise, check again later."""
+        model = self._model
+        if node.turn is not None or node in model.state.in_progress:
+            return
+        now, policy, pool, claim = model.now, model.policy, model.pool, node.claim
+        schedule = model.schedule()
+        if is_due(policy, pool, claim, schedule, now):
+            drifted = is_due_only_to_drift(policy, pool, claim, schedule, now)
+            node.due = now if node.trigger == "Ahead" else node.due or now
+            node.trigger = (
+                "Drifted" if drifted else "Requested" if is_requested(pool, claim) else "Due"
+            )
+            if node.skip_cause is None:
+                self.enqueue(node)
+                model.schedule_sync(now)
+            if not drifted:
+                return
+            # A node that is due only because Karpenter marked it as drifted waits at the back of the queue.
+            # Run this method again once the node is old enough to be due anyway, to move the node forward.
+            claim = replace(claim, drifted=False)
+        due_time = due_at(policy, pool, claim, schedule, now)
+        if due_time is not None:
+            model.events.schedule_at(
+                min(max(due_time, now + TICK), now + _DUE_RECHECK_INTERVAL),
+                partial(self.enqueue_when_due, node),
+            )
+
+    def _expire(self, node: SimulatedNode) -> None:
+        """Simulate Karpenter expiring and replacing a node that has reached its ``expireAfter`` age."""
+        model = self._model
+        # Do nothing if a rotation has already deleted the node or is predicted to delete it.
+        if node.rotation is not None:
+            return
+        model.events.count_towards_limit()
+        node.missed, node.cause = True, self._why_late(node)
+        model.queue.leave(node)
+        model.state.update(node)
+        self.add_successor(node)
+        now = model.now
+        model.canaries.record_new_node(node, now + model.attempts.surge_time)
+        model.hazards.record_expiry(node, now, now + model.attempts.surge_time)
+        model.schedule_sync(now)
+
+    def _why_late(self, node: SimulatedNode) -> Cause:
+        """Return the reason why the node was not rotated before Karpenter expired it."""
+        model = self._model
+        now, obs = model.now, model.obs
+        if node.deadline is not None and node.deadline < obs.now:
+            return Cause(causes.OVERDUE)
+        blocker = pool_blocker(model.situation())
+        lasting = causes.cause_of_blocker(blocker) if blocker and blocker.until is None else None
+        skip_cause = node.skip_cause or node.fallback_skip_cause
+        return skip_cause or lasting or model.delays.why_waited(node, now)
+
+    def add_successor(self, node: SimulatedNode) -> None:
+        """Add the new node that Karpenter provisions to replace this node, unless one was already added."""
+        model = self._model
+        if not node.replaced:
+            node.replaced, now = True, model.now
+            successor = successor_of(node, model.pool, now)
+            self.add_node(successor, now + model.attempts.surge_time, starting=True)

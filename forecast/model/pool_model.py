@@ -1,0 +1,124 @@
+"""Hold what the parts of one NodePool's simulation share: its state, its predictors and its sync times."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import date, datetime
+from typing import NamedTuple
+
+from forecast.model.ahead import AheadPredictor
+from forecast.model.attempts import AttemptPredictor
+from forecast.model.closing import ClosingPredictor
+from forecast.model.cluster import SimulatedCluster, SimulatedPool, without_rotations
+from forecast.model.delays import Delays
+from forecast.model.event_queue import EventQueue
+from forecast.model.hazards import HazardPredictor
+from forecast.model.queue import RotationQueue
+from forecast.model.simulated_node import Assumptions, SimulatedNode
+from forecast.model.verification import CanaryPredictor, Evidence
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.ahead import NOTHING_AHEAD, is_ahead
+from hooks.rotation.policy.schedule import Schedule, compute_schedule
+
+
+class World(NamedTuple):
+    """What all simulated NodePools share, because rotations in different NodePools take turns."""
+
+    events: EventQueue
+    cluster: SimulatedCluster
+    pools: list[PoolModel]
+
+
+class PoolModel:
+    """One simulated NodePool that has a valid RotationPolicy. ``sync`` runs each of its scheduled syncs."""
+
+    def __init__(
+        self,
+        obs: Observation,
+        policy: Policy,
+        evidence: Evidence,
+        assumed: Assumptions,
+        world: World,
+        sync: Callable[[], None],
+    ) -> None:
+        self.obs, self.pool, self.policy = obs, obs.pool, policy
+        self.events, self.cluster, self.all_pools = world
+        self.all_pools.append(self)
+        self._sync = sync
+        self.state = SimulatedPool(obs, policy, self.events)
+        self.cluster.simulated_pools[obs.pool.name] = self.state
+        self._at_rest = without_rotations(obs.pool)
+        self.attempts = AttemptPredictor(obs, policy, assumed)
+        ready_times = (c.created + self.attempts.surge_time for c in obs.claims if not c.ready)
+        self.evidence = evidence.with_nodes_ready_at(max(ready_times, default=obs.now), obs.now)
+        self.canaries = CanaryPredictor(obs, policy, self.evidence)
+        self.closing = None if policy.jobs is None else ClosingPredictor(obs, policy.jobs)
+        self.hazards = HazardPredictor(policy, self.closing)
+        self.ahead = (
+            AheadPredictor(self.state, quick=assumed.quick) if policy.rotate_ahead else None
+        )
+        self._schedules: dict[date, Schedule] = {}
+        self.queue, self.delays = RotationQueue(), Delays(policy, obs.now)
+        self.sync_times: set[datetime] = set()
+        self.awaits_change = False
+        """Whether a node waits for something that has no known end, such as another rotation."""
+
+    @property
+    def now(self) -> datetime:
+        """The simulated time."""
+        return self.events.now
+
+    def schedule(self) -> Schedule:
+        """Return the NodePool's rotation timing, such as the age at which nodes become due for rotation."""
+        now = self.now
+        # The result changes only with the date, so it is cached by date.
+        if now.date() not in self._schedules:
+            self._schedules[now.date()] = compute_schedule(self.policy, self.pool, now)
+        return self._schedules[now.date()]
+
+    def situation(self, lane: Lane | None = None) -> Situation:
+        """Return the input for the start checks in a lane or, for None, without any rotation in progress."""
+        if lane is None:
+            obs = Observation(self.now, self._at_rest, suspended=self.obs.suspended)
+            situation = Situation(obs, self.policy)
+        else:
+            situation = self.state.situation(lane.number)
+        situation.schedule = self.schedule()
+        situation.ahead = NOTHING_AHEAD if self.ahead is None else self.ahead.plan
+        return situation
+
+    def mark_if_early(self, node: SimulatedNode, start: datetime) -> bool:
+        """Return whether a rotation that starts at ``start`` is an early one, and if so record that."""
+        early = is_ahead(self.policy, self.pool, node.claim, self.schedule(), start)
+        if early:
+            node.trigger, node.due = "Ahead", node.due or start
+        return early
+
+    def schedule_sync(self, moment: datetime | None) -> None:
+        """Schedule a sync of the NodePool at the simulated time ``moment``, unless that is None."""
+        # One sync for each point in time is enough.
+        if moment is not None and moment not in self.sync_times:
+            self.sync_times.add(moment)
+            # The rank makes the sync run after all other events at that time, in order of NodePool name.
+            self.events.schedule_at(moment, self._sync, self.pool.name)
+
+    def wake_waiting_pools(self) -> None:
+        """Sync each NodePool that waits for a change, such as the end of a rotation."""
+        for each in self.all_pools:
+            if each.awaits_change:
+                each.schedule_sync(self.now)
+
+    def wait_for(self, blocker: StartBlocker) -> None:
+        """Sync again when the blocker may have ended. The simulation needs no polling."""
+        if blocker.until is not None and blocker.until > self.now and not blocker.is_polled:
+            self.schedule_sync(blocker.until)
+        elif not blocker.reason.traits.warns and blocker.reason.traits.harm is None:
+            self.awaits_change = True
+            # A workload stays reserved until the other rotation has ended.
+            if blocker.reason is not Reason.WORKLOAD_BUSY:
+                self.schedule_sync(self.state.next_progress())

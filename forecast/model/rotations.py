@@ -1,0 +1,140 @@
+"""Simulate a NodePool's rotations from their start to the end of their verification."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import datetime
+from functools import partial
+
+from forecast.model import causes
+from forecast.model.active_rotations import ActiveRotation, active_rotations_of
+from forecast.model.lives import NodeLives
+from forecast.model.pool_model import PoolModel
+from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
+from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.model.lane import Lane, Mode
+from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.records import Move
+from hooks.rotation.policy.capacity import NEVER
+from hooks.rotation.policy.due import due_at, is_requested
+from hooks.rotation.steps.rollback import ASSUMED_RETRY_COUNT
+
+
+class Rotations:
+    """The rotation attempts of one simulated NodePool."""
+
+    def __init__(self, model: PoolModel, lives: NodeLives) -> None:
+        self._model, self._lives = model, lives
+        self._cancelled: set[SimulatedNode] = set()
+
+    def resume_all(self, nodes: Sequence[SimulatedNode]) -> None:
+        """Continue the rotations and verifications that are in progress when the forecast starts."""
+        model = self._model
+        obs, by_name = model.obs, {node.claim.name: node for node in nodes}
+        for rotation in active_rotations_of(obs):
+            self._resume(by_name[rotation.claim.name], rotation)
+            successor = by_name.get(rotation.successor.name) if rotation.successor else None
+            if successor is not None and successor.claim.created >= rotation.start:
+                successor.load = by_name[rotation.claim.name].load.after_move()
+        for lane in obs.pool.active_lanes:
+            if lane.delete_decided and lane.anchor not in by_name:
+                model.state.lanes[lane.number] = Lane(
+                    lane.number, last_rotation_at=obs.now, last_workloads=lane.workloads
+                )
+        for each in model.evidence.pending:
+            self._verify(each.lane, each.move, each.recovered_by, each.until)
+
+    def start(self, node: SimulatedNode, candidate: Candidate) -> None:
+        """Start a new rotation of the node in the candidate's lane."""
+        model = self._model
+        now, mode, move = model.now, candidate.mode, candidate.move
+        if node.due is None:
+            # The search has taken the node in place of an early one that is skipped.
+            model.mark_if_early(node, now)
+        node.cause = model.delays.why_waited(node, now) if mode is Mode.FALLBACK else None
+        attempt = model.attempts.predict_new(node, mode, now)
+        if move is not None and move.canary:
+            attempt = replace(attempt, canary=True)
+        lane = replace(
+            candidate.situation.lane,
+            anchor=node.claim.name,
+            mode=mode,
+            workloads=node.load.workloads,
+            moving=move,
+            successor_size=candidate.size or None,
+        )
+        model.state.awaited = None
+        self._start_attempt(node, lane, attempt)
+
+    def _resume(self, node: SimulatedNode, rotation: ActiveRotation) -> None:
+        """Continue simulating a rotation that is already in progress when the forecast starts."""
+        model = self._model
+        lane, node.due = rotation.lane, rotation.start
+        node.trigger = "Requested" if is_requested(model.pool, node.claim) else "Due"
+        model.mark_if_early(node, rotation.start)
+        node.load = replace(node.load, workloads=node.load.workloads | lane.workloads)
+        is_draining = rotation.deleted is not None and lane.mode is Mode.SURGE
+        node.replaced = is_draining or rotation.successor is not None
+        node.cause = Cause(causes.NO_WINDOW) if lane.mode is Mode.FALLBACK else None
+        if model.attempts.is_cancelled(rotation):
+            self._cancelled.add(node)
+        lane = replace(lane, workloads=node.load.workloads, verifying=None)
+        self._start_attempt(node, lane, model.attempts.predict_in_progress(node, rotation))
+
+    def _start_attempt(self, node: SimulatedNode, lane: Lane, attempt: Attempt) -> None:
+        """Start a rotation attempt: take the node out of the queue, and schedule the attempt's events."""
+        model = self._model
+        model.events.count_towards_limit()
+        model.queue.leave(node)
+        node.attempts.append(model.closing.record(node, attempt) if model.closing else attempt)
+        model.state.begin_rotation(node, lane)
+        if model.ahead is not None:
+            model.ahead.record_start(node, attempt.start)
+        if node.trigger == "Ahead":
+            claim = replace(node.claim, drifted=False)
+            due = due_at(model.policy, model.pool, claim, model.schedule(), attempt.start)
+            node.given_up = (
+                min(filter(None, (due, node.deadline)), default=attempt.start) - attempt.start
+            )
+        if attempt.deleted is not None or attempt.end == node.deadline:
+            self._lives.add_successor(node)
+        if attempt.end is not None:
+            model.events.schedule_at(attempt.end, partial(self._finish_attempt, node))
+
+    def _finish_attempt(self, node: SimulatedNode) -> None:
+        """End the node's rotation attempt, and queue the node for a retry if the attempt failed."""
+        model = self._model
+        now, claim = model.now, node.claim
+        is_cancelled = node in self._cancelled
+        self._cancelled.discard(node)
+        has_failed = not (node.rotation or is_cancelled) and now < (node.deadline or NEVER)
+        if has_failed:
+            # After a failure, the whole NodePool pauses.
+            count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
+            node.claim = replace(
+                claim, state=ClaimState.FAILED, failed_at=now, retry_count=count + 1
+            )
+            model.state.last_failure_at = now
+        lane = model.state.end_rotation(node)
+        if node.rotation is None:
+            if has_failed or is_cancelled:
+                self._lives.enqueue_when_due(node)
+        elif lane is not None and lane.moving is not None and node.rotation.canary:
+            # Without a surge, the Pods are Ready only once the new node is.
+            recovered = max(now, node.rotation.start + model.attempts.surge_time)
+            verified = model.canaries.verify(node, recovered, model.queue)
+            self._verify(lane.number, lane.moving, recovered, verified)
+        model.schedule_sync(now)
+        model.wake_waiting_pools()
+
+    def _verify(self, number: int, move: Move, recovered: datetime, until: datetime) -> None:
+        """Keep a verification in the lane until the given time. Its workloads recover at ``recovered``."""
+        model, now = self._model, self._model.now
+        verifying = replace(move, recovered=recovered if recovered <= now else None)
+        lanes = model.state.lanes
+        lanes[number] = replace(lanes[number], verifying=verifying if now < until else None)
+        model.wake_waiting_pools()
+        if now < until:
+            again = partial(self._verify, number, move, recovered, until)
+            model.events.schedule_at(recovered if now < recovered else until, again)
